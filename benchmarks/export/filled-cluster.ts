@@ -62,7 +62,7 @@ async function fillStore(dir: string, keys: number): Promise<Digest> {
   for (const [count, placed] of inTreeOrder(keys).entries()) {
     service.state.put(keyOf(placed % KEYS_MAX), value);
     if (count % 4_096 !== 0) continue;
-    form.relieve(Number.POSITIVE_INFINITY);
+    form.writeEarly(Number.POSITIVE_INFINITY);
     store.nodes.hurry?.();
     while (store.statistics().pendingBytes > WAITING_BYTES_MAX) await setTimeout(1);
   }

@@ -7,9 +7,15 @@ import { invariant } from "./kernel/invariant.ts";
  * are valid.
  */
 export interface Parameters {
-  /** Window of a D-instance, in slots: `W_D` of dqbft.md 11. A replica accepts at most 512. */
+  /**
+   * Window of a dissemination instance (D-instance), in slots: `W_D` of dqbft.md 11. A replica accepts at
+   * most 512.
+   */
   readonly disseminationWindow: number;
-  /** Window of the O-instance or of a single instance, in slots: `W_O`. A replica accepts at most 512. */
+  /**
+   * Window of the ordering instance (O-instance) or of a single instance, in slots: `W_O`. A replica accepts
+   * at most 512.
+   */
   readonly orderWindow: number;
   /** Checkpoint period, in slots of the global order: `K`. At most half of `orderWindow`. */
   readonly checkpointPeriod: number;

@@ -85,7 +85,9 @@ export interface Agreement {
   draft?(seq: SequenceNumber): Proposal | null;
   /** Handles a message that has passed {@link AgreementProtocol.checks}. */
   receive(from: ReplicaId, message: Message): void;
+  /** Called when a timer that this instance set through its port has expired. */
   expire(timer: TimerId): void;
+  /** Called with the result of a signing job that this instance requested under `ticket`. */
   complete(ticket: Ticket, result: JobResult): void;
   /** Judges the proposals on hold again, because the superior's verdict may have changed. */
   reconsider(): void;
@@ -242,9 +244,12 @@ export interface Leadership {
   isAgreed(view: View, newView: Digest): boolean;
 }
 
+/** Everything that an agreement instance receives from its surroundings when it is created. */
 export interface AgreementContext extends InstanceAddress {
   readonly self: ReplicaId;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** The layer above the instance, which judges proposals and is told of decided slots and view changes. */
   readonly superior: Superior;
   readonly parameters: AgreementParameters;
   /**
@@ -305,6 +310,7 @@ export function movesByResult(agreement: Agreement, ticket: Ticket, result: JobR
   return hasMoved(agreement, { view, active, known, decided });
 }
 
+/** Whether the instance's view, its taking part in that view, or its known or decided slots have changed. */
 function hasMoved(now: Agreement, before: Pick<Agreement, "view" | "active" | "known" | "decided">): boolean {
   const stays = now.view === before.view && now.active === before.active;
   return !stays || now.known !== before.known || now.decided !== before.decided;

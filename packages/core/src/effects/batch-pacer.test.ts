@@ -24,7 +24,7 @@ test("while a proposal is under way, the next one waits for one delay: far repli
   begin(pacer);
   expect(pacer.ready({ count: 1, ...busy })).toBe(false);
   expect(delays).toEqual([DELAY]);
-  pacer.expire();
+  pacer.onTimer();
   expect(pacer.ready({ count: 1, ...busy })).toBe(true);
 });
 
@@ -35,7 +35,7 @@ test("those who are answered are waited for: as many as were in play, or until t
   expect(pacer.ready({ count: 2, ...idle })).toBe(false);
   expect(pacer.ready({ count: 3, ...idle })).toBe(true);
   expect(pacer.ready({ count: 2, ...idle })).toBe(false);
-  pacer.expire();
+  pacer.onTimer();
   expect(pacer.ready({ count: 2, ...idle })).toBe(true);
 });
 

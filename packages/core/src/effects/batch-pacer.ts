@@ -26,6 +26,7 @@ export interface Waiting {
  * time, share one proposal, which saves signatures.
  */
 export class BatchPacer {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #timer: TimerId;
   readonly #delay: Micros;
@@ -34,7 +35,7 @@ export class BatchPacer {
   /** The queue length at which an idle proposer proposes without waiting for the delay. */
   #targetLength = 1;
   #isTimerSet = false;
-  #overdue = false;
+  #hasDelayPassed = false;
 
   constructor(port: Port, timer: TimerId, delay: Micros) {
     this.#port = port;
@@ -52,7 +53,8 @@ export class BatchPacer {
       this.#inFlight = 0;
     }
     if (waiting.count === 0) return false;
-    const isTime = waiting.full || this.#overdue || (waiting.idle && waiting.count >= this.#targetLength);
+    const isTime =
+      waiting.full || this.#hasDelayPassed || (waiting.idle && waiting.count >= this.#targetLength);
     if (isTime && waiting.held !== true) return true;
     if (!this.#isTimerSet) {
       this.#isTimerSet = true;
@@ -65,14 +67,14 @@ export class BatchPacer {
   proposed(count: number): void {
     this.#inFlight += count;
     this.#targetLength = Math.max(1, count);
-    this.#overdue = false;
+    this.#hasDelayPassed = false;
     if (this.#isTimerSet) this.#port.cancelTimer(this.#timer);
     this.#isTimerSet = false;
   }
 
   /** Handles the expiry of the pacer's timer. */
-  expire(): void {
+  onTimer(): void {
     this.#isTimerSet = false;
-    this.#overdue = true;
+    this.#hasDelayPassed = true;
   }
 }

@@ -11,34 +11,35 @@ type Continuation = (result: JobResult) => void;
  * owner passes to `complete`. The number of pending jobs is bounded only by the owner.
  */
 export class Jobs {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   /** Created with the first job, because a process may hold tens of thousands of idle instances. */
-  #waiting: Map<Ticket, Continuation> | null = null;
-  #next: Ticket = 1;
+  #continuations: Map<Ticket, Continuation> | null = null;
+  #nextTicket: Ticket = 1;
 
   constructor(port: Port) {
     this.#port = port;
   }
 
   certify(claim: Claim, then: Continuation): void {
-    this.#port.certify(this.#expect(then), claim);
+    this.#port.certify(this.#registerContinuation(then), claim);
   }
 
   combine(claim: Claim, shares: readonly Share[], then: Continuation): void {
-    this.#port.combine(this.#expect(then), claim, shares);
+    this.#port.combine(this.#registerContinuation(then), claim, shares);
   }
 
   complete(ticket: Ticket, result: JobResult): void {
-    const then = this.#waiting?.get(ticket);
-    this.#waiting?.delete(ticket);
+    const then = this.#continuations?.get(ticket);
+    this.#continuations?.delete(ticket);
     then?.(result);
   }
 
-  #expect(then: Continuation): Ticket {
-    const ticket = this.#next;
-    this.#next += 1;
-    this.#waiting ??= new Map();
-    this.#waiting.set(ticket, then);
+  #registerContinuation(then: Continuation): Ticket {
+    const ticket = this.#nextTicket;
+    this.#nextTicket += 1;
+    this.#continuations ??= new Map();
+    this.#continuations.set(ticket, then);
     return ticket;
   }
 }

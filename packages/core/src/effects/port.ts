@@ -53,22 +53,29 @@ export class Port {
     this.#outbox.push({ type: "note", record: { instance: this.#instance, seq, message } });
   }
 
+  /** Asks the driver to sign `claim`. The result returns in a later event, under `ticket`. */
   certify(ticket: Ticket, claim: Claim): void {
     this.#outbox.push({ type: "certify", job: { instance: this.#instance, ticket }, claim });
   }
 
+  /**
+   * Asks the driver to combine `shares` into one certificate for `claim`. The result returns under `ticket`.
+   */
   combine(ticket: Ticket, claim: Claim, shares: readonly Share[]): void {
     this.#outbox.push({ type: "combine", job: { instance: this.#instance, ticket }, claim, shares });
   }
 
+  /** Asks the driver to send a peer the logged records of the slots `first` to `last`. */
   serveHistory(to: ReplicaId, first: SequenceNumber, last: SequenceNumber): void {
     this.#outbox.push({ type: "serve-history", request: { instance: this.#instance, to, first, last } });
   }
 
+  /** Asks the driver to send a peer the requested part of a checkpoint's state. */
   serveState(request: StateRequest): void {
     this.#outbox.push({ type: "serve-state", request });
   }
 
+  /** Tells the driver that a peer has misbehaved. */
   report(peer: ReplicaId, reason: Misbehaviour): void {
     this.#outbox.push({ type: "report", peer, reason });
   }

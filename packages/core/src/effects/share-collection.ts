@@ -35,7 +35,7 @@ export class ShareCollection {
 
   /** Adds a share and returns true, unless the sender has already sent a share. */
   add(from: ReplicaId, subject: Digest, share: Uint8Array): boolean {
-    if (this.#has(from)) return false;
+    if (this.#hasShareOf(from)) return false;
     const supporting = { signer: from, share, subject, next: null };
     if (this.#last === null) this.#first = supporting;
     else this.#last.next = supporting;
@@ -45,6 +45,7 @@ export class ShareCollection {
     return true;
   }
 
+  /** Records replicas that sent invalid shares, so that their shares are left out of later combinations. */
   condemn(culprits: readonly ReplicaId[]): void {
     this.#culprits ??= new Set();
     for (const culprit of culprits) this.#culprits.add(culprit);
@@ -72,7 +73,7 @@ export class ShareCollection {
     this.#culprits = null;
   }
 
-  #has(sender: ReplicaId): boolean {
+  #hasShareOf(sender: ReplicaId): boolean {
     if (this.#senders !== null) return this.#senders.has(sender);
     for (let each = this.#first; each !== null; each = each.next) if (each.signer === sender) return true;
     return false;

@@ -7,7 +7,7 @@ export class BoundedMap<Key, Value> {
    * V8 scans past all deleted entries.
    */
   readonly #keys: Key[] = [];
-  #next = 0;
+  #nextKeyIndex = 0;
 
   constructor(sizeMax: number) {
     this.#sizeMax = sizeMax;
@@ -22,8 +22,8 @@ export class BoundedMap<Key, Value> {
     const { size } = this.#values;
     this.#values.set(key, value);
     if (this.#values.size === size) return;
-    if (size === this.#sizeMax) this.#values.delete(this.#keys[this.#next] as Key);
-    this.#keys[this.#next] = key;
-    this.#next = (this.#next + 1) % this.#sizeMax;
+    if (size === this.#sizeMax) this.#values.delete(this.#keys[this.#nextKeyIndex] as Key);
+    this.#keys[this.#nextKeyIndex] = key;
+    this.#nextKeyIndex = (this.#nextKeyIndex + 1) % this.#sizeMax;
   }
 }

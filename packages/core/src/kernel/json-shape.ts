@@ -7,7 +7,7 @@ export class ShapeError extends Error {
  * Validates a JSON object field by field. Every accessor throws {@link ShapeError} if its field is invalid.
  */
 export class Shape {
-  readonly #where: string;
+  readonly #location: string;
   readonly #fields: ReadonlyMap<string, unknown>;
 
   /** `where` is the name by which error messages refer to the object. */
@@ -15,7 +15,7 @@ export class Shape {
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
       throw new ShapeError(`${where} must be a JSON object`);
     }
-    this.#where = where;
+    this.#location = where;
     this.#fields = new Map(Object.entries(json));
   }
 
@@ -26,13 +26,13 @@ export class Shape {
 
   /** A field that is a nested object. */
   field(name: string): Shape {
-    return new Shape(`"${name}" of ${this.#where}`, this.#fields.get(name));
+    return new Shape(`"${name}" of ${this.#location}`, this.#fields.get(name));
   }
 
   /** A field that is a list of 1 to `countMax` objects. */
   list(name: string, countMax: number): Shape[] {
     return this.#array(name, 1, countMax).map(
-      (item, i) => new Shape(`"${name}[${i}]" of ${this.#where}`, item),
+      (item, i) => new Shape(`"${name}[${i}]" of ${this.#location}`, item),
     );
   }
 
@@ -101,7 +101,7 @@ export class Shape {
   }
 
   #fail(name: string, expected: string): never {
-    throw new ShapeError(`"${name}" of ${this.#where} must be ${expected}`);
+    throw new ShapeError(`"${name}" of ${this.#location} must be ${expected}`);
   }
 }
 

@@ -21,14 +21,14 @@ export function proposalWindowOf(window: number): number {
  */
 export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
   readonly window: number;
-  readonly #make: (seq: SequenceNumber) => Slot;
+  readonly #makeSlot: (seq: SequenceNumber) => Slot;
   #slots: (Slot | undefined)[] = new Array<Slot | undefined>(FIRST_CAPACITY);
   #low: SequenceNumber = 0;
 
   constructor(window: number, make: (seq: SequenceNumber) => Slot) {
-    invariant(window >= 1, "a window of at least one slot");
+    invariant(window >= 1, "a window must have at least one slot");
     this.window = window;
-    this.#make = make;
+    this.#makeSlot = make;
   }
 
   /** Low watermark: everything up to it is executed and covered by a stable checkpoint. Never decreases. */
@@ -58,13 +58,13 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
 
   /** Returns the slot, and creates it if necessary. `seq` must lie between the watermarks. */
   obtain(seq: SequenceNumber): Slot {
-    invariant(this.contains(seq), "a slot between the watermarks");
+    invariant(this.contains(seq), "the slot must lie between the watermarks");
     while (seq - this.#low > this.#slots.length) this.#grow();
     const index = seq & (this.#slots.length - 1);
     const found = this.#slots[index];
     if (found !== undefined && found.seq === seq) return found;
     invariant(found === undefined || found.seq <= this.#low, "two live slots never share a place");
-    const slot = this.#make(seq);
+    const slot = this.#makeSlot(seq);
     this.#slots[index] = slot;
     return slot;
   }

@@ -112,6 +112,7 @@ export interface OrdererContext {
   readonly hash: Hash;
   readonly parameters: Parameters;
   readonly members: Members;
+  /** The rest of the replica, which executes the ordered batches and takes the checkpoints. */
   readonly superior: OrdererSuperior;
   /** Replicas presumed down. This is only a hint, and instances also add and remove entries. */
   readonly silent: Set<ReplicaId>;

@@ -13,6 +13,7 @@ const REASSIGNMENTS_MAX = 1024;
 export class ReassignmentRouting implements Routing {
   readonly partitioned = true;
   readonly away: readonly ReplicaId[] = [];
+  /** The rest of the replica, which supplies the requests and executes them once they are ordered. */
   readonly #superior: Pick<OrdererSuperior, "wants">;
   readonly #reassignments = new Map<Digest, AssignRequest>();
 
@@ -20,6 +21,7 @@ export class ReassignmentRouting implements Routing {
     this.#superior = superior;
   }
 
+  /** Whether any reassignment request of a client is stored here. */
   get any(): boolean {
     return this.#reassignments.size > 0;
   }

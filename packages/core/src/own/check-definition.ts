@@ -7,7 +7,16 @@ import type { Orderer } from "../ordering/orderer.ts";
 import type { MessageEntry, MessageTable } from "../wire/message-table.ts";
 import { OWN_MESSAGE_KINDS, type ProtocolDefinition } from "./definition.ts";
 
-const FIELDS = ["name", "summary", "faults", "replies", "fastPath", "macs", "agreement", "ordering"];
+const DEFINITION_FIELDS = [
+  "name",
+  "summary",
+  "faults",
+  "replies",
+  "fastPath",
+  "macs",
+  "agreement",
+  "ordering",
+];
 /** Names that the experiments give to variants of built-in protocols. */
 const RESERVED = ["mirbft-static", "dqpbft-signed"];
 const ROLES = ["proposal", "vote", "proof", "view-change", "new-view", "answer"];
@@ -49,15 +58,24 @@ const ORDERER_METHODS: readonly (keyof Orderer)[] = [
 
 /** Throws {@link ConfigurationError} for the first mistake in a definition, which may come from untyped code. */
 export function checkDefinition(definition: ProtocolDefinition): void {
-  demand(isObject(definition), "defineProtocol takes an object with a name, and an agreement or an ordering");
-  const unknown = Object.keys(definition).find((field) => !FIELDS.includes(field));
-  demand(unknown === undefined, `a protocol has no field "${unknown}": its fields are ${FIELDS.join(", ")}`);
+  requireThat(
+    isObject(definition),
+    "defineProtocol takes an object with a name, and an agreement or an ordering",
+  );
+  const unknown = Object.keys(definition).find((field) => !DEFINITION_FIELDS.includes(field));
+  requireThat(
+    unknown === undefined,
+    `a protocol has no field "${unknown}": its fields are ${DEFINITION_FIELDS.join(", ")}`,
+  );
   const { name, agreement, ordering, replies = "plain" } = definition;
   checkName(name);
   checkFaults(definition);
-  demand(replies === "plain" || replies === "proven", `the replies of ${name} must be "plain" or "proven"`);
+  requireThat(
+    replies === "plain" || replies === "proven",
+    `the replies of ${name} must be "plain" or "proven"`,
+  );
   const part = agreement ?? ordering;
-  demand(
+  requireThat(
     (agreement === undefined) !== (ordering === undefined) && isObject(part),
     `${name} must have either an agreement or an ordering, which is an object with messages and create`,
   );
@@ -79,25 +97,25 @@ export function checkOrderer(orderer: Orderer): Orderer {
 }
 
 function checkName(name: unknown): void {
-  demand(
+  requireThat(
     typeof name === "string" && /^[a-z][a-z0-9-]{0,31}$/.test(name),
     `the name of a protocol has up to 32 small letters, digits and hyphens, a letter first, unlike ${JSON.stringify(name)}`,
   );
   const isTaken = RESERVED.includes(name) || CATALOGUE.some((protocol) => protocol.name === name);
-  demand(!isTaken, `the name "${name}" is taken by a built-in protocol: choose another`);
+  requireThat(!isTaken, `the name "${name}" is taken by a built-in protocol: choose another`);
 }
 
 function checkFaults({ name, faults = "byzantine" }: ProtocolDefinition): void {
   if (faults === "byzantine" || faults === "hybrid") return;
   const model: unknown = typeof faults === "function" ? faults(SAMPLE_REPLICAS, 0) : null;
-  demand(
+  requireThat(
     model instanceof FaultModel && model.n === SAMPLE_REPLICAS && model.f > 0,
     `the faults of ${name} must be "byzantine", "hybrid", or a function that returns a FaultModel for n replicas`,
   );
 }
 
 function checkMessages(messages: MessageTable): void {
-  demand(isObject(messages), "messages must be an object with an entry for each message number");
+  requireThat(isObject(messages), "messages must be an object with an entry for each message number");
   const { first, last } = OWN_MESSAGE_KINDS;
   const builtIn = MESSAGES.slice(0, first);
   const names = new Set(builtIn.flatMap((entry) => entry?.name ?? []));
@@ -107,13 +125,16 @@ function checkMessages(messages: MessageTable): void {
     if (entry === undefined || entry === builtIn[kind]) continue;
     checkEntry(key, entry);
     const taken = builtIn[kind] === undefined ? "" : `, which is taken by ${builtIn[kind].name}`;
-    demand(
+    requireThat(
       Number.isInteger(kind) && kind >= first && kind <= last,
       `the message ${entry.name} has the number ${key}${taken}: choose a number from ${first} to ${last}`,
     );
-    demand(!names.has(entry.name), `the name of message ${kind}, ${entry.name}, is taken: choose another`);
+    requireThat(
+      !names.has(entry.name),
+      `the name of message ${kind}, ${entry.name}, is taken: choose another`,
+    );
     names.add(entry.name);
-    demand(
+    requireThat(
       entry.costsLike === undefined || builtInNames.has(entry.costsLike),
       `${entry.name} costs like "${entry.costsLike}", which is no built-in message: name one such as PrePrepare or PbftCommit`,
     );
@@ -123,15 +144,15 @@ function checkMessages(messages: MessageTable): void {
 function checkEntry(key: string, entry: MessageEntry): void {
   checkMembers(`the entry of message ${key}`, entry, ["write", "read"], ["name"]);
   const { name, roles = [], log = "value" } = entry;
-  demand(
+  requireThat(
     /^[A-Za-z][\w-]{0,39}$/.test(name),
     `the name of message ${key} must be one word of up to 40 letters`,
   );
-  demand(
+  requireThat(
     Array.isArray(roles) && roles.every((role) => ROLES.includes(role)),
     `the roles of ${name} must be a list of any of ${ROLES.join(", ")}`,
   );
-  demand(["value", "proof", "state"].includes(log), `the log of ${name} must be value, proof or state`);
+  requireThat(["value", "proof", "state"].includes(log), `the log of ${name} must be value, proof or state`);
 }
 
 function checkMembers(
@@ -152,6 +173,6 @@ function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
-function demand(condition: boolean, mistake: string): asserts condition {
+function requireThat(condition: boolean, mistake: string): asserts condition {
   if (!condition) throw new ConfigurationError(mistake);
 }

@@ -9,9 +9,11 @@ import { single } from "../ordering/single/single.ts";
 import { checkAgreement, checkDefinition, checkOrderer } from "./check-definition.ts";
 import type { AgreementDefinition, Composition, ProtocolDefinition } from "./definition.ts";
 
-const defined = new WeakSet<object>();
+const definedProtocols = new WeakSet<object>();
 
-const COMPOSE: Readonly<Record<Composition, (agreement: AgreementProtocol) => OrderingProtocol>> = {
+const ORDERING_BY_COMPOSITION: Readonly<
+  Record<Composition, (agreement: AgreementProtocol) => OrderingProtocol>
+> = {
   single,
   dqbft: (agreement) => dqbft({ disseminate: agreement, order: agreement }),
   rcc,
@@ -20,13 +22,13 @@ const COMPOSE: Readonly<Record<Composition, (agreement: AgreementProtocol) => Or
 /** Defines a user's protocol. Throws `ConfigurationError` for a mistake in its name, members or messages. */
 export function defineProtocol<Definition extends ProtocolDefinition>(definition: Definition): Definition {
   checkDefinition(definition);
-  defined.add(definition);
+  definedProtocols.add(definition);
   return definition;
 }
 
 /** Whether {@link defineProtocol} has returned this value. */
 export function isProtocolDefinition(value: unknown): value is ProtocolDefinition {
-  return typeof value === "object" && value !== null && defined.has(value);
+  return typeof value === "object" && value !== null && definedProtocols.has(value);
 }
 
 /**
@@ -43,12 +45,12 @@ export function composeProtocol(definition: ProtocolDefinition, compose?: Compos
   };
   if (definition.agreement === undefined) {
     if (compose === undefined)
-      return { ...common, name, summary, ordering: checked(name, definition.ordering) };
+      return { ...common, name, summary, ordering: withCheckedOrderer(name, definition.ordering) };
     throw new ConfigurationError(
       `${name} is a whole protocol, and only an agreement can be composed: leave out --compose`,
     );
   }
-  const ordering = COMPOSE[compose ?? "single"](agreementOf(definition));
+  const ordering = ORDERING_BY_COMPOSITION[compose ?? "single"](agreementOf(definition));
   if (compose === undefined || compose === "single") return { ...common, name, summary, ordering };
   return {
     ...common,
@@ -79,7 +81,7 @@ export function agreementOf({ name, agreement }: AgreementDefinition): Agreement
   };
 }
 
-function checked(name: string, ordering: Omit<OrderingProtocol, "name">): OrderingProtocol {
+function withCheckedOrderer(name: string, ordering: Omit<OrderingProtocol, "name">): OrderingProtocol {
   const { messages } = ordering;
   return { name, ...ordering, messages, create: (context) => checkOrderer(ordering.create(context)) };
 }

@@ -10,6 +10,7 @@ export const OWN_MESSAGE_KINDS = { first: 192, last: 255 } as const;
 export const COMPOSITIONS = ["single", "dqbft", "rcc"] as const;
 export type Composition = (typeof COMPOSITIONS)[number];
 
+/** The fields that every definition of a user's protocol has, whether of an agreement or of an ordering. */
 interface Common {
   /** Up to 32 small letters, digits and hyphens. Reports, figures and the genesis show this name. */
   readonly name: string;

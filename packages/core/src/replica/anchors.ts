@@ -25,8 +25,10 @@ export interface Coverage {
  * the local checkpoints that no anchor covers yet (dqbft.md 5).
  */
 export class Anchors {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #hash: Hash;
+  /** For each local checkpoint, the orderer's part and its Merkle path to the checkpoint's root. */
   readonly #openings = new Map<SequenceNumber, Opening>();
   #newest: Anchor | null = null;
   /** The last result of {@link takeCoverage} that was not null. */
@@ -64,13 +66,14 @@ export class Anchors {
   /** Turns a proof into the newest anchor, if this replica took that checkpoint and has no newer anchor. */
   onProof(proof: CheckpointProof): void {
     const opening = this.#openings.get(proof.seq);
-    if (opening !== undefined && proof.seq > this.stable) this.#adopt(new Anchor({ proof, ...opening }));
+    if (opening !== undefined && proof.seq > this.stable)
+      this.#adoptAnchor(new Anchor({ proof, ...opening }));
   }
 
   /** Handles an anchor whose certificate is verified. Returns false if its Merkle path is invalid. */
   onAnchor(anchor: Anchor): boolean {
     if (openAnchor(anchor, this.#hash) === null) return false;
-    if (anchor.seq > this.stable) this.#adopt(anchor);
+    if (anchor.seq > this.stable) this.#adoptAnchor(anchor);
     return true;
   }
 
@@ -98,7 +101,7 @@ export class Anchors {
     return this.#lastCoverage;
   }
 
-  #adopt(anchor: Anchor): void {
+  #adoptAnchor(anchor: Anchor): void {
     this.#newest = anchor;
     this.#hasChanged = true;
     this.#port.note(0, anchor);

@@ -133,7 +133,7 @@ export class Checkpointer {
         this.#orphanIds = written;
       },
       isBehind: () => options.nodes.isBehind,
-      collect: (anchor, before) => this.#collect(anchor, before),
+      collect: (anchor, before) => this.#startCollecting(anchor, before),
       install: (anchor, collected) => this.#install(anchor, collected),
     });
   }
@@ -215,7 +215,7 @@ export class Checkpointer {
     const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#forms.restoreTree(seq, pages);
     for (const each of isFlat && this.#forms.isTree(seq) ? [] : older) {
       const form = this.#forms.isTree(each.seq) ? this.#forms.current : this.#forms.flat();
-      this.#snapshots.onSaved(each.seq, form.recall(each, pages));
+      this.#snapshots.onSaved(each.seq, form.olderSnapshot(each, pages));
     }
     this.#snapshots.onSaved(seq, taken.snapshot);
     // The checkpoint at slot 0 is the previous epoch's final state. Its orderer's part is void in this epoch.
@@ -282,12 +282,12 @@ export class Checkpointer {
   settle(): void {
     this.#nodes.check();
     this.#forms.prepare(this.#options.orderer().executed, EARLY_WRITE_BYTES);
-    if (this.#pending === null) this.#forms.current.relieve(EARLY_WRITE_BYTES);
+    if (this.#pending === null) this.#forms.current.writeEarly(EARLY_WRITE_BYTES);
     else this.#hashSlice(SLICE_BYTES);
     for (;;) {
       const coverage = this.#anchors.takeCoverage();
       if (coverage === null) break;
-      this.#retire(this.#options.orderer().stabilise(coverage.anchor, coverage.part));
+      this.#retireLog(this.#options.orderer().stabilise(coverage.anchor, coverage.part));
       this.#options.covered(coverage.seq);
     }
     if (this.#trigger.isUrgent(this.#options.orderer().executed, this.#anchors.newest))
@@ -344,7 +344,7 @@ export class Checkpointer {
   }
 
   /** Prepares to fetch an anchor's state. The local form is not switched yet, as execution continues. */
-  #collect(anchor: Anchor, before: Collecting | null): Collecting {
+  #startCollecting(anchor: Anchor, before: Collecting | null): Collecting {
     const root = this.#forms.current instanceof TreeForm ? this.#forms.current.saved : null;
     if (before === null) this.#base = { seq: this.#checkpoint.seq, root };
     const own = this.#base?.root ?? null;
@@ -368,18 +368,18 @@ export class Checkpointer {
   #install(anchor: Anchor, collected: Collecting): void {
     const { seq, proof, part } = anchor;
     this.#pending = null;
-    const taken = this.#replace(anchor, collected);
+    const taken = this.#installState(anchor, collected);
     invariant(taken.root === proof.root, `the state installed at slot ${seq} is not the certified one`);
     this.#options.history?.onInstalled(seq);
     this.#save(seq, taken, true);
     this.#trigger.onInstalled();
     this.#options.installed(seq);
     this.#anchors.onTaken(seq, { part, ...taken.opening }, proof);
-    this.#retire(this.#options.orderer().stabilise(anchor, null));
+    this.#retireLog(this.#options.orderer().stabilise(anchor, null));
     this.#checkpoints.onInstalled(proof);
   }
 
-  #replace(anchor: Anchor, collected: Collecting): TakenState {
+  #installState(anchor: Anchor, collected: Collecting): TakenState {
     try {
       return this.#forms.of(anchor).install(anchor, collected);
     } catch (error) {
@@ -389,7 +389,7 @@ export class Checkpointer {
     }
   }
 
-  #retire(watermarks: readonly Watermark[]): void {
+  #retireLog(watermarks: readonly Watermark[]): void {
     if (watermarks.length > 0) this.#options.push({ type: "retire", watermarks });
   }
 }

@@ -15,7 +15,9 @@ const COLLECTOR_DISTANCE = 0.5;
 export interface CheckpointsOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   /**
    * Shares of peers are kept only for checkpoints at most this many slots above the newest local checkpoint.
@@ -29,6 +31,7 @@ export interface CheckpointsOptions {
   readonly proven: (proof: CheckpointProof) => void;
 }
 
+/** A checkpoint that is not proven yet, with the signature shares collected for it. */
 class Checkpoint {
   readonly shares: ShareCollection = new ShareCollection();
   /** The digest of the local state at this checkpoint; null until this replica has taken the checkpoint. */
@@ -44,6 +47,7 @@ export class Checkpoints {
   readonly #options: CheckpointsOptions;
   readonly #pending = new Map<SequenceNumber, Checkpoint>();
   #newestTaken: SequenceNumber = 0;
+  /** The slot of the newest local checkpoint that a proof covers. */
   #settled: SequenceNumber = 0;
   /**
    * Collectors that produced no proof in time and have sent no share since. A share that goes to such a
@@ -56,11 +60,11 @@ export class Checkpoints {
   /**
    * Difference between the ids of consecutive collectors, chosen so that the rotation reaches every replica.
    */
-  readonly #stride: number;
+  readonly #collectorStride: number;
 
   constructor(options: CheckpointsOptions) {
     this.#options = options;
-    this.#stride = strideOf(options.faults.n, COLLECTOR_DISTANCE);
+    this.#collectorStride = strideOf(options.faults.n, COLLECTOR_DISTANCE);
   }
 
   /** The newest stable checkpoint known here. */
@@ -79,10 +83,10 @@ export class Checkpoints {
   }
 
   onTaken(seq: SequenceNumber, root: Digest): void {
-    const checkpoint = this.#obtain(seq);
+    const checkpoint = this.#findOrCreate(seq);
     checkpoint.root = root;
     this.#newestTaken = seq;
-    if (this.#proof !== null && this.#proof.seq >= seq) return this.#settle(this.#proof);
+    if (this.#proof !== null && this.#proof.seq >= seq) return this.#discardCovered(this.#proof);
     const claim = checkpointClaim(this.#options.faults, { seq, root });
     this.#options.jobs.certify(claim, (result) => {
       if (result.type !== "certified") return;
@@ -102,7 +106,7 @@ export class Checkpoints {
       return;
     }
     if (message.seq > this.#newestTaken + window) return port.report(from, Misbehaviour.OutsideWatermarks);
-    const checkpoint = this.#obtain(message.seq);
+    const checkpoint = this.#findOrCreate(message.seq);
     if (checkpoint.root !== null && checkpoint.root !== message.root)
       port.report(from, Misbehaviour.OtherState);
     checkpoint.shares.add(from, message.root, message.share);
@@ -113,7 +117,7 @@ export class Checkpoints {
   onCheckpointProof(message: CheckpointProof): void {
     if (this.#proof !== null && message.seq <= this.#proof.seq) return;
     this.#proof = message;
-    this.#settle(message);
+    this.#discardCovered(message);
     this.#options.proven(message);
   }
 
@@ -160,7 +164,10 @@ export class Checkpoints {
    */
   #sendShare(seq: SequenceNumber, checkpoint: Checkpoint): void {
     const { self, faults, port, unheard } = this.#options;
-    invariant(checkpoint.root !== null && checkpoint.share !== null, "a share of ours");
+    invariant(
+      checkpoint.root !== null && checkpoint.share !== null,
+      "this replica must have signed a share for the checkpoint",
+    );
     const message = new CheckpointSig({ seq, root: checkpoint.root, share: checkpoint.share });
     const { collectors } = checkpoint;
     if (collectors.length > faults.f) return port.broadcast(message);
@@ -191,7 +198,7 @@ export class Checkpoints {
   #collectorsOf(seq: SequenceNumber): readonly ReplicaId[] {
     const { faults, period } = this.#options;
     const count = Math.floor(seq / period);
-    return Array.from({ length: faults.n }, (_, rank) => ((count + rank) * this.#stride) % faults.n);
+    return Array.from({ length: faults.n }, (_, rank) => ((count + rank) * this.#collectorStride) % faults.n);
   }
 
   #combine(seq: SequenceNumber, checkpoint: Checkpoint): void {
@@ -215,7 +222,7 @@ export class Checkpoints {
   }
 
   /** Discards the pending checkpoints that the proof covers, up to the newest one taken locally. */
-  #settle(proof: CheckpointProof): void {
+  #discardCovered(proof: CheckpointProof): void {
     const own = this.#pending.get(proof.seq)?.root ?? proof.root;
     invariant(own === proof.root, `our state at slot ${proof.seq} differs from the proven one`);
     const covered = Math.min(proof.seq, this.#newestTaken);
@@ -229,7 +236,7 @@ export class Checkpoints {
     this.#settled = newest;
   }
 
-  #obtain(seq: SequenceNumber): Checkpoint {
+  #findOrCreate(seq: SequenceNumber): Checkpoint {
     let checkpoint = this.#pending.get(seq);
     if (checkpoint === undefined) {
       checkpoint = new Checkpoint();

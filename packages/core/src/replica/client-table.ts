@@ -48,7 +48,7 @@ export class ClientTable implements PagedState {
   readonly #repliesMax: number;
   readonly #keptReplies: KeptReplies;
   #size = 0;
-  #floor = 0;
+  #timestampFloor = 0;
   /** Clients whose clocks are behind continue above this timestamp, so that the floor does not overtake their requests. */
   #advisedTimestamp = 0;
 
@@ -70,7 +70,7 @@ export class ClientTable implements PagedState {
 
   /** The highest timestamp that is used up for this client: only requests with a higher timestamp execute. */
   last(client: Digest): number {
-    return Math.max(this.#find(client)?.last ?? 0, this.#floor);
+    return Math.max(this.#find(client)?.last ?? 0, this.#timestampFloor);
   }
 
   /** The timestamp above which the client should sign its next request or assignment. */
@@ -110,7 +110,7 @@ export class ClientTable implements PagedState {
    * not be signed again.
    */
   hasExpired(client: Digest, timestamp: number): boolean {
-    return timestamp <= this.#floor || timestamp === this.#find(client)?.last;
+    return timestamp <= this.#timestampFloor || timestamp === this.#find(client)?.last;
   }
 
   /** Evicts clients if the table holds more than `clientsMax`. Returns the evicted clients whose coordinator changes by that. */
@@ -129,7 +129,7 @@ export class ClientTable implements PagedState {
       (client) => this.coordinator(client) !== defaultCoordinatorOf(client, this.#n),
     );
     for (const client of evicted) this.#remove(client);
-    this.#floor = Math.max(this.#floor, floor);
+    this.#timestampFloor = Math.max(this.#timestampFloor, floor);
     this.#advisedTimestamp = Math.max(this.#advisedTimestamp, advised);
     this.#dirtyPages.add(0);
     return moved;
@@ -179,7 +179,7 @@ export class ClientTable implements PagedState {
   /** Applies an assignment. Returns false and changes nothing if its nonce is stale. */
   assign(client: Digest, coordinator: ReplicaId, nonce: number): boolean {
     if (nonce <= this.nonce(client)) return false;
-    if (nonce <= this.#floor) return false;
+    if (nonce <= this.#timestampFloor) return false;
     const record = this.#recordFor(client);
     record.coordinator = coordinator;
     record.nonce = nonce;
@@ -212,9 +212,9 @@ export class ClientTable implements PagedState {
 
   /** The floor and the advised timestamp; null until the first eviction, so that a table without evictions keeps its digest. */
   floorRecord(): Uint8Array | null {
-    return this.#floor === 0
+    return this.#timestampFloor === 0
       ? null
-      : new Writer(FLOOR_BYTES).u48(this.#floor).u48(this.#advisedTimestamp).finish();
+      : new Writer(FLOOR_BYTES).u48(this.#timestampFloor).u48(this.#advisedTimestamp).finish();
   }
 
   /** Replaces the whole table by the clients' records and the floor's record, if there is one. Throws {@link DecodeError}. */
@@ -261,7 +261,7 @@ export class ClientTable implements PagedState {
 
   #loadFloor(record: Uint8Array = new Uint8Array(FLOOR_BYTES)): void {
     const input = new Reader(record);
-    this.#floor = input.u48();
+    this.#timestampFloor = input.u48();
     this.#advisedTimestamp = input.u48();
   }
 

@@ -15,7 +15,9 @@ import type { LateProofs } from "./late-proofs.ts";
 export interface ExecutionProofsOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   /** Shares of peers are kept only for slots at most this far above the last executed slot. */
   readonly window: number;
@@ -111,8 +113,8 @@ export class ExecutionProofs {
    * collector.
    */
   onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NO_REQUESTS): void {
-    const entry = this.#obtain(delivery.seq, delivery.entry);
-    this.#release(entry);
+    const entry = this.#findOrCreateEntry(delivery.seq, delivery.entry);
+    this.#releaseCreatorQuota(entry);
     entry.waiting = waiting;
     this.#executed = delivery.seq - 1; // Later entries of this slot may not have executed yet.
     entry.execution = execution;
@@ -176,7 +178,7 @@ export class ExecutionProofs {
       if (Math.floor(key / ENTRIES) > seq) continue;
       if (entry.execution !== null && entry.proof === null) this.#unprovenCount -= 1;
       entry.execution = null; // A running job may still refer to the entry.
-      this.#release(entry);
+      this.#releaseCreatorQuota(entry);
       this.#entries.delete(key);
     }
   }
@@ -223,7 +225,7 @@ export class ExecutionProofs {
       if (result.aggregate === null) return this.#combine(entry, seq, index);
       const proof = new ExecProof({ seq, entry: index, root, aggregate: result.aggregate });
       entry.isCombinedHere = true;
-      this.#settle(entry, proof);
+      this.#storeProof(entry, proof);
       port.broadcast(proof);
       this.#options.proven(proof, answered);
     });
@@ -246,10 +248,10 @@ export class ExecutionProofs {
       return this.#options.port.report(from, Misbehaviour.WrongResult);
     }
     if (entry.waiting.length > 0) this.#options.relay(proof, entry.waiting);
-    this.#settle(entry, proof);
+    this.#storeProof(entry, proof);
   }
 
-  #settle(entry: Entry, proof: ExecProof): void {
+  #storeProof(entry: Entry, proof: ExecProof): void {
     entry.proof = proof;
     if (entry.execution === null) return;
     this.#unprovenCount -= 1;
@@ -270,18 +272,18 @@ export class ExecutionProofs {
     const created = this.#createdByPeer.get(from) ?? 0;
     if (seq <= this.#executed || created >= CREATED_PER_PEER_MAX) return null;
     this.#createdByPeer.set(from, created + 1);
-    const entry = this.#obtain(seq, index);
+    const entry = this.#findOrCreateEntry(seq, index);
     entry.creator = from;
     return entry;
   }
 
-  #release(entry: Entry): void {
+  #releaseCreatorQuota(entry: Entry): void {
     if (entry.creator === null) return;
     this.#createdByPeer.set(entry.creator, (this.#createdByPeer.get(entry.creator) ?? 0) - 1);
     entry.creator = null;
   }
 
-  #obtain(seq: SequenceNumber, index: number): Entry {
+  #findOrCreateEntry(seq: SequenceNumber, index: number): Entry {
     const key = seq * ENTRIES + index;
     let entry = this.#entries.get(key);
     if (entry === undefined) {

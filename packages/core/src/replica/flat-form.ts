@@ -27,25 +27,25 @@ export class FlatForm implements StateForm {
 
   /** Hashes all changed pages synchronously. */
   take(part: Uint8Array): Taking {
-    const taken = this.#taken(this.#state.seal(part));
+    const taken = this.#takenState(this.#state.seal(part));
     return { advance: () => taken };
   }
 
-  relieve(): void {
+  writeEarly(): void {
     // This form does no work ahead of a checkpoint.
   }
 
   restore(pages: readonly Uint8Array[]): RestoredState {
     const part = this.#state.load(pages);
-    return { part, taken: this.#taken(this.#state.seal(part)) };
+    return { part, taken: this.#takenState(this.#state.seal(part)) };
   }
 
-  recall(older: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot {
+  olderSnapshot(older: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot {
     const leaves: Digest[] = [];
     let shape: Uint8Array = new Uint8Array(0);
     for (const changed of older.pages) {
       const bytes = changed ?? newest[leaves.length];
-      invariant(bytes !== undefined, "a page that the newest checkpoint has");
+      invariant(bytes !== undefined, "an unchanged page must exist in the newest checkpoint");
       if (leaves.length === SHAPE_PAGE) shape = bytes;
       leaves.push(pageLeaf(leaves.length, bytes, this.#hash));
     }
@@ -57,11 +57,11 @@ export class FlatForm implements StateForm {
   }
 
   install(_anchor: Anchor, collected: Collecting): TakenState {
-    invariant(collected instanceof FlatCollecting, "a state in numbered pages");
-    return this.#taken(this.#state.replace(collected.pages()));
+    invariant(collected instanceof FlatCollecting, "the collected state must consist of numbered pages");
+    return this.#takenState(this.#state.replace(collected.pages()));
   }
 
-  #taken(seal: Seal): TakenState {
+  #takenState(seal: Seal): TakenState {
     const { root, pageCount, path, pages } = seal;
     const snapshot = new FlatSnapshot(seal, this.#hash);
     return { root, opening: { pageCount, path }, saved: { pages, pageCount }, snapshot };

@@ -57,7 +57,7 @@ export class KeptReplies {
   readonly #bytesMax: number;
   /** The kept replies in the order of execution. */
   #queue: QueueEntry[] = [];
-  #head = 0;
+  #queueHead = 0;
   readonly #entryByReply = new Map<KeptReply, QueueEntry>();
   #bytes = 0;
 
@@ -94,16 +94,16 @@ export class KeptReplies {
     this.#bytes -= bytesOf(reply);
     if (this.#queue.length <= 2 * this.#entryByReply.size + DEAD_ENTRIES_MAX) return;
     this.#queue = this.#queue.filter((each) => each.reply !== null);
-    this.#head = 0;
+    this.#queueHead = 0;
   }
 
   /**
    * Removes and returns the oldest reply if the size limit is exceeded. The newest reply is never removed.
    */
   takeExcess(): ClientReply | null {
-    while (this.#bytes > this.#bytesMax && this.#head < this.#queue.length - 1) {
-      const { client, reply } = this.#queue[this.#head] as QueueEntry;
-      this.#head += 1;
+    while (this.#bytes > this.#bytesMax && this.#queueHead < this.#queue.length - 1) {
+      const { client, reply } = this.#queue[this.#queueHead] as QueueEntry;
+      this.#queueHead += 1;
       if (reply === null) continue;
       this.forget(reply);
       return { client, reply };
@@ -116,7 +116,7 @@ export class KeptReplies {
     this.#entryByReply.clear();
     this.#bytes = 0;
     this.#queue = [];
-    this.#head = 0;
+    this.#queueHead = 0;
     for (const { client, reply } of [...kept].sort(inOrderOfExecution)) this.add(client, reply);
   }
 }

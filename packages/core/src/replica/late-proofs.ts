@@ -23,7 +23,9 @@ export const LATE_PROOFS_MAX = 256;
 export interface LateProofsOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly hash: Hash;
   /** Called to send the proof, with their replies, to the clients of the waiting requests. */
@@ -49,8 +51,8 @@ interface LateProof {
 export class LateProofs {
   readonly #options: LateProofsOptions;
   readonly #proofs = new BoundedMap<string, LateProof>(LATE_PROOFS_MAX);
-  #budget = LATE_PROOFS_MAX;
-  #isUsed = false;
+  #remainingProofs = LATE_PROOFS_MAX;
+  #hasStartedAnyProof = false;
 
   constructor(options: LateProofsOptions) {
     this.#options = options;
@@ -58,15 +60,15 @@ export class LateProofs {
 
   /** Resets the budget at the start of a status period. */
   renew(): void {
-    this.#budget = LATE_PROOFS_MAX;
+    this.#remainingProofs = LATE_PROOFS_MAX;
   }
 
   ask(client: Digest, kept: KeptReply): void {
-    if (this.#budget === 0) return;
+    if (this.#remainingProofs === 0) return;
 
-    this.#budget -= 1;
+    this.#remainingProofs -= 1;
     const { timestamp } = kept;
-    const late = this.#proofs.get(keyOf(kept)) ?? this.#begin(client, kept);
+    const late = this.#proofs.get(keyOf(kept)) ?? this.#beginProof(client, kept);
     const request = { client, timestamp, reply: null };
     // The share is sent again, because a peer drops shares for an entry until the client has asked that peer
     // too.
@@ -76,11 +78,11 @@ export class LateProofs {
   }
 
   onExecSig(from: ReplicaId, message: ExecSig): void {
-    const late = this.#isUsed ? this.#proofs.get(keyOf(message)) : undefined;
+    const late = this.#hasStartedAnyProof ? this.#proofs.get(keyOf(message)) : undefined;
     if (late?.shares.add(from, message.root, message.share) === true) this.#combine(late);
   }
 
-  #begin(client: Digest, kept: KeptReply): LateProof {
+  #beginProof(client: Digest, kept: KeptReply): LateProof {
     const { self, hash, jobs, port } = this.#options;
     const { seq, entry, timestamp, results, path } = kept;
     const leaf = requestLeaf({ client, timestamp }, results, hash);
@@ -94,7 +96,7 @@ export class LateProofs {
       proof: null,
     };
     this.#proofs.set(keyOf(kept), late);
-    this.#isUsed = true;
+    this.#hasStartedAnyProof = true;
     jobs.certify(claim, (result) => {
       if (result.type !== "certified") return;
       late.own = new ExecSig({ seq, entry, root, share: result.share });

@@ -134,7 +134,7 @@ export class Membership implements Members, PagedState {
     if (!this.admits(admission, key, seq)) return false;
     this.#executedRoster = this.#executedRoster.admit(admission.replica, admission.subsystem, seq);
     this.#dirty = true;
-    this.#learn(this.#executedRoster);
+    this.#adoptRoster(this.#executedRoster);
     return true;
   }
 
@@ -163,11 +163,11 @@ export class Membership implements Members, PagedState {
     if (page === undefined || pages.length !== 1) throw new DecodeError("a roster of another shape");
     this.#executedRoster = decodeRoster(page);
     this.#dirty = true;
-    this.#learn(this.#executedRoster);
+    this.#adoptRoster(this.#executedRoster);
   }
 
   /** Adopts a newer roster, and persists it before any message certified in the new configuration is sent. */
-  #learn(roster: Roster): void {
+  #adoptRoster(roster: Roster): void {
     if (roster.configuration <= this.configuration) return;
     this.#newestRoster = roster;
     this.#options.push({ type: "persist", record: { instance: ROOT, seq: 0, message: roster } });
@@ -194,8 +194,10 @@ export class Membership implements Members, PagedState {
    * Whether a known identity already uses one of these keys. Keys must be unique across replicas and boots.
    */
   #isUsed(subsystem: SubsystemIdentity): boolean {
-    const genesis: readonly Keys[] = this.#options.identities?.genesis ?? [];
-    const admitted: readonly Keys[] = this.#executedRoster.members.flatMap(({ identities }) => identities);
+    const genesis: readonly SubsystemKeys[] = this.#options.identities?.genesis ?? [];
+    const admitted: readonly SubsystemKeys[] = this.#executedRoster.members.flatMap(
+      ({ identities }) => identities,
+    );
     return [...genesis, ...admitted].some(
       (keys) =>
         sameBytes(keys.identityKey, subsystem.identityKey) || sameBytes(keys.shareKey, subsystem.shareKey),
@@ -203,7 +205,7 @@ export class Membership implements Members, PagedState {
   }
 }
 
-type Keys = Pick<SubsystemIdentity, "identityKey" | "shareKey">;
+type SubsystemKeys = Pick<SubsystemIdentity, "identityKey" | "shareKey">;
 
 function backOff(admissions: number): number {
   return BACK_OFF_SLOTS * 2 ** Math.min(admissions - 1, BACK_OFF_DOUBLINGS_MAX);

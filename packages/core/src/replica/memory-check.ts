@@ -43,13 +43,14 @@ export class MemoryCheck implements Outbox {
   readonly #self: ReplicaId;
   readonly #faults: FaultModel;
   readonly #outbox: Outbox;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   /**
    * Whether data of earlier runs is lost and peers may still know a later milestone. The flag is persisted.
    */
   #isDataLost: boolean;
   /** The newest known milestone of each replica. */
-  readonly #newest: number[];
+  readonly #newestMilestones: number[];
   /** For each peer, the newest milestone of this replica that the peer has reported. */
   readonly #reportedByPeer = new Map<ReplicaId, number>();
   /**
@@ -75,7 +76,7 @@ export class MemoryCheck implements Outbox {
     this.#outbox = outbox;
     this.#port = new Port(outbox, ROOT);
     this.#isDataLost = origin.lost;
-    this.#newest = Array.from({ length: faults.n }, () => 0);
+    this.#newestMilestones = Array.from({ length: faults.n }, () => 0);
     this.#statuses = hasFeature(parameters, "milestones") ? null : new Map();
   }
 
@@ -98,7 +99,7 @@ export class MemoryCheck implements Outbox {
   /** Restores the milestones from this replica's log. */
   recover({ asks, newest }: Milestones): void {
     this.#isDataLost ||= asks;
-    for (const [replica, milestone] of newest.entries()) this.#learn(replica, milestone);
+    for (const [replica, milestone] of newest.entries()) this.#recordMilestone(replica, milestone);
     this.#isDirty = false;
   }
 
@@ -110,7 +111,7 @@ export class MemoryCheck implements Outbox {
   }
 
   announce(): void {
-    this.#port.broadcast(this.#message(this.#withheldEffects !== null));
+    this.#port.broadcast(this.#milestonesMessage(this.#withheldEffects !== null));
   }
 
   /**
@@ -121,7 +122,7 @@ export class MemoryCheck implements Outbox {
     if (this.#hasSignedSinceMilestone) this.#setMilestone();
     if (this.#isDirty) this.#save();
     const hasQuorum = this.#confirmingPeers() >= this.#faults.quorumBeside(1);
-    if (hasQuorum && this.#hadQuorum && !this.#isOldCopy) this.#release();
+    if (hasQuorum && this.#hadQuorum && !this.#isOldCopy) this.#releaseWithheldEffects();
     this.#hadQuorum = hasQuorum;
   }
 
@@ -134,29 +135,29 @@ export class MemoryCheck implements Outbox {
 
   onMilestones(from: ReplicaId, { asks, newest }: Milestones): void {
     if (newest.length !== this.#faults.n) return this.#port.report(from, Misbehaviour.BadValue);
-    this.#learn(from, newest[from] ?? 0);
+    this.#recordMilestone(from, newest[from] ?? 0);
     this.#statuses?.delete(from);
     this.#reportedByPeer.set(from, newest[this.#self] ?? 0);
     this.#evaluateReports();
-    if (asks) this.#port.send(from, this.#message(false));
+    if (asks) this.#port.send(from, this.#milestonesMessage(false));
   }
 
   #evaluateReports(): void {
     const { n, oneCorrect, available } = this.#faults;
     const confirmed = this.#laterReports().sort((a, b) => b - a)[oneCorrect - 1];
     if (confirmed !== undefined && !this.#isDataLost) return this.#refuse();
-    if (confirmed !== undefined) this.#learn(this.#self, confirmed);
+    if (confirmed !== undefined) this.#recordMilestone(this.#self, confirmed);
     // Counting this replica, all but f replicas know no later milestone, so f + 1 peers can never report one.
     if (this.#isDataLost && this.#reportedByPeer.size - this.#laterReports().length + 1 >= available) {
       this.#isDataLost = false;
       this.#isDirty = true;
     }
-    if (this.#confirmingPeers() >= Math.min(oneCorrect, n - 1)) this.#release();
+    if (this.#confirmingPeers() >= Math.min(oneCorrect, n - 1)) this.#releaseWithheldEffects();
   }
 
   /** The milestones of this replica, as reported by peers, that are later than its own newest milestone. */
   #laterReports(): number[] {
-    const own = this.#newest[this.#self] ?? 0;
+    const own = this.#newestMilestones[this.#self] ?? 0;
     return [...this.#reportedByPeer.values()].filter((milestone) => milestone > own);
   }
 
@@ -176,7 +177,7 @@ export class MemoryCheck implements Outbox {
     this.#port.report(this.#self, Misbehaviour.OldMemory);
   }
 
-  #release(): void {
+  #releaseWithheldEffects(): void {
     const withheld = this.#withheldEffects ?? [];
     this.#withheldEffects = null;
     for (const effect of withheld) this.push(effect);
@@ -192,22 +193,22 @@ export class MemoryCheck implements Outbox {
 
   #setMilestone(): void {
     this.#hasSignedSinceMilestone = false;
-    this.#learn(this.#self, (this.#newest[this.#self] ?? 0) + 1);
+    this.#recordMilestone(this.#self, (this.#newestMilestones[this.#self] ?? 0) + 1);
   }
 
-  #learn(replica: ReplicaId, milestone: number): void {
-    if (milestone <= (this.#newest[replica] ?? 0)) return;
-    this.#newest[replica] = milestone;
+  #recordMilestone(replica: ReplicaId, milestone: number): void {
+    if (milestone <= (this.#newestMilestones[replica] ?? 0)) return;
+    this.#newestMilestones[replica] = milestone;
     this.#isDirty = true;
   }
 
   /** Persists the milestones before any later message is sent. */
   #save(): void {
     this.#isDirty = false;
-    this.#port.persist(0, this.#message(this.#isDataLost));
+    this.#port.persist(0, this.#milestonesMessage(this.#isDataLost));
   }
 
-  #message(asks: boolean): Milestones {
-    return new Milestones(asks, [...this.#newest]);
+  #milestonesMessage(asks: boolean): Milestones {
+    return new Milestones(asks, [...this.#newestMilestones]);
   }
 }

@@ -11,7 +11,9 @@ import type { Identities, Membership } from "./membership.ts";
 export interface ReadmissionOptions {
   readonly self: ReplicaId;
   readonly hash: Hash;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly clients: ClientTable;
   readonly members: Membership;

@@ -48,7 +48,7 @@ import { ClockReader, TIME_TIMER } from "./time/clock-reader.ts";
 
 export { type ReplicaOptions, type ReplicaStatus, STATUS_TIMER };
 
-type Common = "self" | "faults" | "hash" | "port" | "jobs" | "unheard";
+type CommonOptionName = "self" | "faults" | "hash" | "port" | "jobs" | "unheard";
 
 /**
  * A replica as a pure state machine: events enter one at a time by methods, effects leave by the outbox. A
@@ -59,8 +59,10 @@ export class Replica {
   /** Serves the certified reads of clients. */
   readonly reads: CertifiedReads;
   readonly #options: ReplicaOptions;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #orderer: Orderer;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly #jobs: Jobs;
   readonly #memory: MemoryCheck | null;
   readonly #state: ExecutionState;
@@ -80,7 +82,7 @@ export class Replica {
   /** Recovered log records, buffered until `start`, when the newest anchor is known. */
   readonly #recovered: LogRecord[] = [];
   #helpTimerSet = false;
-  #transfers = 0;
+  #transferCount = 0;
 
   constructor(given: ReplicaOptions) {
     const { self, faults, parameters, hash, memory: origin, identities = null } = given;
@@ -90,7 +92,7 @@ export class Replica {
     this.#options = options;
     this.#port = new Port(options.outbox, ROOT);
     this.#jobs = new Jobs(this.#port);
-    const state = createExecutionState({ ...options, ...this.#hooks() });
+    const state = createExecutionState({ ...options, ...this.#stateHooks() });
     this.#state = state;
     const { clients, roster: members, members: epoch, executor, time } = state;
     this.#epoch = epoch;
@@ -110,7 +112,7 @@ export class Replica {
     this.#checkpointer = checkpointer;
     const handler: RequestHandler = new RequestHandler({
       ...{ self, orderer, parameters, clients, executor, time, epoch, port: this.#port, proofs },
-      reply: (reply) => this.#push({ type: "reply", reply }),
+      reply: (reply) => this.#pushEffect({ type: "reply", reply }),
     });
     this.#handler = handler;
     const isBehind = (): boolean => checkpointer.behind;
@@ -128,7 +130,7 @@ export class Replica {
     this.#epochs = new Epochs({
       ...{ ...common, epoch, checkpointer, handler, hostKeys: given.hostKeys },
       awaitsProofs: () => proofs.waiting,
-      tell: (news) => this.#push({ type: "epoch", news }),
+      tell: (news) => this.#pushEffect({ type: "epoch", news }),
     });
     this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads };
@@ -184,6 +186,7 @@ export class Replica {
     this.#pump();
   }
 
+  /** Called by the driver when a timer of the replica or of one of its instances has expired. */
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance !== ROOT) this.#orderer.expire(instance, timer);
     else this.#onTimer(timer);
@@ -263,7 +266,7 @@ export class Replica {
       lag: this.#memory?.withholds === true ? null : this.#status.lag,
       peers: this.#status.peers,
       transfer: this.#checkpointer.transfer,
-      transfers: this.#transfers,
+      transfers: this.#transferCount,
       configuration: this.#state.roster.executed,
       admittedWith: Number.isFinite(this.#state.roster.ownSince) ? this.#state.roster.ownSince : null,
       time: this.#clock.status,
@@ -272,7 +275,7 @@ export class Replica {
     };
   }
 
-  #createCheckpointer(common: Pick<CheckpointerOptions, Common>, { nodes }: Outbox): Checkpointer {
+  #createCheckpointer(common: Pick<CheckpointerOptions, CommonOptionName>, { nodes }: Outbox): Checkpointer {
     const { parameters } = this.#options;
     const epoch = this.#epoch;
     return new Checkpointer({
@@ -280,16 +283,16 @@ export class Replica {
       ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...this.#state, ...common },
       orderer: () => this.#orderer,
       finalSeq: () => (epoch.finalSlot ?? Number.POSITIVE_INFINITY) - epoch.slotsBefore,
-      push: (effect) => this.#push(effect),
+      push: (effect) => this.#pushEffect(effect),
       covered: (seq) => this.#proofs.retire(epoch.slotsBefore + seq - parameters.checkpointPeriod),
       installed: (seq) => this.#onInstalled(epoch.slotsBefore + seq),
     });
   }
 
-  #hooks(): StateHooks {
+  #stateHooks(): StateHooks {
     return {
       isPartitioned: () => this.#orderer.routing.partitioned,
-      push: (effect) => this.#push(effect),
+      push: (effect) => this.#pushEffect(effect),
       evicted: (moved) => this.#handler.onEvicted(moved),
       taken: (client, timestamp) => this.#handler.onTaken(client, timestamp),
     };
@@ -342,7 +345,7 @@ export class Replica {
    * table.
    */
   #onInstalled(seq: SequenceNumber): void {
-    this.#transfers += 1;
+    this.#transferCount += 1;
     this.#proofs.retire(seq);
     this.#proofs.startFrom(seq);
     this.#handler.onInstalled();
@@ -368,7 +371,7 @@ export class Replica {
     else if (timer === TAKING_TIMER) this.#checkpointer.proceed();
     else if (timer === READ_TIMER) this.reads.tick();
     else if (timer === TIME_TIMER) this.#clock.tick();
-    else this.#pacer.expire();
+    else this.#pacer.onTimer();
   }
 
   /**
@@ -386,7 +389,7 @@ export class Replica {
     this.#port.setTimer(HELP_TIMER, this.#options.parameters.pullDelay);
   }
 
-  #push(effect: Effect): void {
+  #pushEffect(effect: Effect): void {
     this.#options.outbox.push(effect);
   }
 }

@@ -61,11 +61,11 @@ export class ReplicatedState {
     const { pageCount } = this;
     this.#leaves.length = Math.min(this.#leaves.length, pageCount);
     this.#lengths.length = pageCount;
-    for (const { index, bytes } of pages) this.#note(index, bytes);
+    for (const { index, bytes } of pages) this.#recordPage(index, bytes);
     this.#lengths[SHAPE_PAGE] = shapeBytes(pageCount);
     const shape = encodeShape(this.#lengths);
     const before = this.#leaves[SHAPE_PAGE];
-    this.#note(SHAPE_PAGE, shape);
+    this.#recordPage(SHAPE_PAGE, shape);
     if (this.#leaves[SHAPE_PAGE] !== before) pages.splice(1, 0, { index: SHAPE_PAGE, bytes: shape });
     invariant(this.#leaves.length === pageCount, "every new page is dirty");
     const tree = new MerkleTree(this.#leaves, this.#hash);
@@ -116,7 +116,7 @@ export class ReplicatedState {
     return pages;
   }
 
-  #note(index: number, bytes: Uint8Array): void {
+  #recordPage(index: number, bytes: Uint8Array): void {
     this.#leaves[index] = pageLeaf(index, bytes, this.#hash);
     this.#lengths[index] = bytes.length;
   }

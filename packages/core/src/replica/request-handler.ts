@@ -26,6 +26,7 @@ const FORWARD_AT_ONCE_BYTES_MAX = 8_388_608;
 export interface RequestHandlerOptions {
   readonly self: ReplicaId;
   readonly orderer: Pick<Orderer, "routing" | "executed">;
+  /** The outlet for effects: asks the driver to send messages and report faulty peers. */
   readonly port: Pick<Port, "send" | "report">;
   readonly parameters: Parameters;
   readonly clients: ClientTable;

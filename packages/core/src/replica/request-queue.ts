@@ -20,10 +20,10 @@ export class RequestQueue {
    * Requests of other coordinators' clients, oldest first, kept in case the client is assigned to this
    * replica. They are evicted first when space runs out.
    */
-  readonly #parked = new Set<Request>();
+  readonly #parkedRequests = new Set<Request>();
   #parkedBytes = 0;
   /** All queued, parked and proposed requests, by client and timestamp. */
-  readonly #held = new Map<Digest, Map<number, Request>>();
+  readonly #heldRequests = new Map<Digest, Map<number, Request>>();
 
   constructor(limits: IntakeLimits) {
     this.#limits = limits;
@@ -53,7 +53,7 @@ export class RequestQueue {
    * limit is reached.
    */
   add(request: Request, ours: boolean): "taken" | "known" | "busy" {
-    const ofClient = this.#held.get(request.client);
+    const ofClient = this.#heldRequests.get(request.client);
     if (ofClient?.has(request.timestamp) === true) return "known";
     if ((ofClient?.size ?? 0) >= this.#limits.pipeline) return "busy";
     if (this.#heldBytes - this.#parkedBytes + request.bytes.length > this.#limits.bytesMax) return "busy";
@@ -90,7 +90,7 @@ export class RequestQueue {
 
   /** Forgets a client's requests up to the timestamp, which have executed or never will. */
   settle(client: Digest, timestamp: number): void {
-    const ofClient = this.#held.get(client);
+    const ofClient = this.#heldRequests.get(client);
     if (ofClient === undefined) return;
     for (const [held, request] of ofClient) {
       if (held > timestamp) continue;
@@ -100,13 +100,15 @@ export class RequestQueue {
 
   /** Calls {@link settle} for every client, with the timestamp that `last` returns. */
   settleAll(last: (client: Digest) => number): void {
-    for (const client of [...this.#held.keys()]) this.settle(client, last(client));
+    for (const client of [...this.#heldRequests.keys()]) this.settle(client, last(client));
   }
 
   /** Queues the held requests of a client that was assigned to this replica, in timestamp order. */
   adopt(client: Digest): void {
     const queued = new Set(this.#queue);
-    const held = [...(this.#held.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
+    const held = [...(this.#heldRequests.get(client)?.values() ?? [])].sort(
+      (a, b) => a.timestamp - b.timestamp,
+    );
     for (const request of held) {
       if (queued.has(request)) continue;
       this.#unpark(request);
@@ -115,21 +117,21 @@ export class RequestQueue {
   }
 
   has(client: Digest, timestamp: number): boolean {
-    return this.#held.get(client)?.has(timestamp) === true;
+    return this.#heldRequests.get(client)?.has(timestamp) === true;
   }
 
   /** The held requests of a client, in timestamp order. */
   of(client: Digest): readonly Request[] {
-    return [...(this.#held.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
+    return [...(this.#heldRequests.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
   }
 
   /** Queues the parked requests of the clients that are now `ours`, in timestamp order for each client. */
   adoptParked(ours: (client: Digest) => boolean): void {
-    const parked = new Set([...this.#parked].map(({ client }) => client));
+    const parked = new Set([...this.#parkedRequests].map(({ client }) => client));
     for (const client of parked) {
       if (!ours(client)) continue;
       for (const request of this.of(client)) {
-        if (!this.#parked.has(request)) continue;
+        if (!this.#parkedRequests.has(request)) continue;
         this.#unpark(request);
         this.#enqueue(request);
       }
@@ -138,7 +140,7 @@ export class RequestQueue {
 
   /** The parked requests, oldest first. */
   parked(): Iterable<Request> {
-    return this.#parked;
+    return this.#parkedRequests;
   }
 
   /** Parks and returns the queued requests of the clients that are no longer `ours`. */
@@ -174,44 +176,44 @@ export class RequestQueue {
 
   /** The held request with the same client, timestamp and digest. */
   #find({ client, timestamp, digest }: Request): Request | undefined {
-    const held = this.#held.get(client)?.get(timestamp);
+    const held = this.#heldRequests.get(client)?.get(timestamp);
     return held?.digest === digest ? held : undefined;
   }
 
-  #holds(request: Request): boolean {
-    return this.#held.get(request.client)?.get(request.timestamp) === request;
+  #isHeld(request: Request): boolean {
+    return this.#heldRequests.get(request.client)?.get(request.timestamp) === request;
   }
 
   #park(request: Request): void {
-    if (!this.#holds(request) || this.#parked.has(request)) return;
-    this.#parked.add(request);
+    if (!this.#isHeld(request) || this.#parkedRequests.has(request)) return;
+    this.#parkedRequests.add(request);
     this.#parkedBytes += request.bytes.length;
   }
 
   #unpark(request: Request): void {
-    if (this.#parked.delete(request)) this.#parkedBytes -= request.bytes.length;
+    if (this.#parkedRequests.delete(request)) this.#parkedBytes -= request.bytes.length;
   }
 
   #evict(): void {
-    for (const request of this.#parked) {
+    for (const request of this.#parkedRequests) {
       if (this.#heldBytes <= this.#limits.bytesMax) return;
       this.#forget(request);
     }
   }
 
   #forget(request: Request): void {
-    const ofClient = this.#held.get(request.client);
-    if (ofClient === undefined || !this.#holds(request)) return;
+    const ofClient = this.#heldRequests.get(request.client);
+    if (ofClient === undefined || !this.#isHeld(request)) return;
     this.#unpark(request);
     ofClient.delete(request.timestamp);
-    if (ofClient.size === 0) this.#held.delete(request.client);
+    if (ofClient.size === 0) this.#heldRequests.delete(request.client);
     this.#heldBytes -= request.bytes.length;
   }
 
   #hold(request: Request): void {
-    const ofClient = this.#held.get(request.client) ?? new Map<number, Request>();
+    const ofClient = this.#heldRequests.get(request.client) ?? new Map<number, Request>();
     ofClient.set(request.timestamp, request);
-    this.#held.set(request.client, ofClient);
+    this.#heldRequests.set(request.client, ofClient);
     this.#heldBytes += request.bytes.length;
   }
 

@@ -58,7 +58,7 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
   else if (message instanceof ReadAsk) parts.reads.onAsk(from, message);
   else if (message instanceof ReadShare) parts.reads.onShare(from, message);
   else {
-    invariant(message instanceof Status, "a message that the checks let through");
+    invariant(message instanceof Status, "the checks must let only a Status message through to here");
     parts.status.onStatus(from, message);
   }
 }

@@ -4,9 +4,11 @@ import type { TimerId } from "../kernel/ids.ts";
 
 /** The status timer is always armed: an idle replica also reports its progress to its peers. */
 export const STATUS_TIMER: TimerId = 1;
+/** Expires when the replica should retransmit for the proofs that are still missing. */
 export const HELP_TIMER: TimerId = 2;
 export const BATCH_TIMER: TimerId = 3;
 export const TRANSFER_TIMER: TimerId = 4;
+/** Expires when the replica should do the next slice of the work of taking a checkpoint. */
 export const TAKING_TIMER: TimerId = 5;
 
 /** The names under which recordings of simulations show these timers, by timer id. */

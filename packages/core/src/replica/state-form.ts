@@ -51,14 +51,14 @@ export interface StateForm {
    * Hashes and writes about `bytes` bytes ahead of the next checkpoint, to reduce the work at that
    * checkpoint.
    */
-  relieve(bytes: number): void;
+  writeEarly(bytes: number): void;
   /** Loads a state from the disk. Throws `DecodeError` if the pages are invalid. */
   restore(pages: readonly Uint8Array[]): RestoredState;
   /**
    * Builds the snapshot of an older checkpoint on the disk. `newest` holds the pages of the restored
    * checkpoint. Throws `DecodeError`.
    */
-  recall(older: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot;
+  olderSnapshot(older: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot;
   /** Installs a transferred state. Throws `DecodeError` if this software cannot read it. */
   install(anchor: Anchor, collected: Collecting): TakenState;
 }

@@ -28,7 +28,7 @@ export class StateForms {
   readonly #nodes: HotNodes;
   #current: StateForm;
   /** The tree that is being filled ahead of `treeFrom`. */
-  #next: TreeForm | null = null;
+  #nextForm: TreeForm | null = null;
 
   constructor(nodes: HotNodes, options: StateFormsOptions) {
     this.#options = options;
@@ -51,7 +51,7 @@ export class StateForms {
    * The form for the checkpoint after slot `seq`. Switches to the tree if that is due; there is no way back.
    */
   at(seq: SequenceNumber): StateForm {
-    return this.isTree(seq) ? this.#tree() : this.#current;
+    return this.isTree(seq) ? this.#switchToTreeForm() : this.#current;
   }
 
   /**
@@ -59,7 +59,7 @@ export class StateForms {
    * that is behind does not know yet that the epoch has ended.
    */
   of(anchor: Anchor): StateForm {
-    return this.isTreeAt(anchor) ? this.#tree() : this.#current;
+    return this.isTreeAt(anchor) ? this.#switchToTreeForm() : this.#current;
   }
 
   isTreeAt({ seq, pageCount }: Anchor): boolean {
@@ -77,7 +77,7 @@ export class StateForms {
 
   /** Loads a saved tree. Throws `ConfigurationError` if the state after that slot should be numbered pages. */
   restoreTree(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
-    const restored = this.#tree().restore(pages);
+    const restored = this.#switchToTreeForm().restore(pages);
     if (this.isTree(seq)) return restored;
     throw new ConfigurationError(
       `the state after slot ${seq} is saved as a tree, but the genesis does not say so: write the same treeFrom into this ` +
@@ -85,12 +85,12 @@ export class StateForms {
     );
   }
 
-  #tree(): StateForm {
+  #switchToTreeForm(): StateForm {
     if (!(this.#current instanceof TreeForm)) {
-      const form = this.#next ?? new TreeForm(this.#nodes, this.#options, true);
+      const form = this.#nextForm ?? new TreeForm(this.#nodes, this.#options, true);
       form.begin();
       this.#current = form;
-      this.#next = null;
+      this.#nextForm = null;
     }
     return this.#current;
   }
@@ -105,7 +105,7 @@ export class StateForms {
     const { treeFrom = Number.POSITIVE_INFINITY, checkpointPeriod } = this.#options.parameters;
     const isSoon = executed >= treeFrom - PREPARED_PERIODS * checkpointPeriod;
     if (!isSoon || this.#current instanceof TreeForm) return;
-    this.#next ??= new TreeForm(this.#nodes, this.#options, true);
-    this.#next.prepare(bytes);
+    this.#nextForm ??= new TreeForm(this.#nodes, this.#options, true);
+    this.#nextForm.prepare(bytes);
   }
 }

@@ -28,6 +28,7 @@ export interface PeerProgress {
 
 export interface StatusExchangeOptions {
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly orderer: Orderer;
   readonly anchors: Anchors;
@@ -41,6 +42,7 @@ export interface StatusExchangeOptions {
  * Status).
  */
 export class StatusExchange {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #orderer: Orderer;
   readonly #anchors: Anchors;

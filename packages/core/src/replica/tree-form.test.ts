@@ -196,7 +196,7 @@ test("of an older checkpoint on the disk peers get what it was, for as long as i
   stage.save(taken(stage.put(500, 700, 3)), [1]);
   const again = new Stage(stage.disk);
   again.form.restore(stage.pages);
-  const snapshot = again.form.recall({ seq: 1, pages: then }, stage.pages);
+  const snapshot = again.form.olderSnapshot({ seq: 1, pages: then }, stage.pages);
   const old = new Stage().put(0, 1_000, 1).answered(1, 1).take();
   expect(new Stage().fetch({ ...old, snapshot }).taken.root).toBe(root);
   const size = stage.disk.nodes.size;
@@ -212,7 +212,7 @@ test("what has changed goes to the disk between checkpoints too, once it is much
     for (let i = 0; i < 1_000; i += 1) {
       const put = encodePut(`key ${(i * 7) % 900}`, value.fill(i + round));
       for (const { service } of [stage, other]) service.apply(put.slice());
-      stage.form.relieve(500_000);
+      stage.form.writeEarly(500_000);
     }
     const { end } = stage.nodes;
     expect(end).toBeGreaterThan(200);

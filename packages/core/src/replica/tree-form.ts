@@ -57,14 +57,14 @@ export class TreeForm implements StateForm {
   readonly #nodes: HotNodes;
   readonly #tree: StateTree;
   readonly #parts: readonly CopiedPart[];
-  readonly #direct: readonly DirectPart[];
+  readonly #directParts: readonly DirectPart[];
   readonly #service: PagedState;
   /** The part of the tree that holds the service's entries, if the service's state is a map. */
-  readonly #map: Entries;
+  readonly #serviceEntries: Entries;
   /** The root of the tree at the newest checkpoint. */
-  #saved: Branch | null = null;
+  #checkpointRoot: Branch | null = null;
   /** Nodes that were replaced since the newest checkpoint. The next checkpoint lists them as dropped. */
-  #replaced: readonly Replaced[] = [];
+  #replacedNodes: readonly Replaced[] = [];
   /** Ids of nodes that are on the disk but in no tree. */
   #orphanIds: readonly number[] = [];
   /** The running early write of changes, ahead of the next checkpoint. */
@@ -74,9 +74,9 @@ export class TreeForm implements StateForm {
   constructor(nodes: HotNodes, { clients, members, service, direct = [] }: StateParts, isNext = false) {
     this.#nodes = nodes;
     this.#tree = new StateTree(nodes);
-    this.#direct = direct;
+    this.#directParts = direct;
     this.#service = service;
-    this.#map = new PartEntries(this.#tree, Part.Map);
+    this.#serviceEntries = new PartEntries(this.#tree, Part.Map);
     const parts: CopiedPart[] = [
       new ClientPart(clients, this.#tree),
       new PagedPart(Part.Members, members, this.#tree),
@@ -88,28 +88,28 @@ export class TreeForm implements StateForm {
 
   /** Copies a slice of the service's entries into the tree before the switch, so that the switch is short. */
   prepare(bytes: number): void {
-    this.#service.copyInto?.(this.#map, ENTRIES_PER_SLICE);
-    this.relieve(bytes);
+    this.#service.copyInto?.(this.#serviceEntries, ENTRIES_PER_SLICE);
+    this.writeEarly(bytes);
   }
 
   /** Switches the service to keeping its entries in the tree. */
   begin(): void {
-    this.#service.moveInto?.(this.#map);
+    this.#service.moveInto?.(this.#serviceEntries);
     this.#openDirectParts();
   }
 
   /** The root of the tree at the newest checkpoint; null before the first. */
   get saved(): Branch | null {
-    return this.#saved;
+    return this.#checkpointRoot;
   }
 
   take(part: Uint8Array): Taking {
     this.#earlyWrite = null;
-    for (const each of this.#parts) each.copyToTree(this.#saved === null);
-    for (const each of this.#direct) each.flush?.();
-    const root = this.#capture();
-    const replaced = this.#replaced;
-    this.#replaced = [];
+    for (const each of this.#parts) each.copyToTree(this.#checkpointRoot === null);
+    for (const each of this.#directParts) each.flush?.();
+    const root = this.#captureRoot();
+    const replaced = this.#replacedNodes;
+    this.#replacedNodes = [];
     const orphanIds = this.#orphanIds;
     this.#orphanIds = [];
     const sealing = new Sealing(root, this.#nodes);
@@ -124,9 +124,9 @@ export class TreeForm implements StateForm {
   /**
    * Writes about `bytes` bytes of changes to the disk, once the changes have exceeded `CHANGED_BYTES_MAX`.
    */
-  relieve(bytes: number): void {
+  writeEarly(bytes: number): void {
     if (this.#earlyWrite === null && this.#tree.changedBytes > CHANGED_BYTES_MAX)
-      this.#earlyWrite = new Sealing(this.#capture(), this.#nodes);
+      this.#earlyWrite = new Sealing(this.#captureRoot(), this.#nodes);
     if (this.#earlyWrite?.advance(bytes) === true) this.#earlyWrite = null;
   }
 
@@ -140,46 +140,46 @@ export class TreeForm implements StateForm {
     if (part === undefined || record === undefined || !isTreeOnDisk(pages))
       throw new DecodeError("a state that is no tree");
     const root = this.#nodes.rootAt(rootIn(record));
-    this.#adopt(root);
+    this.#adoptRoot(root);
     return { part, taken: this.#takenState(part, root, { dropped: [] }) };
   }
 
-  recall({ pages }: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot {
+  olderSnapshot({ pages }: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot {
     const [, record = newest[1]] = [...pages].map((page) => page ?? undefined);
     if (record === undefined) throw new DecodeError("a state that is no tree");
     return new TreeSnapshot(this.#nodes.rootAt(rootIn(record)), this.#nodes);
   }
 
   install({ part }: Anchor, collected: Collecting): TakenState {
-    invariant(collected instanceof TreeCollecting, "a state that is a tree");
+    invariant(collected instanceof TreeCollecting, "the collected state must be a tree");
     const { root } = collected;
     this.#earlyWrite = null;
-    this.#replaced = [];
+    this.#replacedNodes = [];
     this.#orphanIds = [];
-    this.#adopt(root);
+    this.#adoptRoot(root);
     return this.#takenState(part, root, keepOnly(collected, this.#nodes));
   }
 
-  #capture(): Branch {
+  #captureRoot(): Branch {
     const { root, replaced } = this.#tree.capture();
-    this.#replaced = this.#replaced.concat(replaced);
+    this.#replacedNodes = this.#replacedNodes.concat(replaced);
     return root;
   }
 
-  #adopt(root: Branch): void {
+  #adoptRoot(root: Branch): void {
     this.#tree.adopt(root);
     for (const each of this.#parts) each.load(findPart(this.#tree.part(each.part)));
     this.#openDirectParts();
   }
 
   #openDirectParts(): void {
-    for (const each of this.#direct) each.open(new PartEntries(this.#tree, each.part));
+    for (const each of this.#directParts) each.open(new PartEntries(this.#tree, each.part));
   }
 
   #takenState(part: Uint8Array, root: Branch, gone: Pick<SavedNodes, "dropped" | "only">): TakenState {
-    invariant(root.digest !== null, "a tree that is sealed");
+    invariant(root.digest !== null, "the tree must be sealed");
     const tree = new MerkleTree([pageLeaf(0, part, this.#nodes.hash), root.digest], this.#nodes.hash);
-    this.#saved = root;
+    this.#checkpointRoot = root;
     return {
       root: tree.root,
       opening: { pageCount: TREE_LEAVES, path: tree.path(0) },

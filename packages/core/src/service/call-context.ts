@@ -56,26 +56,26 @@ export class CallContext implements Context {
   }
 
   get caller(): string {
-    const invocation = this.#use("caller");
+    const invocation = this.#invocationFor("caller");
     this.#caller ??= invocation.callerName ?? toHex(invocation.caller);
     return this.#caller;
   }
 
   get now(): number {
-    return this.#use("now").now();
+    return this.#invocationFor("now").now();
   }
 
   get id(): string {
-    return toHex(this.#use("id").id());
+    return toHex(this.#invocationFor("id").id());
   }
 
   get scheduled(): boolean {
-    return this.#use("scheduled").isScheduled;
+    return this.#invocationFor("scheduled").isScheduled;
   }
 
   get random(): () => number {
     return () => {
-      const invocation = this.#use("random");
+      const invocation = this.#invocationFor("random");
       this.#random ??= agreedRandom(invocation.seed(), 0);
       return this.#random();
     };
@@ -83,20 +83,24 @@ export class CallContext implements Context {
 
   get emit(): (type: string, data: unknown) => void {
     return (type, data) => {
-      const invocation = this.#use("emit");
-      invocation.emit({ type, key: NO_KEY, data: encodeEvent(this.#ofCommand("emit").events, type, data) });
+      const invocation = this.#invocationFor("emit");
+      invocation.emit({
+        type,
+        key: NO_KEY,
+        data: encodeEvent(this.#declarationsFor("emit").events, type, data),
+      });
     };
   }
 
   get schedule(): (at: number, command: string, args?: Json) => void {
     return (at, command, args) => {
-      const invocation = this.#use("schedule");
-      const { commands } = this.#ofCommand("schedule");
+      const invocation = this.#invocationFor("schedule");
+      const { commands } = this.#declarationsFor("schedule");
       invocation.schedule(checkTime(at), encodeScheduled(commands, command, args));
     };
   }
 
-  #use(member: string): Invocation {
+  #invocationFor(member: string): Invocation {
     if (this.#hasEnded) throw new ContextOutsideCommandError();
     if (this.#invocation !== undefined) return this.#invocation;
     throw new Error(
@@ -105,7 +109,7 @@ export class CallContext implements Context {
     );
   }
 
-  #ofCommand(member: string): Declarations {
+  #declarationsFor(member: string): Declarations {
     if (this.#declarations !== null) return this.#declarations;
     throw new Error(`a query cannot call context.${member}: only a command can`);
   }

@@ -47,7 +47,11 @@ export function decodeJson(bytes: Uint8Array): Json {
  * that is not {@link Json}: numbers that are not finite, undefined, functions, dates, sparse arrays, lone
  * surrogates, a key `__proto__`, symbols as keys, and nesting that is too deep.
  */
-export function ownedCopy(value: unknown, depth: number, reveal: (object: object) => object = itself): Json {
+export function ownedCopy(
+  value: unknown,
+  depth: number,
+  reveal: (object: object) => object = identity,
+): Json {
   if (typeof value !== "object" || value === null) return checkScalar(value);
   const seen = reveal(value);
   checkContainer(seen, depth);
@@ -59,7 +63,7 @@ export function ownedCopy(value: unknown, depth: number, reveal: (object: object
   return copy;
 }
 
-function itself(object: object): object {
+function identity(object: object): object {
   return object;
 }
 

@@ -12,6 +12,7 @@ export interface Place {
   show(value: Json | undefined): unknown;
 }
 
+/** The implementation of one array method that changes the list, such as `push`. */
 type Edit = (list: Json[], place: Place, args: readonly unknown[]) => unknown;
 
 /**

@@ -80,10 +80,12 @@ class Node implements Place {
     if (!this.#tree.writable) throw new PlainDataError("a query does not change the state");
   }
 
+  /** Copies a value that a command assigns, so that the state shares no object with the command. */
   own(value: unknown): Json {
     return ownedCopy(value, this.#depth + 1, (object) => CONTAINER_OF_DRAFT.get(object) ?? object);
   }
 
+  /** What a command sees of a stored value: a primitive as it is, and an object or array as a draft. */
   show(value: Json | undefined): unknown {
     if (typeof value !== "object" || value === null) return value;
     return draftOf(value as Container, this.#tree, this.#depth + 1);
@@ -104,9 +106,9 @@ function draftOf(container: Container, tree: Tree, depth: number): object {
 
 class ObjectDraft implements ProxyHandler<Record<string, Json>> {
   readonly #node: Node;
-  readonly defineProperty: () => never = refuse;
-  readonly preventExtensions: () => never = refuse;
-  readonly setPrototypeOf: () => never = refuse;
+  readonly defineProperty: () => never = refuseOperation;
+  readonly preventExtensions: () => never = refuseOperation;
+  readonly setPrototypeOf: () => never = refuseOperation;
 
   constructor(node: Node) {
     this.#node = node;
@@ -160,9 +162,9 @@ function restore(target: Record<string, Json>, key: string, old: Json | undefine
 
 class ListDraft implements ProxyHandler<Json[]> {
   readonly #node: Node;
-  readonly defineProperty: () => never = refuse;
-  readonly preventExtensions: () => never = refuse;
-  readonly setPrototypeOf: () => never = refuse;
+  readonly defineProperty: () => never = refuseOperation;
+  readonly preventExtensions: () => never = refuseOperation;
+  readonly setPrototypeOf: () => never = refuseOperation;
 
   constructor(node: Node) {
     this.#node = node;
@@ -216,6 +218,6 @@ class ListDraft implements ProxyHandler<Json[]> {
   }
 }
 
-function refuse(): never {
+function refuseOperation(): never {
   throw new PlainDataError("plain data has no such operation");
 }

@@ -191,7 +191,7 @@ export function buildService(
     ...id,
     create: () => new TypedService(id, parts),
     previous: definition.previous,
-    succession: { form: formOf(definition), convert: definition.convert },
+    succession: { form: storedFormOf(definition), convert: definition.convert },
   };
   checkSuccession(version);
   return {
@@ -225,12 +225,13 @@ function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSch
   );
 }
 
-function formOf(definition: AnyDefinition): StoredForm {
+function storedFormOf(definition: AnyDefinition): StoredForm {
   if ("collections" in definition) return { kind: "collections", names: Object.keys(definition.collections) };
   const { snapshot, restore } = definition;
   return { kind: "snapshot", snapshots: snapshot && restore ? { snapshot, restore } : PLAIN_SNAPSHOTS };
 }
 
+/** Derives from a service's definition how the service's first state is made. */
 function beginningOf(definition: AnyDefinition): Beginning<object> {
   const { founding: schema } = definition;
   if (schema !== undefined) checkSchema(schema, `the member founding of ${definition.name}`);

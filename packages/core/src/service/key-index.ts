@@ -24,7 +24,7 @@ interface Head {
   readonly next: number;
 }
 
-const EMPTY: Head = { size: 0, root: 0, height: 0, next: 1 };
+const EMPTY_HEAD: Head = { size: 0, root: 0, height: 0, next: 1 };
 
 /** A branch on the path to a leaf, and the index of the child that the path follows. */
 interface Step {
@@ -71,13 +71,13 @@ export class KeyIndex {
     let { size, root, height, next } = this.#head;
     leaf.splice(countBefore(leaf, key), 0, key);
     let below = id;
-    let half = this.#store(id, leaf, next);
+    let half = this.#writeOrSplit(id, leaf, next);
     for (const step of steps.toReversed()) {
       if (half === null) break;
       step.branch.splice(step.at + 1, 0, [half, next]);
       next += 1;
       below = step.id;
-      half = this.#store(below, step.branch, next);
+      half = this.#writeOrSplit(below, step.branch, next);
     }
     if (half !== null) {
       root = next + 1;
@@ -89,7 +89,7 @@ export class KeyIndex {
       next += 2;
     }
     size += 1;
-    this.#change({ size, root, height, next });
+    this.#writeHead({ size, root, height, next });
   }
 
   /** Removes a key, which must be in the index. */
@@ -107,7 +107,7 @@ export class KeyIndex {
       left = branch;
     }
     this.#write(below, left);
-    this.#change({ size: size - 1, next, ...this.#collapseRoot(top) });
+    this.#writeHead({ size: size - 1, next, ...this.#collapseRoot(top) });
   }
 
   /**
@@ -148,10 +148,10 @@ export class KeyIndex {
   }
 
   get #head(): Head {
-    return (this.#values.get(this.#prefix) ?? EMPTY) as unknown as Head;
+    return (this.#values.get(this.#prefix) ?? EMPTY_HEAD) as unknown as Head;
   }
 
-  #change(head: Head): void {
+  #writeHead(head: Head): void {
     this.#version += 1;
     this.#values.set(this.#prefix, encodeJson(head));
   }
@@ -193,7 +193,7 @@ export class KeyIndex {
    * Writes a node, and splits it if it is too large. After a split, the second half has the id `next` and its
    * first key is returned. Returns null if there was no split.
    */
-  #store(id: number, node: Leaf | Branch, next: number): string | null {
+  #writeOrSplit(id: number, node: Leaf | Branch, next: number): string | null {
     const bytes = this.#write(id, node);
     if (bytes <= NODE_BYTES_MAX || node.length < SPLIT_KEYS_MIN) return null;
     const half = node.splice(node.length >> 1);

@@ -12,15 +12,15 @@ const ARGUMENTS_MAX = 4_096;
  * item one by one.
  */
 export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[]> {
-  /** All assigned values and holes are at indexes from `#from` to before `#to`. */
-  #from = 0;
-  #to = 0;
+  /** All assigned values and holes are at indexes from `#changedFrom` to before `#changedTo`. */
+  #changedFrom = 0;
+  #changedTo = 0;
   #hasMovedItems = false;
   #items: Set<unknown> | undefined;
 
   *changedKeys(): Generator<number> {
-    const end = Math.min(this.#to, this.target.length);
-    for (let index = this.#from; index < end; index += 1) yield index;
+    const end = Math.min(this.#changedTo, this.target.length);
+    for (let index = this.#changedFrom; index < end; index += 1) yield index;
   }
 
   protected contains(child: object, key: string): boolean {
@@ -120,9 +120,9 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const isShift = start === 0 && count === 1 && inserted.length === 0 && 0 in target;
     const removed = isShift ? [target.shift()] : target.splice(start, count, ...inserted);
     this.#hasMovedItems = true;
-    if (this.#to > start) {
-      if (this.#from > start) this.#from = Math.max(start, this.#from - removed.length);
-      this.#to += inserted.length;
+    if (this.#changedTo > start) {
+      if (this.#changedFrom > start) this.#changedFrom = Math.max(start, this.#changedFrom - removed.length);
+      this.#changedTo += inserted.length;
     }
     if (inserted.length > 0) this.#markChanged(start, start + inserted.length);
     owner.record(this, inserted, () => {
@@ -134,8 +134,8 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
   }
 
   #markChanged(from: number, to: number): void {
-    this.#from = this.#to === 0 ? from : Math.min(this.#from, from);
-    this.#to = Math.max(this.#to, to);
+    this.#changedFrom = this.#changedTo === 0 ? from : Math.min(this.#changedFrom, from);
+    this.#changedTo = Math.max(this.#changedTo, to);
   }
 }
 

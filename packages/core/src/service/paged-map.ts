@@ -12,7 +12,7 @@ type Key = string | Uint8Array;
 /** Default number of pages. With 100,000 entries, a page holds about 400. */
 const PAGES = 256;
 
-interface Copy {
+interface CopyInProgress {
   readonly entries: Entries;
   /** Index of the page that is being copied. All earlier pages have been copied. */
   page: number;
@@ -33,11 +33,11 @@ export class PagedMap implements PagedState {
   /** The map that holds the entries after `moveInto`; null before. */
   #entries: Entries | null = null;
   /** The progress of the incremental copy (`copyInto`) that precedes `moveInto`. */
-  #copy: Copy | null = null;
+  #copy: CopyInProgress | null = null;
 
   constructor(options: { readonly pageCount?: number } = {}) {
     this.pageCount = options.pageCount ?? PAGES;
-    invariant(Number.isInteger(this.pageCount) && this.pageCount >= 1, "a map of at least one page");
+    invariant(Number.isInteger(this.pageCount) && this.pageCount >= 1, "a map must have at least one page");
     this.#pages = Array.from({ length: this.pageCount }, () => new Map());
     this.#dirty = new Uint8Array(this.pageCount).fill(1);
   }
@@ -63,7 +63,7 @@ export class PagedMap implements PagedState {
   }
 
   copyInto(entries: Entries, count: number): boolean {
-    const copy = this.#copy ?? { entries, page: 0, steps: this.#copying(entries) };
+    const copy = this.#copy ?? { entries, page: 0, steps: this.#copySteps(entries) };
     this.#copy = copy;
     for (let i = 0; i < count; i += 1) if (copy.steps.next().done === true) return true;
     return false;
@@ -121,7 +121,7 @@ export class PagedMap implements PagedState {
   /** The page's entries, each a key and a value after their lengths, in the order of the keys' bytes. */
   page(index: number): Uint8Array {
     const page = this.#entries === null ? this.#pages[index] : this.#rebuildPage(this.#entries, index);
-    invariant(page !== undefined, "a page of the map");
+    invariant(page !== undefined, "the page must exist in the map");
     let size = 0;
     for (const [key, value] of page) size += 8 + key.length + value.length;
     const out = new Writer(size);
@@ -145,9 +145,9 @@ export class PagedMap implements PagedState {
     this.#dirty.fill(1);
   }
 
-  *#copying(entries: Entries): Generator<void> {
+  *#copySteps(entries: Entries): Generator<void> {
     for (const [index, page] of this.#pages.entries()) {
-      (this.#copy as Copy).page = index;
+      (this.#copy as CopyInProgress).page = index;
       // The iterator of a `Map` also visits entries that are added during the copy.
       for (const [key, value] of page) yield void entries.put(encodeUtf8(key), value);
     }

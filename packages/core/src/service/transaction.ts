@@ -26,20 +26,20 @@ export class Transaction implements DraftOwner {
   readonly #drafts = new Map<object, Draft>();
   readonly #changed = new Set<Draft>();
   /** The objects that the command assigned: new objects, and stored objects that it moved or put in a second place. */
-  readonly #assigned = new Set<unknown>();
-  readonly #undo: (() => void)[] = [];
+  readonly #assignedObjects = new Set<unknown>();
+  readonly #undoSteps: (() => void)[] = [];
   #mode: "write" | "read" | "ended" = "read";
 
   /** Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes are undone. */
   change<Result>(root: object, run: (state: object) => Result): Result {
     try {
       this.#mode = "write";
-      const result = run(this.#open(root, null));
+      const result = run(this.#createDraft(root, null));
       this.#mode = "read";
       this.#commit();
       return result;
     } catch (error) {
-      for (const undo of this.#undo.reverse()) undo();
+      for (const undo of this.#undoSteps.reverse()) undo();
       throw error;
     } finally {
       this.#mode = "ended";
@@ -49,7 +49,7 @@ export class Transaction implements DraftOwner {
   /** Runs a query. A change throws a {@link PlainDataError}. */
   read<Result>(root: object, run: (state: object) => Result): Result {
     try {
-      return run(this.#open(root, null));
+      return run(this.#createDraft(root, null));
     } finally {
       this.#mode = "ended";
     }
@@ -68,7 +68,7 @@ export class Transaction implements DraftOwner {
     if (typeof value !== "object" || value === null) return value;
     const draft = this.#drafts.get(value);
     if (draft !== undefined) return draft.proxy;
-    return this.#assigned.has(value) ? value : this.#open(value, { parent, key });
+    return this.#assignedObjects.has(value) ? value : this.#createDraft(value, { parent, key });
   }
 
   unwrap(value: unknown): unknown {
@@ -76,12 +76,13 @@ export class Transaction implements DraftOwner {
   }
 
   record(draft: Draft, values: readonly unknown[], undo: () => void): void {
-    for (const value of values) if (typeof value === "object" && value !== null) this.#assigned.add(value);
+    for (const value of values)
+      if (typeof value === "object" && value !== null) this.#assignedObjects.add(value);
     this.#changed.add(draft);
-    this.#undo.push(undo);
+    this.#undoSteps.push(undo);
   }
 
-  #open(target: object, location: Location | null): object {
+  #createDraft(target: object, location: Location | null): object {
     const draft = Array.isArray(target)
       ? new ListDraft(this, target, location)
       : new ObjectDraft(this, target as Record<string, unknown>, location);
@@ -104,7 +105,7 @@ export class Transaction implements DraftOwner {
       for (const key of draft.changedKeys()) {
         const value = target[key];
         if (typeof value !== "object") checkScalar(value);
-        else if (this.#assigned.has(value))
+        else if (this.#assignedObjects.has(value))
           copies.push([target, key, ownedCopy(value, draft.depth + 1, unwrap)]);
       }
     }

@@ -21,7 +21,9 @@ import { applySchema } from "./standard-schema.ts";
 
 /** The parts of a service's definition that `defineService` passes to the state machine. */
 export interface ServiceParts<State> extends Declarations {
+  /** How the service's first state is made, with or without founding data. */
   readonly beginning: Beginning<State>;
+  /** The user's `initial` function. It is kept only to refuse an async one; `beginning` calls it. */
   readonly initial: unknown;
 }
 
@@ -39,7 +41,7 @@ export class TypedService<State> implements Service {
   readonly #heldState: HeldState<State>;
   readonly #parts: ServiceParts<State>;
   #refusesPromises = true;
-  #hasApplications = true;
+  #hasApplicationsFeature = true;
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
   /** Whether the constructor could not make a state, because `initial` needs the founding data. */
@@ -81,12 +83,12 @@ export class TypedService<State> implements Service {
     const context = new CallContext(invocation, declarations);
     // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
     // `InvalidArguments`.
-    const Failure = this.#hasApplications ? InvalidArguments : Error;
+    const Failure = this.#hasApplicationsFeature ? InvalidArguments : Error;
     try {
       const checked = schema === undefined ? args : applySchema(schema, args, name, Failure);
       // Below feature level 3, a function without a schema gets no context. It may have an optional third
       // parameter of its own, and the cluster's log must replay with the same results as before.
-      const takesContext = this.#hasApplications || schema !== undefined;
+      const takesContext = this.#hasApplicationsFeature || schema !== undefined;
       return encodeResult(
         this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked)),
       );
@@ -123,7 +125,7 @@ export class TypedService<State> implements Service {
 
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
     this.#refusesPromises = hasFeature({ featureLevel }, "guardedCommands");
-    this.#hasApplications = hasFeature({ featureLevel }, "applications");
+    this.#hasApplicationsFeature = hasFeature({ featureLevel }, "applications");
     this.#heldState.plainReferences = hasFeature({ featureLevel }, "plainReferences");
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;

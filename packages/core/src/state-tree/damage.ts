@@ -3,6 +3,7 @@ import type { Hash } from "../wire/value.ts";
 import { Branch, childrenOf, decodeRecord } from "./node.ts";
 import type { NodeStore } from "./node-store.ts";
 
+/** A node that is still to be checked, with what its parent says about the node. */
 interface Place {
   readonly id: number;
   readonly depth: number;

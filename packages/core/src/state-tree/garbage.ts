@@ -26,8 +26,8 @@ const LOOSE_LIST = COUNTER_MAX;
  * them. A driver calls `add` for each saved checkpoint, and deletes the nodes that `take` returns.
  */
 export class NodeGarbage {
-  #dropped: readonly Dropped[] = [];
-  #loose: readonly number[] = [];
+  #droppedByCheckpoint: readonly Dropped[] = [];
+  #looseIds: readonly number[] = [];
 
   /** Decodes the output of {@link encode}. */
   static decode(bytes: Uint8Array): NodeGarbage {
@@ -37,10 +37,10 @@ export class NodeGarbage {
     while (input.remaining > 0) {
       const seq = input.u48();
       const ids = Array.from({ length: input.u32() }, () => input.u48());
-      if (seq === LOOSE_LIST) garbage.#loose = inRuns(ids);
+      if (seq === LOOSE_LIST) garbage.#looseIds = expandRuns(ids);
       else dropped.push({ seq, ids });
     }
-    garbage.#dropped = dropped;
+    garbage.#droppedByCheckpoint = dropped;
     return garbage;
   }
 
@@ -49,7 +49,7 @@ export class NodeGarbage {
    * checkpoint does not contain these nodes.
    */
   get loose(): readonly number[] {
-    return this.#loose;
+    return this.#looseIds;
   }
 
   /**
@@ -58,9 +58,9 @@ export class NodeGarbage {
   encode(free: readonly number[] = []): Uint8Array {
     const out = new Writer(1_024);
     const dropped = [
-      ...this.#dropped,
+      ...this.#droppedByCheckpoint,
       { seq: FREE_LIST, ids: free },
-      { seq: LOOSE_LIST, ids: runsOf(this.#loose) },
+      { seq: LOOSE_LIST, ids: runsOf(this.#looseIds) },
     ];
     for (const { seq, ids } of dropped) {
       if (ids.length === 0) continue;
@@ -79,9 +79,9 @@ export class NodeGarbage {
     { end, dropped, loose = [], only }: SavedNodes,
     existing: () => Iterable<number>,
   ): void {
-    this.#loose = loose;
-    if (only === undefined) this.#dropped = [...this.#dropped, { seq, ids: dropped }];
-    else this.#dropped = [{ seq, ids: [...without(existing(), only)].filter((id) => id < end) }];
+    this.#looseIds = loose;
+    if (only === undefined) this.#droppedByCheckpoint = [...this.#droppedByCheckpoint, { seq, ids: dropped }];
+    else this.#droppedByCheckpoint = [{ seq, ids: [...idsNotIn(existing(), only)].filter((id) => id < end) }];
   }
 
   /**
@@ -90,12 +90,12 @@ export class NodeGarbage {
    * lists.
    */
   rollBack({ seq, end }: NodeRange): void {
-    const earlier = this.#dropped.filter((dropped) => dropped.seq <= seq);
-    this.#dropped = earlier.map((dropped) => ({
+    const earlier = this.#droppedByCheckpoint.filter((dropped) => dropped.seq <= seq);
+    this.#droppedByCheckpoint = earlier.map((dropped) => ({
       seq: dropped.seq,
       ids: dropped.ids.filter((id) => id < end),
     }));
-    this.#loose = this.#loose.filter((id) => id < end);
+    this.#looseIds = this.#looseIds.filter((id) => id < end);
   }
 
   /**
@@ -105,7 +105,7 @@ export class NodeGarbage {
   take(kept: readonly NodeRange[]): readonly number[] {
     const free: number[] = [];
     const left: Dropped[] = [];
-    for (const { seq, ids } of this.#dropped) {
+    for (const { seq, ids } of this.#droppedByCheckpoint) {
       // Ids are assigned in increasing order, and these nodes were in the tree until `seq`. An earlier
       // checkpoint therefore contains such a node if the node's id is below the checkpoint's `end`.
       const end = kept.reduce((most, table) => (table.seq < seq ? Math.max(most, table.end) : most), 0);
@@ -113,12 +113,12 @@ export class NodeGarbage {
       const needed = ids.filter((id) => id < end);
       if (needed.length > 0) left.push({ seq, ids: needed });
     }
-    this.#dropped = left;
+    this.#droppedByCheckpoint = left;
     return free;
   }
 }
 
-function* without(existing: Iterable<number>, only: Float64Array): Generator<number> {
+function* idsNotIn(existing: Iterable<number>, only: Float64Array): Generator<number> {
   let at = 0;
   for (const id of existing) {
     while (at < only.length && (only[at] as number) < id) at += 1;
@@ -136,7 +136,7 @@ function runsOf(ids: readonly number[]): readonly number[] {
   return runs;
 }
 
-function inRuns(runs: readonly number[]): readonly number[] {
+function expandRuns(runs: readonly number[]): readonly number[] {
   const ids: number[] = [];
   for (let at = 0; at < runs.length; at += 2)
     for (let id = runs[at] as number; id <= (runs[at + 1] as number); id += 1) ids.push(id);

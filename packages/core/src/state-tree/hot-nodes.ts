@@ -26,10 +26,10 @@ export class HotNodes {
   readonly hash: Hash;
   readonly #store: NodeStore;
   readonly #bytesMax: number;
-  #next: number;
+  #nextId: number;
   /** The cached nodes that are also on disk, and so may be evicted. */
-  readonly #ring: Node[] = [];
-  #hand = 0;
+  readonly #evictable: Node[] = [];
+  #evictionCursor = 0;
   #bytes = 0;
   #damage: DamagedStateError | null = null;
 
@@ -37,12 +37,12 @@ export class HotNodes {
     this.hash = hash;
     this.#store = store;
     this.#bytesMax = bytesMax;
-    this.#next = store.end;
+    this.#nextId = store.end;
   }
 
   /** The next node id to be assigned. All existing nodes have lower ids. */
   get end(): number {
-    return this.#next;
+    return this.#nextId;
   }
 
   /**
@@ -103,14 +103,14 @@ export class HotNodes {
   /** Like {@link cellsOf}, but does not add the branch to the cache, so no other node is evicted. */
   peekCells(branch: Branch): Node[] {
     if (branch.cells !== null) return branch.cells;
-    const { encoded, cells } = this.#open(branch.id, branch.depth);
+    const { encoded, cells } = this.#readAndDecode(branch.id, branch.depth);
     if (this.hash(encoded) !== branch.digest) throw this.#damageError(branch.id);
     return cells;
   }
 
   /** Loads the root with this id. Throws {@link DamagedStateError}. */
   rootAt(id: number): Branch {
-    const { encoded, cells } = this.#open(id, 0);
+    const { encoded, cells } = this.#readAndDecode(id, 0);
     const root = new Branch(0, cells, null);
     root.digest = this.hash(encoded);
     root.id = id;
@@ -147,35 +147,35 @@ export class HotNodes {
 
   #write(node: Node, record: Uint8Array): void {
     invariant(node.id === 0, "a node is saved once");
-    node.id = this.#next;
-    this.#next += 1;
+    node.id = this.#nextId;
+    this.#nextId += 1;
     this.#store.write(node.id, record, node instanceof Page ? node.former : 0);
   }
 
   #addToCache(node: Node): void {
-    this.#ring.push(node);
+    this.#evictable.push(node);
     this.#bytes += estimatedBytes(node);
     // The last remaining node is never evicted, whatever the limit is: the caller needs the node just added.
-    while (this.#bytes > this.#bytesMax && this.#ring.length > 1) this.#sweep();
+    while (this.#bytes > this.#bytesMax && this.#evictable.length > 1) this.#sweep();
   }
 
   /** One step of the clock algorithm: evicts the node at the hand unless it was used since the last visit. */
   #sweep(): void {
-    if (this.#hand >= this.#ring.length - 1) this.#hand = 0;
-    const node = this.#ring[this.#hand] as Node;
+    if (this.#evictionCursor >= this.#evictable.length - 1) this.#evictionCursor = 0;
+    const node = this.#evictable[this.#evictionCursor] as Node;
     if (node.isUsed) {
       node.isUsed = false;
-      this.#hand += 1;
+      this.#evictionCursor += 1;
       return;
     }
-    const last = this.#ring.pop() as Node;
-    if (last !== node) this.#ring[this.#hand] = last;
+    const last = this.#evictable.pop() as Node;
+    if (last !== node) this.#evictable[this.#evictionCursor] = last;
     this.#bytes -= estimatedBytes(node);
     if (node instanceof Page) node.bytes = null;
     else node.cells = null;
   }
 
-  #open(id: number, depth: number): ReturnType<typeof decodeRecord> {
+  #readAndDecode(id: number, depth: number): ReturnType<typeof decodeRecord> {
     const record = this.#read(id);
     try {
       return decodeRecord(record, depth);

@@ -95,7 +95,7 @@ export interface ChildSummary {
 /** Yields each distinct child of a branch with the index of its first cell. */
 export function* childrenOf(cells: readonly Node[], depth: number): Generator<readonly [number, Node]> {
   for (let cell = 0; cell < CELLS; ) {
-    const node = present(cells[cell], "a node in every place");
+    const node = present(cells[cell], "every cell of a branch must hold a node");
     yield [cell, node];
     cell += spanOf(depth, node.depth);
   }

@@ -54,8 +54,8 @@ export function withEntry(page: Uint8Array, found: number, { key, value }: Entry
   }
   const next = new Uint8Array(page.length - (rest - at) + bytes);
   next.set(page.subarray(0, at));
-  writeLittle(next, at, key.length, 2);
-  writeLittle(next, at + 2, value.length, 4);
+  writeLittleEndian(next, at, key.length, 2);
+  writeLittleEndian(next, at + 2, value.length, 4);
   next.set(key, at + HEAD_BYTES);
   next.set(value, at + HEAD_BYTES + key.length);
   next.set(page.subarray(rest), at + bytes);
@@ -167,6 +167,6 @@ function compareKey(page: Uint8Array, at: number, key: Uint8Array): number {
   return length - key.length;
 }
 
-function writeLittle(bytes: Uint8Array, at: number, value: number, count: number): void {
+function writeLittleEndian(bytes: Uint8Array, at: number, value: number, count: number): void {
   for (let i = 0; i < count; i += 1) bytes[at + i] = value >>> (8 * i);
 }

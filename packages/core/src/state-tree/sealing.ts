@@ -6,6 +6,7 @@ import { Branch, CELLS, type Node, spanOf } from "./node.ts";
 /** The cost in bytes that `advance` charges for sealing a branch, not counting its pages. */
 const BRANCH_BYTES = 1_024;
 
+/** A branch whose children are being hashed: one frame of the depth-first walk. */
 interface Visit {
   readonly branch: Branch;
   readonly cells: readonly Node[];
@@ -25,7 +26,7 @@ export class Sealing {
   constructor(root: Branch, nodes: HotNodes) {
     this.#root = root;
     this.#nodes = nodes;
-    if (root.digest === null) this.#open(root);
+    if (root.digest === null) this.#beginVisit(root);
   }
 
   get done(): boolean {
@@ -34,30 +35,30 @@ export class Sealing {
 
   /** The digest of the whole tree, once {@link done}. */
   get digest(): Digest {
-    invariant(this.#root.digest !== null, "a tree that is sealed");
+    invariant(this.#root.digest !== null, "the tree must be sealed");
     return this.#root.digest;
   }
 
   /** Seals about `bytes` more bytes of nodes. Returns whether the whole tree is sealed. */
   advance(bytes: number): boolean {
-    for (let left = bytes; left > 0 && !this.done; ) left -= this.#step();
+    for (let left = bytes; left > 0 && !this.done; ) left -= this.#visitNextCell();
     return this.done;
   }
 
   /** Starts the visit of a branch. The cells of an unsealed branch are always in memory. */
-  #open(branch: Branch): void {
+  #beginVisit(branch: Branch): void {
     this.#visits.push({ branch, cells: branch.cells as Node[], cell: 0 });
   }
 
-  #step(): number {
+  #visitNextCell(): number {
     const visit = this.#visits.at(-1) as Visit;
     const { branch, cells, cell } = visit;
-    if (cell >= CELLS) return this.#close(visit);
+    if (cell >= CELLS) return this.#endVisit(visit);
     const node = cells[cell] as Node;
     visit.cell += spanOf(branch.depth, node.depth);
     if (node.digest !== null) return 1;
     if (node instanceof Branch) {
-      this.#open(node);
+      this.#beginVisit(node);
       return 1;
     }
     node.digest = this.#nodes.hash(node.bytes as Uint8Array);
@@ -65,7 +66,7 @@ export class Sealing {
     return node.length;
   }
 
-  #close({ branch }: Visit): number {
+  #endVisit({ branch }: Visit): number {
     this.#visits.pop();
     this.#nodes.seal(branch);
     return BRANCH_BYTES;

@@ -110,7 +110,7 @@ export class StateTree implements Entries {
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
-    invariant(key.length + value.length < PAGE_BYTES_LIMIT - 8, "an entry that fits into a page");
+    invariant(key.length + value.length < PAGE_BYTES_LIMIT - 8, "an entry must fit into a page");
     const digest = this.#nodes.hash(key);
     const page = this.#pageOf(key, digest);
     const bytes = this.#nodes.bytesOf(page);

@@ -52,7 +52,7 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
 
 /** Decodes a client's frame. Throws {@link DecodeError} unless the bytes are exactly one valid message. */
 export function decodeClientMessage(bytes: Uint8Array, hash: Hash): ClientMessage {
-  const input = open(bytes);
+  const input = readerAfterVersion(bytes);
   const message = readClientMessage(input, hash);
   input.end();
   return message;
@@ -93,7 +93,7 @@ export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
 
 /** Decodes a replica's frame. Throws {@link DecodeError} unless the bytes are exactly one valid message. */
 export function decodeReplicaMessage(bytes: Uint8Array): ReplicaMessage {
-  const input = open(bytes);
+  const input = readerAfterVersion(bytes);
   const message = readReplicaMessage(input);
   input.end();
   return message;
@@ -199,7 +199,7 @@ function readResults(input: Reader): Uint8Array[] {
   return results;
 }
 
-function open(bytes: Uint8Array): Reader {
+function readerAfterVersion(bytes: Uint8Array): Reader {
   if (bytes.length > REPLY_BYTES_MAX) throw new DecodeError("a frame above its limit");
   const input = new Reader(bytes);
   if (input.u8() !== PROTOCOL_VERSION) throw new DecodeError("another protocol version");

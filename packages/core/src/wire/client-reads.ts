@@ -63,8 +63,12 @@ export interface ReadReply extends ReadId {
 }
 
 export function encodeReadMessage(message: ReadMessage): Uint8Array {
-  if (message.type === "cancel") return begin(Kind.Cancel, message).finish();
-  return begin(Kind.Read, message).u16(message.topic).bytes(message.request).raw(message.signature).finish();
+  if (message.type === "cancel") return writeHeader(Kind.Cancel, message).finish();
+  return writeHeader(Kind.Read, message)
+    .u16(message.topic)
+    .bytes(message.request)
+    .raw(message.signature)
+    .finish();
 }
 
 /** Whether a client's frame is about reads. */
@@ -91,9 +95,11 @@ export function decodeReadMessage(frame: Uint8Array): ReadMessage {
 }
 
 export function encodeReadReply({ outcome, ...name }: ReadReply): Uint8Array {
-  if (typeof outcome === "number") return begin(Kind.Refusal, name).u8(outcome).finish();
+  if (typeof outcome === "number") return writeHeader(Kind.Refusal, name).u8(outcome).finish();
   const { question, answer, certificate } = outcome;
-  const out = begin(Kind.Answer, name).reserve(12 + question.length + answer.length + certificate.length);
+  const out = writeHeader(Kind.Answer, name).reserve(
+    12 + question.length + answer.length + certificate.length,
+  );
   return out.bytes(question).bytes(answer).bytes(certificate).finish();
 }
 
@@ -114,6 +120,6 @@ export function decodeReadReply(frame: Uint8Array): ReadReply | null {
   return { ...name, outcome };
 }
 
-function begin(kind: number, { client, id }: ReadId): Writer {
+function writeHeader(kind: number, { client, id }: ReadId): Writer {
   return new Writer(64).u8(PROTOCOL_VERSION).u8(kind).digest(client).u32(id);
 }

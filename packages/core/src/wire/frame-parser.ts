@@ -43,7 +43,7 @@ export class FrameParser {
   push(chunk: Uint8Array): boolean {
     let at = 0;
     while (at < chunk.length && !this.#stopped) {
-      if (this.#body !== undefined) at = this.#fill(this.#body, chunk, at);
+      if (this.#body !== undefined) at = this.#fillBody(this.#body, chunk, at);
       else if (this.#headerLength === 0 && chunk.length - at >= HEADER_BYTES)
         at = this.#parseInChunk(chunk, at);
       else at = this.#readHeaderByte(chunk, at);
@@ -63,9 +63,9 @@ export class FrameParser {
   #parseInChunk(chunk: Uint8Array, at: number): number {
     const length = readLength(chunk, at);
     const start = at + HEADER_BYTES;
-    if (!this.#accepts(length)) return start;
+    if (!this.#checkLength(length)) return start;
     if (chunk.length - start < length) {
-      this.#begin(length);
+      this.#beginBody(length);
       return start;
     }
     this.#onFrame(chunk.subarray(start, start + length));
@@ -79,22 +79,22 @@ export class FrameParser {
     if (this.#headerLength < HEADER_BYTES) return at + 1;
     this.#headerLength = 0;
     const length = readLength(this.#header, 0);
-    if (this.#accepts(length)) this.#begin(length);
+    if (this.#checkLength(length)) this.#beginBody(length);
     return at + 1;
   }
 
-  #accepts(length: number): boolean {
+  #checkLength(length: number): boolean {
     if (length < 1 || length > this.frameBytesMax) this.stop();
     return !this.#stopped;
   }
 
-  #begin(length: number): void {
+  #beginBody(length: number): void {
     this.#announcedLength = length;
     this.#body = new Uint8Array(Math.min(length, FIRST_BUFFER_BYTES));
     this.#bodyLength = 0;
   }
 
-  #fill(body: Uint8Array, chunk: Uint8Array, at: number): number {
+  #fillBody(body: Uint8Array, chunk: Uint8Array, at: number): number {
     const count = Math.min(body.length - this.#bodyLength, chunk.length - at);
     body.set(chunk.subarray(at, at + count), this.#bodyLength);
     this.#bodyLength += count;

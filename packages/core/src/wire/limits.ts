@@ -13,7 +13,8 @@ export const LIMITS = {
   /** The maximum size of a proposed value in any instance: 2 MiB. */
   valueBytesMax: 2_097_152,
   /**
-   * The maximum number of evidence items in one proposal of DQBFT's O-instance, which has one per reference.
+   * The maximum number of evidence items in one proposal of DQBFT's ordering instance (O-instance), which has
+   * one per reference.
    */
   evidenceMax: 1024,
   /** The maximum size of a share of a certificate, in any scheme. */

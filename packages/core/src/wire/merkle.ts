@@ -28,7 +28,7 @@ export class MerkleTree {
   readonly #levels: (readonly Digest[])[];
 
   constructor(leaves: readonly Digest[], hash: Hash) {
-    invariant(leaves.length > 0, "a tree of at least one leaf");
+    invariant(leaves.length > 0, "a Merkle tree must have at least one leaf");
     this.#levels = [leaves];
     for (let level = leaves; level.length > 1; ) {
       level = parents(level, hash);

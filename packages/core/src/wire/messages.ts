@@ -44,7 +44,7 @@ export const MessageKind = {
   Complaint: 23,
   /** A client's request, on its way to its coordinator. */
   Forward: 24,
-  /** DQBFT: relays the header of a D-instance's proposal to another replica. */
+  /** DQBFT: relays the header of a proposal of a dissemination instance (D-instance) to another replica. */
   HeaderRelay: 25,
   /** DQBFT: the sender needs the batch of a slot that is ordered but not yet decided in its D-instance. */
   Need: 26,
@@ -174,7 +174,7 @@ export class Proposal implements Message {
       certificate,
       share: NOTHING,
       value: null,
-      evidence: NONE,
+      evidence: NO_EVIDENCE,
     });
     return this.#header;
   }
@@ -335,7 +335,7 @@ export class AssignRequest implements Message, Authenticity {
 
 /** The empty bytes that stand for an absent certificate, share or signature. */
 export const NOTHING: Uint8Array = new Uint8Array(0);
-const NONE: readonly Evidence[] = [];
+const NO_EVIDENCE: readonly Evidence[] = [];
 
 /** The subject of a vote or a certificate: a view, a slot, and the digest proposed for that slot. */
 export interface SlotDigest {

@@ -21,7 +21,7 @@ export function unlessMalformed<T>(decode: () => T): T | null {
 /** Decodes the fields that {@link Writer} encodes. Throws {@link DecodeError} for malformed input. */
 export class Reader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  #offset = 0;
   /**
    * The input's `ArrayBuffer`, cached by the first call of `raw`. Getting it costs twice as much as creating
    * a view.
@@ -36,7 +36,7 @@ export class Reader {
   }
 
   get remaining(): number {
-    return this.#bytes.length - this.#at;
+    return this.#bytes.length - this.#offset;
   }
 
   u8(): number {
@@ -105,9 +105,9 @@ export class Reader {
   }
 
   #consume(count: number): number {
-    const at = this.#at;
+    const at = this.#offset;
     if (count > this.#bytes.length - at) throw new DecodeError("ends too early");
-    this.#at = at + count;
+    this.#offset = at + count;
     return at;
   }
 }

@@ -89,7 +89,7 @@ export function compareCounterValues(a: CounterValue, b: CounterValue): number {
   return a.view - b.view || a.seq - b.seq;
 }
 
-function begin(preamble: Preamble, purpose: Purpose): Writer {
+function writePreamble(preamble: Preamble, purpose: Purpose): Writer {
   return Writer.pooled(purpose === Purpose.Identity ? 160 : 104)
     .u8(PROTOCOL_VERSION)
     .u8(purpose)
@@ -106,7 +106,7 @@ export function independentStatement(
   at: { readonly instance: InstanceId; readonly counter: Counter; readonly value: CounterValue },
   message: Digest,
 ): Uint8Array {
-  return begin(preamble, Purpose.Independent)
+  return writePreamble(preamble, Purpose.Independent)
     .u16(at.instance)
     .u8(at.counter)
     .u48(at.value.view)
@@ -126,7 +126,7 @@ export function continuingStatement(
   },
   message: Digest,
 ): Uint8Array {
-  return begin(preamble, Purpose.Continuing)
+  return writePreamble(preamble, Purpose.Continuing)
     .u16(at.instance)
     .u8(at.counter)
     .u48(at.value.view)
@@ -139,17 +139,17 @@ export function continuingStatement(
 
 /** The statement of a trusted MAC, which authenticates a message without using a counter. */
 export function trustedMacStatement(preamble: Preamble, instance: InstanceId, message: Digest): Uint8Array {
-  return begin(preamble, Purpose.TrustedMac).u16(instance).digest(message).finish();
+  return writePreamble(preamble, Purpose.TrustedMac).u16(instance).digest(message).finish();
 }
 
 /** The statement of a vote that is not bound to a counter. */
 export function voteStatement(preamble: Preamble, instance: InstanceId, message: Digest): Uint8Array {
-  return begin(preamble, Purpose.Vote).u16(instance).digest(message).finish();
+  return writePreamble(preamble, Purpose.Vote).u16(instance).digest(message).finish();
 }
 
 /** The statement that a share of SBFT's fast path signs. */
 export function fastStatement(preamble: Preamble, instance: InstanceId, message: Digest): Uint8Array {
-  return begin(preamble, Purpose.Fast).u16(instance).digest(message).finish();
+  return writePreamble(preamble, Purpose.Fast).u16(instance).digest(message).finish();
 }
 
 /**
@@ -161,7 +161,7 @@ export function identityStatement(
   signer: { readonly replica: ReplicaId; readonly bootEpoch: number },
   statement: Uint8Array,
 ): Uint8Array {
-  return begin(preamble, Purpose.Identity)
+  return writePreamble(preamble, Purpose.Identity)
     .u16(signer.replica)
     .u48(signer.bootEpoch)
     .bytes(statement)
@@ -176,22 +176,22 @@ export function executionStatement(
   at: { readonly seq: SequenceNumber; readonly entry: number },
   resultRoot: Digest,
 ): Uint8Array {
-  return begin(preamble, Purpose.Execution).u48(at.seq).u16(at.entry).digest(resultRoot).finish();
+  return writePreamble(preamble, Purpose.Execution).u48(at.seq).u16(at.entry).digest(resultRoot).finish();
 }
 
 /** The statement of a checkpoint share: the digest of the replicated state after slot `seq`. */
 export function checkpointStatement(preamble: Preamble, seq: SequenceNumber, root: Digest): Uint8Array {
-  return begin(preamble, Purpose.Checkpoint).u48(seq).digest(root).finish();
+  return writePreamble(preamble, Purpose.Checkpoint).u48(seq).digest(root).finish();
 }
 
 /** The statement that a client signs: its request's digest, which covers client, timestamp and operations. */
 export function requestStatement(preamble: Preamble, request: Digest): Uint8Array {
-  return begin(preamble, Purpose.Request).digest(request).finish();
+  return writePreamble(preamble, Purpose.Request).digest(request).finish();
 }
 
 /** The statement that a client signs to ask for another coordinator (DQBFT 3.2.6). */
 export function assignStatement(preamble: Preamble, coordinator: ReplicaId, nonce: number): Uint8Array {
-  return begin(preamble, Purpose.Assign).u16(coordinator).u48(nonce).finish();
+  return writePreamble(preamble, Purpose.Assign).u16(coordinator).u48(nonce).finish();
 }
 
 /**
@@ -199,7 +199,7 @@ export function assignStatement(preamble: Preamble, coordinator: ReplicaId, nonc
  * answer.
  */
 export function readStatement(preamble: Preamble, subject: Digest, answer: Digest): Uint8Array {
-  return begin(preamble, Purpose.Read).digest(subject).digest(answer).finish();
+  return writePreamble(preamble, Purpose.Read).digest(subject).digest(answer).finish();
 }
 
 /**
@@ -207,22 +207,22 @@ export function readStatement(preamble: Preamble, subject: Digest, answer: Diges
  * another.
  */
 export function readRequestStatement(preamble: Preamble, replica: ReplicaId, request: Digest): Uint8Array {
-  return begin(preamble, Purpose.ReadRequest).u16(replica).digest(request).finish();
+  return writePreamble(preamble, Purpose.ReadRequest).u16(replica).digest(request).finish();
 }
 
 /** The statement of a share of a handover. `subject` is the digest that `handoverClaim` computes. */
 export function handoverStatement(preamble: Preamble, subject: Digest): Uint8Array {
-  return begin(preamble, Purpose.Handover).digest(subject).finish();
+  return writePreamble(preamble, Purpose.Handover).digest(subject).finish();
 }
 
 /** The statement that an administrator signs to approve the change with this digest. */
 export function approvalStatement(preamble: Preamble, change: Digest): Uint8Array {
-  return begin(preamble, Purpose.Approval).digest(change).finish();
+  return writePreamble(preamble, Purpose.Approval).digest(change).finish();
 }
 
 /** The statement that an administrator signs to approve the replacement of a trusted subsystem. */
 export function signerApprovalStatement(preamble: Preamble, replacement: Digest): Uint8Array {
-  return begin(preamble, Purpose.SignerApproval).digest(replacement).finish();
+  return writePreamble(preamble, Purpose.SignerApproval).digest(replacement).finish();
 }
 
 /**
@@ -230,7 +230,7 @@ export function signerApprovalStatement(preamble: Preamble, replacement: Digest)
  * single replica signs to vouch for an export ("word").
  */
 export function exportStatement(preamble: Preamble, kind: "request" | "word", subject: Digest): Uint8Array {
-  return begin(preamble, Purpose.Export)
+  return writePreamble(preamble, Purpose.Export)
     .u8(Number(kind === "word"))
     .digest(subject)
     .finish();

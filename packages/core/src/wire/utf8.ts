@@ -24,25 +24,25 @@ export function encodeUtf8(text: string): Uint8Array {
   const ascii = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i += 1) {
     const unit = text.charCodeAt(i);
-    if (unit > 0x7f) return encodeWide(text);
+    if (unit > 0x7f) return encodeNonAscii(text);
     ascii[i] = unit;
   }
   return ascii;
 }
 
-function encodeWide(text: string): Uint8Array {
+function encodeNonAscii(text: string): Uint8Array {
   const out = new Uint8Array(text.length * 3);
   let at = 0;
   for (let i = 0; i < text.length; i += 1) {
     const point = text.codePointAt(i) as number;
     invariant(point < 0xd800 || point > 0xdfff, "only well-formed text is encoded");
     if (point > 0xffff) i += 1;
-    at = writePoint(point, out, at);
+    at = writeCodePoint(point, out, at);
   }
   return out.slice(0, at);
 }
 
-function writePoint(point: number, out: Uint8Array, at: number): number {
+function writeCodePoint(point: number, out: Uint8Array, at: number): number {
   if (point < 0x80) {
     out[at] = point;
     return at + 1;
@@ -87,14 +87,14 @@ function decodeLong(bytes: Uint8Array): string {
       continue;
     }
     const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    const point = readPoint(bytes, at, length);
+    const point = readCodePoint(bytes, at, length);
     at += length;
     used += writeUnits(point, units, used);
   }
   return text + fromUnits(units, used);
 }
 
-function readPoint(bytes: Uint8Array, at: number, length: number): number {
+function readCodePoint(bytes: Uint8Array, at: number, length: number): number {
   let point = (bytes[at] as number) & (0x7f >> length);
   if (at + length > bytes.length) throw new DecodeError("text that ends within a character");
   for (let i = 1; i < length; i += 1) {

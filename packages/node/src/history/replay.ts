@@ -121,7 +121,7 @@ export class Replay {
 
   #execute(record: EntryRecord): Finding | null {
     const root = this.#state.executor.execute(record)?.root ?? null;
-    this.#form.relieve(Number.POSITIVE_INFINITY);
+    this.#form.writeEarly(Number.POSITIVE_INFINITY);
     return root === record.root ? null : describeDifference(record, this.#executed);
   }
 

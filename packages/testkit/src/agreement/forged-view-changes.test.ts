@@ -48,7 +48,7 @@ interface Said {
  * Three replicas, one instance, whose primary of view v is replica v mod 3.
  */
 class Counterfeit {
-  readonly law: ValidityRules = {
+  readonly validityRules: ValidityRules = {
     lowOf,
     oldestBase: () => 0,
     probation: () => 0,
@@ -64,7 +64,7 @@ class Counterfeit {
     this.#cluster = new AgreementCluster(linearHybster, { faults, window: WINDOW });
     const rules = { lowOf, probation: () => 0, hash: digestOf };
     this.#address = { instance: 0, home: 0, faults, members: GENESIS_MEMBERS, ...rules };
-    this.lineage = new NewViewStore(this.law, faults.oneCorrect);
+    this.lineage = new NewViewStore(this.validityRules, faults.oneCorrect);
   }
 
   /** Proof of a stable checkpoint. */
@@ -351,7 +351,7 @@ test("of two values for a slot, that of the higher view is proposed again", () =
     [late, changed],
     [changed, late],
   ]) {
-    const { digests } = outcomeOf(stage.law, 2, pair, stage.lineage.basesOf(pair));
+    const { digests } = outcomeOf(stage.validityRules, 2, pair, stage.lineage.basesOf(pair));
     assert(digests[0] === higher.digest, "the Prepare of the highest view is proposed again");
   }
 });

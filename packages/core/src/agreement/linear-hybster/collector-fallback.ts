@@ -11,7 +11,7 @@ import type { Slot } from "./slot.ts";
  */
 export class CollectorFallback implements CatchUpRules<Slot> {
   readonly #context: AgreementContext;
-  readonly #position: { readonly baseView: View };
+  readonly #viewPosition: { readonly baseView: View };
   /**
    * The rank of the collector that gets the next share: a collector that recently sent a certificate. Rank r
    * is the r-th replica after the primary.
@@ -20,7 +20,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
 
   constructor(context: AgreementContext, position: { readonly baseView: View }) {
     this.#context = context;
-    this.#position = position;
+    this.#viewPosition = position;
   }
 
   /**
@@ -38,7 +38,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
   onServed(from: ReplicaId, { view }: Certificate, first: boolean): void {
     const { n, f, pairDecides } = this.#context.faults;
     // If two shares are a quorum, only the primary needs the share: backups build their own certificates.
-    if (pairDecides || view !== this.#position.baseView) return;
+    if (pairDecides || view !== this.#viewPosition.baseView) return;
     const rank = (from - primaryOf(this.#context, view) + n) % n;
     if (rank < this.#preferredRank || (first && rank <= f)) this.#preferredRank = rank;
   }
@@ -50,7 +50,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
 
   /** Sends the share to the collector of this rank, unless this replica is that collector. */
   #sendShare(slot: Slot, rank: number): void {
-    const collector = this.#collector(rank);
+    const collector = this.#collectorOfRank(rank);
     if (collector !== this.#context.self) this.#context.port.send(collector, ownVote(slot));
   }
 
@@ -83,7 +83,7 @@ export class CollectorFallback implements CatchUpRules<Slot> {
     }
     const last = Math.min(f, 2 * first - 1);
     for (let rank = 0; rank <= last; rank += 1) {
-      const collector = this.#collector(rank);
+      const collector = this.#collectorOfRank(rank);
       if (collector === this.#context.self) continue;
       // If the share first went to another collector, rank 0 has not had it yet.
       const due = rank >= first || (age === 1 && rank === 0 && this.#preferredRank > 0);
@@ -93,8 +93,8 @@ export class CollectorFallback implements CatchUpRules<Slot> {
   }
 
   /** The collector of this rank. Rank 0 is the primary, as in Figure 6b of the DQBFT paper. */
-  #collector(rank: number): ReplicaId {
-    return (primaryOf(this.#context, this.#position.baseView) + rank) % this.#context.faults.n;
+  #collectorOfRank(rank: number): ReplicaId {
+    return (primaryOf(this.#context, this.#viewPosition.baseView) + rank) % this.#context.faults.n;
   }
 }
 

@@ -8,6 +8,7 @@ import { TrustedSlot } from "../shared/trusted/slot.ts";
 export class Slot extends TrustedSlot {
   /** Whether a peer has sent its share to this replica, which makes this replica a collector of the slot. */
   collecting = false;
+  /** The proposal whose shares are being combined into a certificate; null if none is. */
   combining: Proposal | null = null;
   /** The first share of each sender, not yet verified. */
   readonly #shares = new ShareCollection();
@@ -22,6 +23,7 @@ export class Slot extends TrustedSlot {
     if (share.length > 0) this.#shares.add(from, digest, share);
   }
 
+  /** Records that `culprit` sent an invalid share, so that its shares for this slot are no longer used. */
   condemn(culprit: ReplicaId): void {
     this.#shares.condemn([culprit]);
   }

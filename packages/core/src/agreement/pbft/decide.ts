@@ -1,10 +1,10 @@
 import type { Digest, SequenceNumber, View } from "../../kernel/ids.ts";
-import { type Decision, decideSlots, type Ground } from "../shared/untrusted/decision.ts";
+import { type Decision, type DecisionInputs, decideSlots } from "../shared/untrusted/decision.ts";
 import type { Authentication } from "./checks.ts";
 import type { PbftViewChange } from "./messages.ts";
 
 /** The inputs of the new-view decision procedure other than the view changes. */
-export interface Rules extends Ground {
+export interface Rules extends DecisionInputs {
   readonly authentication: Authentication;
 }
 
@@ -27,10 +27,10 @@ export interface Rules extends Ground {
 export function decide(changes: readonly PbftViewChange[], rules: Rules): Decision | null {
   if (changes.length < rules.faults.quorum) return null;
   const reports = changes.map(reportOf);
-  return decideSlots(changes, rules, lastOf, (seq) => admit(reports, seq, rules));
+  return decideSlots(changes, rules, lastPreparedSlotOf, (seq) => admit(reports, seq, rules));
 }
 
-function lastOf({ prepared }: PbftViewChange): SequenceNumber {
+function lastPreparedSlotOf({ prepared }: PbftViewChange): SequenceNumber {
   return prepared.at(-1)?.seq ?? 0;
 }
 

@@ -36,17 +36,18 @@ import { VoteSender } from "./vote-sender.ts";
 export class NormalCase implements Phase<Slot, PbftViewChange> {
   readonly changes: PbftChanges;
   readonly #authentication: Authentication;
-  readonly #around: Around<Slot>;
+  /** The enclosing agreement instance, which tracks the slots in use and catches up with peers. */
+  readonly #enclosing: Around<Slot>;
   readonly #instance: Instance<Slot>;
   readonly #voteSender: VoteSender;
   readonly #retransmitter: Retransmitter;
   readonly #statements: Statements;
 
-  constructor(authentication: Authentication, around: Around<Slot>) {
-    const { instance } = around;
+  constructor(authentication: Authentication, enclosing: Around<Slot>) {
+    const { instance } = enclosing;
     this.changes = new PbftChanges(authentication, instance);
     this.#authentication = authentication;
-    this.#around = around;
+    this.#enclosing = enclosing;
     this.#instance = instance;
     this.#voteSender = new VoteSender(authentication, instance);
     this.#retransmitter = new Retransmitter(instance);
@@ -160,9 +161,9 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     const { slots, low, view, active } = this.#instance;
     if (vote.seq <= low) return;
     // A vote above the window is not misbehaviour: the sender may have a newer stable checkpoint.
-    if (!slots.contains(vote.seq)) return this.#around.pursue(vote.seq);
+    if (!slots.contains(vote.seq)) return this.#enclosing.pursue(vote.seq);
     const sender = this.#authentication === "mac" ? from : (openShare(vote.share)?.signer ?? from);
-    if (vote.view > view || (vote.view === view && !active)) this.#around.ahead(from, vote.view);
+    if (vote.view > view || (vote.view === view && !active)) this.#enclosing.ahead(from, vote.view);
     // Commits of any view count, so a replica that left its view alone still learns the decisions.
     if (vote.kind === MessageKind.PbftCommit) return this.#onCommit(sender, slots.obtain(vote.seq), vote);
     if (vote.view < view) return;
@@ -180,7 +181,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     const counted = slot.prepares.add(sender, vote);
     if (counted === "conflict") return port.report(sender, Misbehaviour.Equivocation);
     if (counted === "known") return;
-    this.#compare(sender, slot, vote);
+    this.#showHeaderOnMismatch(sender, slot, vote);
     this.#noticeExistence(slot);
     this.#checkPrepared(slot);
   }
@@ -189,7 +190,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
    * Sends the proposal's header to a replica that voted for another digest. Unless that replica lies, it can
    * then prove that the primary equivocated.
    */
-  #compare(sender: ReplicaId, { proposal }: Slot, { view, digest }: Vote): void {
+  #showHeaderOnMismatch(sender: ReplicaId, { proposal }: Slot, { view, digest }: Vote): void {
     if (proposal === null || proposal.view !== view || proposal.digest === digest) return;
     if (proposal.certificate.length > 0 && !this.#instance.leads(proposal.seq)) {
       this.#instance.context.port.send(sender, proposal.header());
@@ -209,12 +210,12 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   #onDecided(from: ReplicaId, claim: Vote): void {
     const { slots, low, context } = this.#instance;
     if (claim.view !== 0 || claim.seq <= low) return;
-    if (!slots.contains(claim.seq)) return this.#around.pursue(claim.seq);
+    if (!slots.contains(claim.seq)) return this.#enclosing.pursue(claim.seq);
     const slot = slots.obtain(claim.seq);
     if (slot.decision !== null || slot.claims.add(from, claim) !== "counted") return;
     const agreed = slot.claims.reached(context.faults.oneCorrect);
     if (agreed !== null) this.#decide(slot, { digest: agreed.digest, view: null });
-    else this.#around.pursue(claim.seq);
+    else this.#enclosing.pursue(claim.seq);
   }
 
   #sendPrepare(slot: Slot, proposal: Proposal): void {
@@ -269,7 +270,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   #decide(slot: Slot, decided: Decided): void {
-    this.#around.decide(slot, decided, claimOf(slot.seq, decided.digest));
+    this.#enclosing.decide(slot, decided, claimOf(slot.seq, decided.digest));
   }
 
   /**
@@ -280,8 +281,8 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   #noticeExistence(slot: Slot): void {
     if (slot.proposal?.view === this.#instance.view) return;
     const { oneCorrect } = this.#instance.context.faults;
-    if (Math.max(slot.prepares.size, slot.commits.size) >= oneCorrect) this.#around.see(slot.seq);
-    else this.#around.pursue(slot.seq);
+    if (Math.max(slot.prepares.size, slot.commits.size) >= oneCorrect) this.#enclosing.see(slot.seq);
+    else this.#enclosing.pursue(slot.seq);
   }
 }
 

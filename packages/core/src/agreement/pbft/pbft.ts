@@ -22,7 +22,7 @@ export function pbft({ authentication }: PbftOptions): AgreementProtocol {
         // One peer's report of a decision proves nothing, so catch-up asks f + 1 peers at once (pbft.md 10.4
         // and 12.5).
         witnesses: context.faults.oneCorrect,
-        phaseOf: (around) => new NormalCase(authentication, around),
+        phaseOf: (enclosing) => new NormalCase(authentication, enclosing),
       }),
     checks: (address, message) => checks(authentication, address, message),
   };

@@ -18,11 +18,11 @@ export class Statements {
   readonly #authentication: Authentication;
   readonly #instance: Instance<Slot>;
   /** Slots whose evidence the layer above waits for. */
-  readonly #wanted = new Set<SequenceNumber>();
+  readonly #wantedSlots = new Set<SequenceNumber>();
   /**
    * Slots whose statement is being signed. Further requests are dropped meanwhile, and their senders retry.
    */
-  readonly #signing = new Set<SequenceNumber>();
+  readonly #slotsBeingSigned = new Set<SequenceNumber>();
 
   constructor(authentication: Authentication, instance: Instance<Slot>) {
     this.#authentication = authentication;
@@ -40,12 +40,12 @@ export class Statements {
     const opened = openShare(commit.share);
     if (opened === null) return;
     const { view, seq, digest } = commit;
-    this.#add(slot, new CommitStatement({ view, seq, digest, ...opened }));
+    this.#addStatement(slot, new CommitStatement({ view, seq, digest, ...opened }));
   }
 
   onStatement(statement: CommitStatement): void {
     const { slots } = this.#instance;
-    if (slots.contains(statement.seq)) this.#add(slots.obtain(statement.seq), statement);
+    if (slots.contains(statement.seq)) this.#addStatement(slots.obtain(statement.seq), statement);
   }
 
   /** Answers with a signed statement of this replica's last Commit in the slot, if it has sent a Commit. */
@@ -64,27 +64,27 @@ export class Statements {
     if (slot === undefined || slot.decision === null) return null;
     this.#combine(slot);
     if (slot.evidence !== null) return { instance: context.instance, message: slot.evidence };
-    if (!this.#wanted.has(seq)) {
-      this.#wanted.add(seq);
-      this.#ask(slot);
+    if (!this.#wantedSlots.has(seq)) {
+      this.#wantedSlots.add(seq);
+      this.#requestStatements(slot);
     }
     return null;
   }
 
   /** Requests statements again for the slots whose evidence is still missing. */
   tick(): void {
-    for (const seq of this.#wanted) {
+    for (const seq of this.#wantedSlots) {
       const slot = this.#instance.slots.find(seq);
-      if (slot === undefined || slot.evidence !== null) this.#wanted.delete(seq);
-      else this.#ask(slot);
+      if (slot === undefined || slot.evidence !== null) this.#wantedSlots.delete(seq);
+      else this.#requestStatements(slot);
     }
   }
 
   get waiting(): boolean {
-    return this.#wanted.size > 0;
+    return this.#wantedSlots.size > 0;
   }
 
-  #ask(slot: Slot): void {
+  #requestStatements(slot: Slot): void {
     if (slot.ownCommit !== null && !slot.statements.has(this.#instance.self)) {
       this.#sign(slot, slot.ownCommit, null);
     }
@@ -95,21 +95,21 @@ export class Statements {
   #sign(slot: Slot, commit: Vote, to: ReplicaId | null): void {
     const { context, jobs, self } = this.#instance;
     const { view, seq, digest } = commit;
-    if (this.#signing.has(seq)) return;
-    this.#signing.add(seq);
+    if (this.#slotsBeingSigned.has(seq)) return;
+    this.#slotsBeingSigned.add(seq);
     jobs.certify(commitClaim(context.instance, commit), (result) => {
-      this.#signing.delete(seq);
+      this.#slotsBeingSigned.delete(seq);
       if (result.type !== "certified") return;
       const fields = { view, seq, digest, signer: self, signature: result.certificate };
       const statement = new CommitStatement(fields);
-      this.#add(slot, statement);
+      this.#addStatement(slot, statement);
       if (to === null) context.port.broadcast(statement);
       else context.port.send(to, statement);
     });
   }
 
   /** Keeps one statement per signer, and replaces it only with one for the decided digest. */
-  #add(slot: Slot, statement: CommitStatement): void {
+  #addStatement(slot: Slot, statement: CommitStatement): void {
     if (slot.evidence !== null) return;
     const before = slot.statements.get(statement.signer);
     const better =
@@ -126,7 +126,7 @@ export class Statements {
       .sort((a, b) => a.signer - b.signer)
       .slice(0, oneCorrect);
     if (supporting.length < oneCorrect) return;
-    this.#wanted.delete(slot.seq);
+    this.#wantedSlots.delete(slot.seq);
     slot.evidence = new Certificate({
       kind: MessageKind.PbftEvidence,
       view: 0,

@@ -1,5 +1,5 @@
 import type { Digest, SequenceNumber, View } from "../../kernel/ids.ts";
-import { type Decision, decideSlots, type Ground } from "../shared/untrusted/decision.ts";
+import { type Decision, type DecisionInputs, decideSlots } from "../shared/untrusted/decision.ts";
 import type { SbftViewChange, SlotReport } from "./messages.ts";
 
 /** A candidate digest and the view of its evidence. The candidate with the higher view wins. */
@@ -13,8 +13,8 @@ interface Candidate {
  * exactly `faults.available` view changes: among more, two digests could both appear to have been decided on
  * the fast path (sbft.md 10.4).
  */
-export function decide(changes: readonly SbftViewChange[], ground: Ground): Decision | null {
-  const { faults, noop } = ground;
+export function decide(changes: readonly SbftViewChange[], inputs: DecisionInputs): Decision | null {
+  const { faults, noop } = inputs;
   if (changes.length !== faults.available) return null;
   const reports = new Map<SequenceNumber, SlotReport[]>();
   for (const report of changes.flatMap(({ slots }) => slots)) {
@@ -22,12 +22,12 @@ export function decide(changes: readonly SbftViewChange[], ground: Ground): Deci
     reports.set(report.seq, known);
     known.push(report);
   }
-  return decideSlots(changes, ground, lastOf, (seq) => [
+  return decideSlots(changes, inputs, lastReportedSlotOf, (seq) => [
     choose(reports.get(seq) ?? [], faults.fastWitnesses) ?? noop,
   ]);
 }
 
-function lastOf({ slots }: SbftViewChange): SequenceNumber {
+function lastReportedSlotOf({ slots }: SbftViewChange): SequenceNumber {
   return slots.at(-1)?.seq ?? 0;
 }
 

@@ -28,7 +28,8 @@ export interface CollectingEvents {
  * and otherwise on the slow path (sbft.md 4).
  */
 export class Collecting {
-  readonly #around: Around<Slot>;
+  /** The enclosing agreement instance, which tracks the slots in use and catches up with peers. */
+  readonly #enclosing: Around<Slot>;
   readonly #instance: Instance<Slot>;
   readonly #events: CollectingEvents;
   readonly #patience: Patience;
@@ -36,10 +37,10 @@ export class Collecting {
   readonly #ticksWaited = new Map<SequenceNumber, number>();
   #isTimerSet = false;
 
-  constructor(around: Around<Slot>, events: CollectingEvents) {
-    this.#around = around;
-    this.#instance = around.instance;
-    this.#patience = patienceOf(around.instance.context.silent);
+  constructor(enclosing: Around<Slot>, events: CollectingEvents) {
+    this.#enclosing = enclosing;
+    this.#instance = enclosing.instance;
+    this.#patience = patienceOf(enclosing.instance.context.silent);
     this.#events = events;
   }
 
@@ -48,7 +49,7 @@ export class Collecting {
     if (slot === null) return;
     slot.collection ??= new Collection();
     const counted = slot.collection.shares.add(from, message);
-    if (counted === "conflict") return this.#report(from, Misbehaviour.Equivocation);
+    if (counted === "conflict") return this.#reportMisbehaviour(from, Misbehaviour.Equivocation);
     // A repeated share means that the sender has not learned the decision.
     if (counted === "known") return this.#sendProof(from, slot);
     this.#updateLateness(from, slot);
@@ -110,7 +111,7 @@ export class Collecting {
     if (slot === null) return;
     slot.collection ??= new Collection();
     const counted = slot.collection.commits.add(from, vote);
-    if (counted === "conflict") return this.#report(from, Misbehaviour.Equivocation);
+    if (counted === "conflict") return this.#reportMisbehaviour(from, Misbehaviour.Equivocation);
     if (counted === "counted") this.#combineCommits(slot, slot.collection);
   }
 
@@ -151,7 +152,8 @@ export class Collecting {
     this.#stopTimerIfIdle();
   }
 
-  expire(timer: TimerId): void {
+  /** Counts one tick for each slot that waits for the fast path. Ignores timers other than `WAIT_TIMER`. */
+  onTimer(timer: TimerId): void {
     if (timer !== WAIT_TIMER) return;
     this.#isTimerSet = false;
     for (const [seq, ticks] of this.#ticksWaited) {
@@ -188,11 +190,11 @@ export class Collecting {
     if (seq <= low) return null;
     if (!slots.contains(seq)) {
       // This is not misbehaviour: the sender may have a newer stable checkpoint.
-      this.#around.pursue(seq);
+      this.#enclosing.pursue(seq);
       return null;
     }
     const ahead = view > this.#instance.view || (view === this.#instance.view && !active);
-    if (ahead) this.#around.ahead(from, view);
+    if (ahead) this.#enclosing.ahead(from, view);
     return slots.obtain(seq);
   }
 
@@ -207,8 +209,8 @@ export class Collecting {
    */
   #noteSlotInUse({ proposal, seq }: Slot, { shares }: Collection): void {
     if (proposal?.view === this.#instance.view) return;
-    if (shares.size >= this.#instance.context.faults.oneCorrect) this.#around.see(seq);
-    else this.#around.pursue(seq);
+    if (shares.size >= this.#instance.context.faults.oneCorrect) this.#enclosing.see(seq);
+    else this.#enclosing.pursue(seq);
   }
 
   /**
@@ -315,11 +317,11 @@ export class Collecting {
   #reportCulprits(culprits: readonly ReplicaId[], known: Set<ReplicaId>): void {
     for (const culprit of culprits) {
       known.add(culprit);
-      this.#report(culprit, Misbehaviour.BadShare);
+      this.#reportMisbehaviour(culprit, Misbehaviour.BadShare);
     }
   }
 
-  #report(peer: ReplicaId, reason: Misbehaviour): void {
+  #reportMisbehaviour(peer: ReplicaId, reason: Misbehaviour): void {
     this.#instance.context.port.report(peer, reason);
   }
 

@@ -28,20 +28,21 @@ import { Voting } from "./voting.ts";
 export class NormalCase implements Phase<Slot, SbftViewChange> {
   readonly changes: SbftChanges;
   readonly votesAreLogged: boolean = true;
-  readonly #around: Around<Slot>;
+  /** The enclosing agreement instance, which tracks the slots in use and catches up with peers. */
+  readonly #enclosing: Around<Slot>;
   readonly #instance: Instance<Slot>;
   readonly #voting: Voting;
   readonly #collecting: Collecting;
 
-  constructor(around: Around<Slot>) {
-    this.#around = around;
-    this.#instance = around.instance;
-    this.changes = new SbftChanges(around.instance);
-    this.#collecting = new Collecting(around, {
+  constructor(enclosing: Around<Slot>) {
+    this.#enclosing = enclosing;
+    this.#instance = enclosing.instance;
+    this.changes = new SbftChanges(enclosing.instance);
+    this.#collecting = new Collecting(enclosing, {
       prepared: (prepare) => this.#voting.onPrepare(this.#instance.self, prepare),
       decided: (slot, proof) => this.#decide(slot, proof),
     });
-    this.#voting = new Voting(around, {
+    this.#voting = new Voting(enclosing, {
       voted: (slot) => this.#sendVote(slot),
       committed: (to, vote) => {
         if (to === this.#instance.self) this.#collecting.onCommitShare(to, vote);
@@ -70,8 +71,9 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     }
   }
 
+  /** Called when one of the instance's timers has expired. */
   expire(timer: TimerId): void {
-    this.#collecting.expire(timer);
+    this.#collecting.onTimer(timer);
   }
 
   mayAccept(): boolean {
@@ -186,8 +188,8 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
   #onProof(from: ReplicaId, proof: Certificate): void {
     const { slots, low, view, context } = this.#instance;
     if (proof.seq <= low) return;
-    if (proof.view > view) this.#around.ahead(from, proof.view);
-    if (!slots.contains(proof.seq)) return this.#around.pursue(proof.seq);
+    if (proof.view > view) this.#enclosing.ahead(from, proof.view);
+    if (!slots.contains(proof.seq)) return this.#enclosing.pursue(proof.seq);
     if (proof.view === view) context.silent.delete(from);
     this.#decide(slots.obtain(proof.seq), proof);
   }
@@ -196,7 +198,7 @@ export class NormalCase implements Phase<Slot, SbftViewChange> {
     if (slot.proof !== null) return;
     slot.proof = proof;
     this.#collecting.onDecided(slot, proof);
-    this.#around.decide(slot, proof, proof);
+    this.#enclosing.decide(slot, proof, proof);
   }
 
   /**

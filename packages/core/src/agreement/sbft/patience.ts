@@ -27,8 +27,8 @@ export class Patience {
   readonly late: Set<ReplicaId> = new Set();
   #consecutiveMisses = 0;
   #slotsSinceWait = 0;
-  #ticks = 1;
-  #longWaits = 0;
+  #waitTicks = 1;
+  #longWaitsSinceTrial = 0;
 
   /** Whether to wait for the fast path. Call it once per slot, because it counts the calls. */
   waits(): boolean {
@@ -43,13 +43,13 @@ export class Patience {
    * shrink, and a replica that becomes slow later could delay every slot.
    */
   triesSlowPath(): boolean {
-    this.#longWaits = (this.#longWaits + 1) % LONG_WAITS_PER_TRIAL;
-    return this.#longWaits === 0;
+    this.#longWaitsSinceTrial = (this.#longWaitsSinceTrial + 1) % LONG_WAITS_PER_TRIAL;
+    return this.#longWaitsSinceTrial === 0;
   }
 
   /** The number of ticks for which a slot waits for the fast path. */
   get ticks(): number {
-    return this.#ticks;
+    return this.#waitTicks;
   }
 
   /** Records that a slot was decided on the fast path. */
@@ -60,13 +60,13 @@ export class Patience {
 
   /** Doubles the wait, because a slot was decided on the fast path after a collector had stopped waiting. */
   doubleWait(): void {
-    this.#ticks = Math.min(TICKS_MAX, this.#ticks * 2);
+    this.#waitTicks = Math.min(TICKS_MAX, this.#waitTicks * 2);
   }
 
   /** Records that a slot was decided on the slow path, and halves the wait. */
   onSlowDecision(): void {
     this.#consecutiveMisses = Math.min(MISSES_MAX, this.#consecutiveMisses + 1);
-    this.#ticks = Math.max(1, this.#ticks / 2);
+    this.#waitTicks = Math.max(1, this.#waitTicks / 2);
   }
 }
 

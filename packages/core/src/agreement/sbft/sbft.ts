@@ -18,7 +18,7 @@ export const sbft: AgreementProtocol = {
       makeSlot: (seq) => new Slot(seq),
       // A certificate proves a decision by itself, so one peer suffices.
       witnesses: 1,
-      phaseOf: (around) => new NormalCase(around),
+      phaseOf: (enclosing) => new NormalCase(enclosing),
     }),
   checks,
 };

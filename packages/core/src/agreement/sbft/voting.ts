@@ -19,13 +19,14 @@ export interface VotingEvents {
 
 /** Signs this replica's shares for accepted proposals and for prepare certificates (sbft.md 4). */
 export class Voting {
-  readonly #around: Around<Slot>;
+  /** The enclosing agreement instance, which tracks the slots in use and catches up with peers. */
+  readonly #enclosing: Around<Slot>;
   readonly #instance: Instance<Slot>;
   readonly #events: VotingEvents;
 
-  constructor(around: Around<Slot>, events: VotingEvents) {
-    this.#around = around;
-    this.#instance = around.instance;
+  constructor(enclosing: Around<Slot>, events: VotingEvents) {
+    this.#enclosing = enclosing;
+    this.#instance = enclosing.instance;
     this.#events = events;
   }
 
@@ -56,11 +57,11 @@ export class Voting {
     const { self, context, slots, low, view, active, votes } = this.#instance;
     const { seq } = prepare;
     if (seq <= low) return;
-    if (!slots.contains(seq)) return this.#around.pursue(seq);
-    if (prepare.view > view || (prepare.view === view && !active)) this.#around.ahead(from, prepare.view);
+    if (!slots.contains(seq)) return this.#enclosing.pursue(seq);
+    if (prepare.view > view || (prepare.view === view && !active)) this.#enclosing.ahead(from, prepare.view);
     if (prepare.view !== view || !votes) return;
     const slot = slots.obtain(seq);
-    this.#around.see(seq);
+    this.#enclosing.see(seq);
     if (slot.proof !== null) {
       if (from !== self) context.port.send(from, slot.proof);
       return;

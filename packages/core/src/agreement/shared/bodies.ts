@@ -17,6 +17,7 @@ export interface BodySlot {
 
 /** Serves the values of slots in the window by digest, since a requester may know only the digest. */
 export class Bodies {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #slots: SlotRing<BodySlot>;
 

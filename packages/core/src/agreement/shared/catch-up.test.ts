@@ -55,7 +55,7 @@ class Stage implements CatchUpRules<TestSlot> {
   /** Lets the timer expire, and says what is asked for then. */
   expire(): string[] {
     this.said();
-    expect(this.catchUp.expire(PULL_TIMER)).toBe(true);
+    expect(this.catchUp.onTimer(PULL_TIMER)).toBe(true);
     return this.said();
   }
 
@@ -94,7 +94,7 @@ test("a slot is helped from the second tick on, until it is delivered, and then 
 });
 
 test("another timer is none of its business", () => {
-  expect(new Stage(1).catchUp.expire(PULL_TIMER + 1)).toBe(false);
+  expect(new Stage(1).catchUp.onTimer(PULL_TIMER + 1)).toBe(false);
 });
 
 test("a range is asked of one peer after the other, never of itself, in the end of all for less, and then given up", () => {

@@ -57,7 +57,7 @@ export interface CatchUpRules<Slot extends WaitingSlot> {
 export class CatchUp<Slot extends WaitingSlot> {
   readonly #context: AgreementContext;
   readonly #progress: Progress<Slot>;
-  readonly #witnesses: number;
+  readonly #peersPerPull: number;
   readonly #rules: CatchUpRules<Slot>;
   /** The highest slot that a peer has claimed to exist. */
   #claimedSlot: SequenceNumber = 0;
@@ -85,7 +85,7 @@ export class CatchUp<Slot extends WaitingSlot> {
   ) {
     this.#context = context;
     this.#progress = progress;
-    this.#witnesses = witnesses;
+    this.#peersPerPull = witnesses;
     this.#rules = rules;
     this.#firstPeer = context.self;
   }
@@ -130,7 +130,7 @@ export class CatchUp<Slot extends WaitingSlot> {
   }
 
   /** Handles the pull timer. Returns false for any other timer. */
-  expire(timer: TimerId): boolean {
+  onTimer(timer: TimerId): boolean {
     if (timer !== PULL_TIMER) return false;
     this.#isTimerSet = false;
     if (!this.#hasProgressed) this.#ticksWithoutProgress += 1;
@@ -180,7 +180,7 @@ export class CatchUp<Slot extends WaitingSlot> {
   }
 
   /**
-   * Pulls the next range from `#witnesses` peers, rotating after each failure. After more than f failures,
+   * Pulls the next range from `#peersPerPull` peers, rotating after each failure. After more than f failures,
    * pulls a shorter range from all peers.
    */
   #pullRange(): void {
@@ -196,7 +196,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     if (all) return port.broadcast(new Pull(first, last, true));
     if (this.#ticksWithoutProgress > 0) this.#firstPeer += 1;
     if (this.#firstPeer % n === self) this.#firstPeer += 1;
-    for (let i = 0, asked = 0; asked < this.#witnesses && i < n; i += 1) {
+    for (let i = 0, asked = 0; asked < this.#peersPerPull && i < n; i += 1) {
       const peer = (this.#firstPeer + i) % n;
       if (peer === self) continue;
       port.send(peer, new Pull(first, last, asked === 0));

@@ -2,6 +2,7 @@ import { configurationOf, sameViewIn } from "../../kernel/configurations.ts";
 import type { Digest, View } from "../../kernel/ids.ts";
 import { type InstanceAddress, primaryOf } from "../agreement.ts";
 
+/** The parts of an instance's address from which a view's configuration is found. */
 type Address = Pick<InstanceAddress, "faults" | "members">;
 
 /**

@@ -20,7 +20,7 @@ function timeOf(n: number, failures: number): number {
   );
   for (let count = 0; count < failures; count += 1) {
     timer.start();
-    timer.expire(7);
+    timer.onTimer(7);
     timer.failed();
   }
   return time;

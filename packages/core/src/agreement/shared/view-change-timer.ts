@@ -46,7 +46,7 @@ export class ViewChangeTimer {
   }
 
   /** Returns true if `timer` is the view change timer, which means that no NewView came in time. */
-  expire(timer: TimerId): boolean {
+  onTimer(timer: TimerId): boolean {
     if (timer !== this.#timer) return false;
     this.#running = false;
     return true;

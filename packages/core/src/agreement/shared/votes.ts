@@ -105,7 +105,7 @@ export class Votes<Vote extends Ballot> {
 
   /** The senders and votes for a digest, restricted to `view` if given, in ascending order of sender. */
   supporting(digest: Digest, view: View | null): readonly (readonly [ReplicaId, Vote])[] {
-    invariant(this.#votes !== null, "votes that are kept");
+    invariant(this.#votes !== null, "the individual votes must have been kept");
     const found: (readonly [ReplicaId, Vote])[] = [];
     for (let sender = 0; sender < this.#votes.length; sender += 1) {
       const vote = this.#votes[sender];

@@ -5,7 +5,7 @@ import type { OrderList } from "./order-value.ts";
 /** Maximum number of pending reassignment requests, for all clients together. */
 const ASSIGNMENTS_MAX = 1024;
 
-interface Pending {
+interface PendingAssignment {
   readonly request: AssignRequest;
   /** Whether the request is in a proposal of the ordering instance that this replica has accepted. */
   proposed: boolean;
@@ -16,12 +16,12 @@ interface Pending {
  * They take effect as entries of O-values, the values of DQBFT's ordering instance (dqbft.md 4.2).
  */
 export class Assignments {
-  readonly #byClient = new Map<Digest, Pending>();
-  #waiting = 0;
+  readonly #byClient = new Map<Digest, PendingAssignment>();
+  #unproposedCount = 0;
 
   /** Number of requests that are not proposed yet. */
   get waiting(): number {
-    return this.#waiting;
+    return this.#unproposedCount;
   }
 
   /** The requests that are not proposed yet, oldest first. */
@@ -34,7 +34,7 @@ export class Assignments {
     const pending = this.#byClient.get(request.client);
     if (pending !== undefined && pending.request.nonce >= request.nonce) return false;
     if (pending === undefined && this.#byClient.size >= ASSIGNMENTS_MAX) return false;
-    if (pending === undefined || pending.proposed) this.#waiting += 1;
+    if (pending === undefined || pending.proposed) this.#unproposedCount += 1;
     this.#byClient.set(request.client, { request, proposed: false });
     return true;
   }
@@ -47,7 +47,7 @@ export class Assignments {
     const pending = this.#byClient.get(client);
     if (pending === undefined) return true;
     if (pending.request.nonce > nonce) return false;
-    if (!pending.proposed) this.#waiting -= 1;
+    if (!pending.proposed) this.#unproposedCount -= 1;
     return this.#byClient.delete(client);
   }
 
@@ -63,28 +63,31 @@ export class Assignments {
       const pending = this.#byClient.get(client);
       if (pending === undefined || pending.proposed || pending.request.nonce > nonce) continue;
       pending.proposed = true;
-      this.#waiting -= 1;
+      this.#unproposedCount -= 1;
       served.push(client);
     }
     return served;
   }
 
-  /** Called when the O-instance enters a view. Only the requests in `accepted` still count as proposed. */
+  /**
+   * Called when the ordering instance (O-instance) enters a view. Only the requests in `accepted` still count
+   * as proposed.
+   */
   reopen(accepted: Iterable<OrderList>): void {
     for (const pending of this.#byClient.values()) pending.proposed = false;
-    this.#waiting = this.#byClient.size;
+    this.#unproposedCount = this.#byClient.size;
     for (const list of accepted) this.onAccepted(list);
   }
 
   /** Returns up to `max` requests for the next O-value, and marks them as proposed. */
   take(max: number): AssignRequest[] {
     const taken: AssignRequest[] = [];
-    if (this.#waiting === 0) return taken;
+    if (this.#unproposedCount === 0) return taken;
     for (const pending of this.#byClient.values()) {
       if (taken.length >= max) break;
       if (pending.proposed) continue;
       pending.proposed = true;
-      this.#waiting -= 1;
+      this.#unproposedCount -= 1;
       taken.push(pending.request);
     }
     return taken;

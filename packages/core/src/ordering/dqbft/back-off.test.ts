@@ -18,7 +18,7 @@ test("pauses double with every time, and the first comes after the first time", 
   for (const delay of [100, 200, 400]) {
     backOff.start();
     expect([backOff.running, delays()]).toEqual([true, [delay]]);
-    backOff.expire();
+    backOff.onTimer();
     expect(backOff.running).toBe(false);
     delays();
   }
@@ -28,11 +28,11 @@ test("a quiet time as long as a pause halves the next one, until no timer runs",
   backOff.start();
   backOff.start();
   delays();
-  backOff.expire();
+  backOff.onTimer();
   expect(delays()).toEqual([400]);
-  backOff.expire();
+  backOff.onTimer();
   expect(delays()).toEqual([200]);
-  backOff.expire();
+  backOff.onTimer();
   expect(delays()).toEqual([]);
   backOff.start();
   expect(delays()).toEqual([100]);
@@ -40,9 +40,9 @@ test("a quiet time as long as a pause halves the next one, until no timer runs",
 
 test("what is disturbed in that time does not count as quiet", () => {
   backOff.start();
-  backOff.expire();
+  backOff.onTimer();
   delays();
   backOff.disturb();
-  backOff.expire();
+  backOff.onTimer();
   expect(delays()).toEqual([200]);
 });

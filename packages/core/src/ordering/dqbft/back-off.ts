@@ -8,6 +8,7 @@ const DOUBLINGS_MAX = 10;
  * After a pause, each period without a call of `disturb` halves the number of doublings.
  */
 export class BackOff {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #timer: TimerId;
   readonly #delay: Micros;
@@ -16,7 +17,7 @@ export class BackOff {
    * After a pause come periods of probation, in which `#doublings` (the doublings) decays. At 0 the timer rests.
    */
   #phase: "rest" | "pause" | "probation" = "rest";
-  #disturbed = false;
+  #wasDisturbedInPeriod = false;
 
   constructor(port: Port, timer: TimerId, delay: Micros) {
     this.#port = port;
@@ -38,18 +39,20 @@ export class BackOff {
 
   /** Records a disturbance, so that the current period of probation does not shorten the next pause. */
   disturb(): void {
-    this.#disturbed = true;
+    this.#wasDisturbedInPeriod = true;
   }
 
-  expire(): void {
+  /** Ends the pause or a period of probation. An undisturbed period halves the number of doublings. */
+  onTimer(): void {
     if (this.#phase === "rest") return;
-    if (this.#phase === "probation" && !this.#disturbed) this.#doublings = Math.floor(this.#doublings / 2);
+    if (this.#phase === "probation" && !this.#wasDisturbedInPeriod)
+      this.#doublings = Math.floor(this.#doublings / 2);
     this.#phase = this.#doublings === 0 ? "rest" : "probation";
     if (this.#doublings > 0) this.#startTimer();
   }
 
   #startTimer(): void {
-    this.#disturbed = false;
+    this.#wasDisturbedInPeriod = false;
     this.#port.setTimer(this.#timer, this.#delay * 2 ** Math.min(this.#doublings, DOUBLINGS_MAX));
   }
 }

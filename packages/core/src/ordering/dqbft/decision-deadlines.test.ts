@@ -17,7 +17,7 @@ function meet(deadlines: DecisionDeadlines, instance: number, times: number): vo
 
 function miss(deadlines: DecisionDeadlines, instance: number): void {
   deadlines.start(instance, 1);
-  expect([deadlines.expire(instance), deadlines.expire(instance)]).toEqual([false, true]);
+  expect([deadlines.onTimer(instance), deadlines.onTimer(instance)]).toEqual([false, true]);
   deadlines.onDecided(instance, 1);
 }
 
@@ -57,7 +57,7 @@ function slowAmong(decisionTimes: readonly number[]): number[] {
     for (const [instance, time] of decisionTimes.entries()) {
       timer = 0;
       deadlines.start(instance, slot);
-      while (timer < time && !deadlines.expire(instance));
+      while (timer < time && !deadlines.onTimer(instance));
       deadlines.onDecided(instance, slot);
     }
   }

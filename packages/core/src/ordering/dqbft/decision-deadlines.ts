@@ -2,8 +2,8 @@ import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 
 /**
- * The number of consecutive deadlines that a D-instance must meet to count as punctual again, after it was
- * late for the first time.
+ * The number of consecutive deadlines that a dissemination instance (D-instance) must meet to count as
+ * punctual again, after it was late for the first time.
  */
 export const RECOVERY_MIN = 32;
 /** The number of deadlines to meet doubles each time the D-instance is late again, up to this limit. */
@@ -16,6 +16,7 @@ const ESTIMATE_STEP = 1 / 4;
 const DEADLINE_GROWTH_MAX = 16;
 
 export interface DecisionDeadlinesOptions {
+  /** The outlet for effects: asks the driver to set and cancel timers. */
   readonly port: Pick<Port, "setTimer" | "cancelTimer">;
   /** The id of the timer for D-instance 0. D-instance j uses this id plus j. */
   readonly firstTimer: TimerId;
@@ -110,7 +111,7 @@ export class DecisionDeadlines {
   }
 
   /** Handles the expiry of a D-instance's timer. Returns whether the timed slot has missed its deadline. */
-  expire(instance: ReplicaId): boolean {
+  onTimer(instance: ReplicaId): boolean {
     const timing = this.#timings.get(instance);
     if (timing === undefined || timing.slot === 0) return false;
 

@@ -35,14 +35,16 @@ import { Timer } from "./timers.ts";
 
 /**
  * The DQBFT orderer (DQBFT paper, 3.2). Each replica disseminates its batches in its own agreement instance,
- * a D-instance. Concurrently one more instance, the O-instance, orders references to the slots of all n
- * D-instances.
+ * a dissemination instance (D-instance). Concurrently one more instance, the ordering instance (O-instance),
+ * orders references to the slots of all n D-instances.
  */
 class Dqbft implements Orderer {
   readonly routing: Routing;
   readonly #context: OrdererContext;
   readonly #n: number;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly #jobs: Jobs;
   readonly #state: DqbftState;
   readonly #failures: FailureHandling;
@@ -193,7 +195,7 @@ class Dqbft implements Orderer {
   /** One checkpoint covers all instances: a slot is discarded only when it is executed and covered. */
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[] {
     const part = decodePart(own ?? anchor.part, this.#n);
-    if (own === null) this.#jump(part);
+    if (own === null) this.#continueFromTransferredState(part);
     const { executed, cut } = part;
     const watermarks = [...cut, executed].map((seq, instance) => ({ instance, seq }));
     for (const { instance, seq: low } of watermarks) this.#router.advance(instance, low, anchor);
@@ -202,7 +204,7 @@ class Dqbft implements Orderer {
     return watermarks;
   }
 
-  #jump(part: OrdererPart): void {
+  #continueFromTransferredState(part: OrdererPart): void {
     const { log, submissions } = this.#state;
     invariant(part.executed > this.#sequencer.executed, "a transferred state must be newer than this one");
     this.#sequencer.restore(part);
@@ -234,13 +236,13 @@ class Dqbft implements Orderer {
 
   #onTimer(timer: TimerId): void {
     const { detector, relays, evidenceReview, reinstatement } = this.#failures;
-    if (timer === Timer.OrderBatch) this.#orderPrimary.expire();
-    else if (timer === Timer.Blame) detector.expire();
-    else if (timer === Timer.Relay) relays.expire();
-    else if (timer === Timer.Grace) evidenceReview.expire();
+    if (timer === Timer.OrderBatch) this.#orderPrimary.onTimer();
+    else if (timer === Timer.Blame) detector.onTimer();
+    else if (timer === Timer.Relay) relays.onTimer();
+    else if (timer === Timer.Grace) evidenceReview.onTimer();
     else if (timer === Timer.Pace) this.#onPaceTimer();
-    else if (timer >= Timer.Deadline) this.#failures.slowCoordinators?.expire(timer);
-    else reinstatement.expire(timer);
+    else if (timer >= Timer.Deadline) this.#failures.slowCoordinators?.onTimer(timer);
+    else reinstatement.onTimer(timer);
   }
 
   /**
@@ -250,7 +252,7 @@ class Dqbft implements Orderer {
   #onPaceTimer(): void {
     const { orderPace, detector } = this.#failures;
     if (detector.isOrderWindowFull || this.#context.superior.behind) orderPace.reset();
-    else orderPace.expire();
+    else orderPace.onTimer();
   }
 
   #onAssignRequest(request: AssignRequest): void {

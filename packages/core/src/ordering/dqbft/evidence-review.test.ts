@@ -50,7 +50,7 @@ test("H3: a header of a view that has ended is shown to be stale, and only after
   review.onJudged([header(1, 0, 0)]);
   expect([shown, accused]).toEqual([[1], []]);
   expect(around.effects).toEqual([{ type: "set-timer", instance: 0xfffe, timer: 4, delay: 100 }]);
-  review.expire();
+  review.onTimer();
   expect(accused).toEqual([]); // It has stopped: a correct one does at once.
   review.onJudged([header(1, 0, 0)]);
   expect(accused).toEqual([[ORDER, 3]]);
@@ -61,10 +61,10 @@ test("each D-instance has the whole period", () => {
   around.d(1).enter(1, 2, 10, 26);
   review.onJudged([header(0, 0, 0)]);
   review.onJudged([header(1, 0, 0)]);
-  review.expire();
+  review.onTimer();
   review.onJudged([header(1, 0, 0)]);
   expect(accused).toEqual([]);
-  review.expire();
+  review.onTimer();
   review.onJudged([header(1, 0, 0)]);
   expect(accused).toEqual([[ORDER, 0]]);
 });
@@ -72,7 +72,7 @@ test("each D-instance has the whole period", () => {
 test("a new view of either starts anew", () => {
   around.d(1).enter(1, 2, 10, 26);
   review.onJudged([header(1, 0, 0)]);
-  review.expire();
+  review.onTimer();
   review.onEntered(ORDER);
   review.onJudged([header(1, 0, 0)]);
   expect([shown, accused]).toEqual([[1, 1], []]);

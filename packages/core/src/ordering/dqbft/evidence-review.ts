@@ -4,11 +4,12 @@ import { type Evidence, Proposal } from "../../wire/messages.ts";
 import type { InstanceTable } from "./instances.ts";
 
 export interface EvidenceReviewOptions {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly timer: TimerId;
   readonly delay: Micros;
   readonly instances: InstanceTable;
-  /** Sends the O-primary proof of the view that a D-instance has entered. */
+  /** Sends the O-primary proof of the view that a dissemination instance (D-instance) has entered. */
   readonly show: (instance: ReplicaId) => void;
   /** Accuses the primary of this view of an instance of violating the protocol. */
   readonly accuse: (instance: number, view: number) => void;
@@ -42,7 +43,8 @@ export class EvidenceReview {
     else this.#gracePeriods.delete(instance);
   }
 
-  expire(): void {
+  /** Moves each running grace period one step towards its end. */
+  onTimer(): void {
     this.#isTimerSet = false;
     // A grace period that began while the timer was running needs one more full timer period.
     for (const [instance, state] of this.#gracePeriods) {

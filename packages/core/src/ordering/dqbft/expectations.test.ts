@@ -23,7 +23,7 @@ test("a client that moves is expected of its new coordinator alone", () => {
   const expectations = new Expectations(3);
   expect(expectations.expect(request("a", 4), 1)).toBeNull();
   expect(expectations.expect(request("a", 4), 2)).toBe(1);
-  expect([1, 2].map((coordinator) => expectations.any(coordinator))).toEqual([false, true]);
+  expect([1, 2].map((coordinator) => expectations.hasAnyFor(coordinator))).toEqual([false, true]);
 });
 
 test("what is served is expected no more, unless a later request is", () => {
@@ -33,7 +33,7 @@ test("what is served is expected no more, unless a later request is", () => {
   expect(expectations.served("a".repeat(32), 5)).toBeNull();
   expect(expectations.expected(1, "a".repeat(32))).toBe(6);
   expect(expectations.served("a".repeat(32), 6)).toBe(1);
-  expect(expectations.any(1)).toBe(false);
+  expect(expectations.hasAnyFor(1)).toBe(false);
   expect(expectations.served("b".repeat(32), 9)).toBeNull();
 });
 

@@ -50,7 +50,7 @@ export class Expectations {
     return this.#byCoordinator[coordinator]?.keys() ?? [];
   }
 
-  any(coordinator: ReplicaId): boolean {
+  hasAnyFor(coordinator: ReplicaId): boolean {
     return (this.#byCoordinator[coordinator]?.size ?? 0) > 0;
   }
 

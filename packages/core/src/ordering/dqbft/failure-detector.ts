@@ -12,7 +12,7 @@ import type { Complaint } from "../../wire/suspicion.ts";
 import type { Value } from "../../wire/value.ts";
 import type { OrdererContext } from "../orderer.ts";
 import { Blame } from "../suspicion/blame.ts";
-import { type Key, Row } from "../suspicion/stopwatches.ts";
+import { Duty, type Key } from "../suspicion/stopwatches.ts";
 import type { Watch, WatchAccount } from "../suspicion/watch.ts";
 import type { Assignments } from "./assignments.ts";
 import { Expectations } from "./expectations.ts";
@@ -39,7 +39,9 @@ export interface FailureDetectorOptions {
   readonly assignments: Assignments;
   readonly gapFilling: GapFilling;
   readonly headers: Headers;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly timer: TimerId;
 }
@@ -56,11 +58,11 @@ export class FailureDetector {
   readonly #watches: readonly Watch[];
   readonly #expectations: Expectations;
   /**
-   * By D-instance: the decided slot that waits to be ordered, and (`#unfilled`) the ordered slot that waits
-   * to be decided; 0 if there is none.
+   * By D-instance: the decided slot that waits to be ordered, and (`#unfilledSlots`) the ordered slot that
+   * waits to be decided; 0 if there is none.
    */
-  readonly #unordered: SequenceNumber[];
-  readonly #unfilled: SequenceNumber[];
+  readonly #unorderedSlots: SequenceNumber[];
+  readonly #unfilledSlots: SequenceNumber[];
   /** Instances whose window is full. Their primaries cannot propose, so the wait for proposals is paused. */
   readonly #fullWindows = new Set<InstanceId>();
 
@@ -74,12 +76,12 @@ export class FailureDetector {
     this.#watches = instances.all.map((agreement, instance) => {
       const period =
         instance < faults.n ? parameters.disseminationWindow : Math.max(1, parameters.checkpointPeriod);
-      const help = (row: Row, key: Key): void => this.#onHalfTimeout(instance, row, key);
+      const help = (duty: Duty, key: Key): void => this.#onHalfTimeout(instance, duty, key);
       return this.#blame.watch({ instance, agreement, period, help });
     });
     this.#expectations = new Expectations(faults.n);
-    this.#unordered = new Array<SequenceNumber>(faults.n).fill(0);
-    this.#unfilled = new Array<SequenceNumber>(faults.n).fill(0);
+    this.#unorderedSlots = new Array<SequenceNumber>(faults.n).fill(0);
+    this.#unfilledSlots = new Array<SequenceNumber>(faults.n).fill(0);
   }
 
   checks(complaint: Complaint): readonly Check[] | null {
@@ -95,8 +97,9 @@ export class FailureDetector {
     this.#blame.convict(proof);
   }
 
-  expire(): void {
-    this.#blame.expire();
+  /** Called at each tick of the timer that drives the stopwatches of all instances. */
+  onTimer(): void {
+    this.#blame.onTimer();
   }
 
   /** The statistics of the instance's watch, for status reports. */
@@ -128,25 +131,26 @@ export class FailureDetector {
   // proposes no commands (H25). `executed` is the last executed slot of the coordinator's D-instance.
   expect(request: Request, coordinator: ReplicaId, executed: SequenceNumber): void {
     const before = this.#expectations.expect(request, coordinator);
-    if (before !== null) this.#watch(before).stop(Row.Proposal, request.client);
-    if (!this.#isHome(coordinator)) return;
+    if (before !== null) this.#watch(before).stop(Duty.Proposal, request.client);
+    if (!this.#isLedByCoordinator(coordinator)) return;
     if (!this.#isProposed(coordinator, request, executed)) this.#expectFrom(coordinator, request.client);
   }
 
+  /** Stops timing a client's request, which no longer needs to be proposed. */
   served(client: Digest, timestamp: number): void {
     const coordinator = this.#expectations.served(client, timestamp);
-    if (coordinator !== null) this.#watch(coordinator).stop(Row.Proposal, client);
+    if (coordinator !== null) this.#watch(coordinator).stop(Duty.Proposal, client);
   }
 
   /**
    * Called when a D-instance accepts a proposal. Stops timing the awaited requests that the batch contains.
    */
   onDisseminating(instance: ReplicaId, { value }: Proposal): void {
-    if (value === null || !this.#expectations.any(instance)) return;
+    if (value === null || !this.#expectations.hasAnyFor(instance)) return;
     const watch = this.#watch(instance);
-    watch.count(Row.Proposal);
+    watch.count(Duty.Proposal);
     for (const request of requestsOf(value, this.#options.context.hash)) {
-      if (this.#expectations.isMet(instance, request)) watch.stop(Row.Proposal, request.client);
+      if (this.#expectations.isMet(instance, request)) watch.stop(Duty.Proposal, request.client);
     }
   }
 
@@ -155,7 +159,7 @@ export class FailureDetector {
    * later proposal, are timed again.
    */
   onExecuted(coordinator: ReplicaId, value: Value, executed: SequenceNumber): void {
-    if (!this.#expectations.any(coordinator) || !this.#isHome(coordinator)) return;
+    if (!this.#expectations.hasAnyFor(coordinator) || !this.#isLedByCoordinator(coordinator)) return;
     for (const { client } of requestsOf(value, this.#options.context.hash)) {
       const timestamp = this.#expectations.expected(coordinator, client);
       if (timestamp === 0 || this.#isProposed(coordinator, { client, timestamp }, executed)) continue;
@@ -165,12 +169,12 @@ export class FailureDetector {
 
   /** Starts timing the O-primary for a client's reassignment request. */
   onAssignment(client: Digest): void {
-    this.#watch(this.#options.instances.orderInstance).start(Row.Assign, client);
+    this.#watch(this.#options.instances.orderInstance).start(Duty.Assign, client);
   }
 
   /** Stops timing a client's reassignment request, after that request or a newer one has executed. */
   settleAssignment(client: Digest): void {
-    this.#watch(this.#options.instances.orderInstance).stop(Row.Assign, client);
+    this.#watch(this.#options.instances.orderInstance).stop(Duty.Assign, client);
   }
 
   /**
@@ -179,10 +183,10 @@ export class FailureDetector {
    */
   onOrdering(served: readonly Digest[]): void {
     const watch = this.#watch(this.#options.instances.orderInstance);
-    watch.count(Row.Order);
+    watch.count(Duty.Order);
     if (served.length === 0) return;
-    for (const client of served) watch.stop(Row.Assign, client);
-    watch.restart(Row.Assign);
+    for (const client of served) watch.stop(Duty.Assign, client);
+    watch.restart(Duty.Assign);
   }
 
   /** Restarts the waits of an instance that has entered a view. */
@@ -191,28 +195,28 @@ export class FailureDetector {
     const watch = this.#watch(instance);
     watch.follow();
     if (instance === instances.orderInstance) {
-      watch.stopAll(Row.Assign);
-      for (const { client } of assignments.unproposed) watch.start(Row.Assign, client);
+      watch.stopAll(Duty.Assign);
+      for (const { client } of assignments.unproposed) watch.start(Duty.Assign, client);
       return;
     }
-    watch.stopAll(Row.Proposal);
-    if (!this.#isHome(instance)) return;
+    watch.stopAll(Duty.Proposal);
+    if (!this.#isLedByCoordinator(instance)) return;
     for (const client of this.#expectations.of(instance)) this.#expectFrom(instance, client);
   }
 
   /** Updates an instance's stopwatches, after an event of the instance or an O-slot that refers to it. */
-  look(instance: InstanceId): void {
+  updateStopwatches(instance: InstanceId): void {
     this.#watch(instance).follow();
     if (instance === this.#options.instances.orderInstance) return this.#updateOrderPause();
     const { context, log, instances } = this.#options;
     const { known, low, decided } = instances.of(instance);
     const high = low + context.parameters.disseminationWindow;
-    this.#pause(
+    this.#pauseWhileWindowIsFull(
       instance,
-      Row.Proposal,
+      Duty.Proposal,
       known >= low + proposalWindowOf(context.parameters.disseminationWindow),
     );
-    const due = this.#unordered[instance] ?? 0;
+    const due = this.#unorderedSlots[instance] ?? 0;
     if (due > 0 && due !== log.next(instance)) this.awaitOrder(instance);
     const owed = Math.min(log.owed(instance), high);
     this.#awaitFill(instance, decided < owed ? decided + 1 : 0);
@@ -221,21 +225,21 @@ export class FailureDetector {
   #updateOrderPause(): void {
     const { context, log, instances } = this.#options;
     const { low } = instances.order;
-    this.#pause(
+    this.#pauseWhileWindowIsFull(
       instances.orderInstance,
-      Row.Order,
+      Duty.Order,
       log.accepted >= low + proposalWindowOf(context.parameters.orderWindow),
     );
   }
 
-  #pause(instance: InstanceId, row: Row, full: boolean): void {
+  #pauseWhileWindowIsFull(instance: InstanceId, duty: Duty, full: boolean): void {
     if (full === this.#fullWindows.has(instance)) return;
     if (full) {
       this.#fullWindows.add(instance);
-      this.#watch(instance).pause(row);
+      this.#watch(instance).pause(duty);
     } else {
       this.#fullWindows.delete(instance);
-      this.#watch(instance).resume(row);
+      this.#watch(instance).resume(duty);
     }
   }
 
@@ -250,23 +254,23 @@ export class FailureDetector {
     const next = log.next(instance);
     const agreement = instances.of(instance);
     const due = agreement.hasDecided(next) && agreement.certificate(next) !== null ? next : 0;
-    if (due === this.#unordered[instance]) return;
+    if (due === this.#unorderedSlots[instance]) return;
     const watch = this.#watch(instances.orderInstance);
-    watch.stop(Row.Order, instance);
-    this.#unordered[instance] = due;
+    watch.stop(Duty.Order, instance);
+    this.#unorderedSlots[instance] = due;
     if (due === 0) return;
     const { referencesPerInstanceMax, orderEntriesMax } = context.parameters;
     const { n } = context.faults;
     const turn = Math.ceil(((n + 1) * referencesPerInstanceMax) / orderEntriesMax);
-    watch.start(Row.Order, instance, ORDER_SLOTS_MAX + turn);
+    watch.start(Duty.Order, instance, ORDER_SLOTS_MAX + turn);
   }
 
   #awaitFill(instance: ReplicaId, slot: SequenceNumber): void {
-    if (slot === this.#unfilled[instance]) return;
+    if (slot === this.#unfilledSlots[instance]) return;
     const watch = this.#watch(instance);
-    watch.stop(Row.Fill, this.#unfilled[instance]);
-    this.#unfilled[instance] = slot;
-    if (slot > 0) watch.start(Row.Fill, slot);
+    watch.stop(Duty.Fill, this.#unfilledSlots[instance]);
+    this.#unfilledSlots[instance] = slot;
+    if (slot > 0) watch.start(Duty.Fill, slot);
   }
 
   /** Whether a batch above this slot contains the request, or a later one of its client. */
@@ -285,30 +289,30 @@ export class FailureDetector {
 
   #expectFrom(coordinator: ReplicaId, client: Digest): void {
     const { disseminationWindow } = this.#options.context.parameters;
-    this.#watch(coordinator).start(Row.Proposal, client, CENSORSHIP_WINDOWS_MAX * disseminationWindow);
+    this.#watch(coordinator).start(Duty.Proposal, client, CENSORSHIP_WINDOWS_MAX * disseminationWindow);
   }
 
   /** Called at half of a timeout: sends the primary the data that it may lack, before it is blamed. */
-  #onHalfTimeout(instance: InstanceId, row: Row, key: Key): void {
+  #onHalfTimeout(instance: InstanceId, duty: Duty, key: Key): void {
     const { context, gapFilling, instances, log, assignments, port } = this.#options;
-    if (row === Row.Proposal) {
-      if (!context.superior.forward(String(key))) this.#watch(instance).stop(row, key);
+    if (duty === Duty.Proposal) {
+      if (!context.superior.forward(String(key))) this.#watch(instance).stop(duty, key);
       return;
     }
-    if (row === Row.Fill) return gapFilling.ask(instance);
+    if (duty === Duty.Fill) return gapFilling.ask(instance);
     const { primary } = instances.order;
     if (primary === context.self) return;
-    if (row === Row.Order) {
+    if (duty === Duty.Order) {
       const home = Number(key);
       const evidence = instances.of(home).certificate(log.next(home));
       if (evidence !== null) instances.port(home).send(primary, evidence.message);
-    } else if (row === Row.Assign) {
+    } else if (duty === Duty.Assign) {
       const reassignment = assignments.unproposed.find(({ client }) => client === key);
       if (reassignment !== undefined) port.send(primary, reassignment);
     }
   }
 
-  #isHome(instance: ReplicaId): boolean {
+  #isLedByCoordinator(instance: ReplicaId): boolean {
     return this.#options.instances.of(instance).view % this.#options.context.faults.n === 0;
   }
 

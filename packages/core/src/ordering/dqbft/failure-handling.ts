@@ -18,7 +18,10 @@ import { Timer } from "./timers.ts";
 /** A slot is late, and its header is relayed, after the suspicion delay divided by this number. */
 const RELAYS_PER_SUSPICION = 4;
 
-/** What the orderer gives for building its parts. `port` and `jobs` are those of the composition, not of an instance. */
+/**
+ * The inputs from which DQBFT's components are built. `port` (the outlet for messages and timers) and `jobs`
+ * (the requests to the signer) belong to the orderer as a whole, not to one of its agreement instances.
+ */
 export interface DqbftEnvironment {
   readonly recipe: DqbftRecipe;
   readonly context: OrdererContext;
@@ -26,10 +29,16 @@ export interface DqbftEnvironment {
   readonly jobs: Jobs;
 }
 
-/** The parts that notice faulty or slow replicas and repair what those leave undone. Each calls only parts listed above it. */
+/**
+ * The components that detect faulty or slow replicas and complete the slots that these replicas leave
+ * unfinished. Each component calls only the components listed above it.
+ */
 export interface FailureHandling {
   readonly lagDetector: LagDetector;
-  /** Null where a coordinator's slots are decided without a further message of the coordinator. */
+  /**
+   * Detects coordinators whose slots are decided late. Null unless the agreement protocol has the primary
+   * collect the votes, as only then a slow coordinator can delay a slot that it has proposed.
+   */
   readonly slowCoordinators: SlowCoordinators | null;
   readonly gapFilling: GapFilling;
   readonly detector: FailureDetector;

@@ -12,12 +12,13 @@ export interface GapFillingOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly hash: Hash;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   /** The port of the replica layer, through which stable checkpoints (anchors) are sent. */
   readonly rootPort: Port;
   readonly instances: InstanceTable;
   readonly log: OrderLog;
-  /** The number of slots between the watermarks of a D-instance. */
+  /** The number of slots between the watermarks of a dissemination instance (D-instance). */
   readonly window: number;
 }
 

@@ -30,7 +30,7 @@ export function judgeOrder(
       if (entry.request.valid !== true) return Verdict.Fault;
       continue;
     }
-    if (!supports(evidence[used], entry) && !hasEvidence(entry)) return Verdict.Fault;
+    if (!justifiesReference(evidence[used], entry) && !hasEvidence(entry)) return Verdict.Fault;
     used += 1;
   }
   return evidence.length <= used ? Verdict.Accept : Verdict.Fault;
@@ -41,7 +41,7 @@ export function judgeOrder(
  * A header does not suffice for a slot on probation (see {@link isPessimistic}). The header itself shows
  * whether the slot is on probation, so a primary that uses such a header is provably faulty (dqbft.md 4.2).
  */
-function supports(evidence: Evidence | undefined, reference: Reference): boolean {
+function justifiesReference(evidence: Evidence | undefined, reference: Reference): boolean {
   if (evidence === undefined || evidence.instance !== reference.instance) return false;
   if (evidence.message.seq !== reference.seq) return false;
   return !(evidence.message instanceof Proposal) || !isPessimistic(evidence.message);

@@ -2,7 +2,7 @@ import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { Proposal } from "../../wire/messages.ts";
 import type { Value } from "../../wire/value.ts";
 
-interface Accepted {
+interface AcceptedProposal {
   readonly header: Proposal;
   readonly value: Value | null;
 }
@@ -13,32 +13,32 @@ interface Accepted {
  */
 export class Headers {
   /** One map per D-instance, allocated on first use. */
-  readonly #bySlot: (Map<SequenceNumber, Accepted> | null)[];
+  readonly #bySlot: (Map<SequenceNumber, AcceptedProposal> | null)[];
 
   constructor(n: number) {
     this.#bySlot = new Array<null>(n).fill(null);
   }
 
   put(instance: ReplicaId, proposal: Proposal): void {
-    const accepted = this.#bySlot[instance] ?? new Map<SequenceNumber, Accepted>();
+    const accepted = this.#bySlot[instance] ?? new Map<SequenceNumber, AcceptedProposal>();
     this.#bySlot[instance] = accepted;
     accepted.set(proposal.seq, { header: proposal.header(), value: proposal.value });
   }
 
   get(instance: ReplicaId, seq: SequenceNumber): Proposal | undefined {
-    return this.#of(instance).get(seq)?.header;
+    return this.#proposalsOf(instance).get(seq)?.header;
   }
 
   /** The D-instance's headers above slot `seq`, in ascending order. */
   above(instance: ReplicaId, seq: SequenceNumber): readonly Proposal[] {
     const headers: Proposal[] = [];
-    for (const { header } of this.#of(instance).values()) if (header.seq > seq) headers.push(header);
+    for (const { header } of this.#proposalsOf(instance).values()) if (header.seq > seq) headers.push(header);
     return headers.sort((a, b) => a.seq - b.seq);
   }
 
   /** Whether any value of the D-instance above this slot satisfies `test`. */
   some(instance: ReplicaId, above: SequenceNumber, test: (value: Value) => boolean): boolean {
-    for (const { header, value } of this.#of(instance).values()) {
+    for (const { header, value } of this.#proposalsOf(instance).values()) {
       if (header.seq > above && value !== null && test(value)) return true;
     }
     return false;
@@ -55,9 +55,9 @@ export class Headers {
     for (const seq of accepted?.keys() ?? []) if (seq <= low) accepted?.delete(seq);
   }
 
-  #of(instance: ReplicaId): ReadonlyMap<SequenceNumber, Accepted> {
-    return this.#bySlot[instance] ?? NONE;
+  #proposalsOf(instance: ReplicaId): ReadonlyMap<SequenceNumber, AcceptedProposal> {
+    return this.#bySlot[instance] ?? NO_PROPOSALS;
   }
 }
 
-const NONE: ReadonlyMap<SequenceNumber, Accepted> = new Map();
+const NO_PROPOSALS: ReadonlyMap<SequenceNumber, AcceptedProposal> = new Map();

@@ -14,6 +14,7 @@ export class InstanceProgress {
     this.#views = new Float64Array(instances);
   }
 
+  /** Records the decided prefix and the last entered view of an instance. */
   note(instance: InstanceId, { decided, standing }: Pick<Agreement, "decided" | "standing">): void {
     this.#decided[instance] = decided;
     this.#views[instance] = standing.view;

@@ -25,7 +25,10 @@ export interface InstancesOptions {
   readonly context: OrdererContext;
   readonly authenticator: Authenticator;
   readonly limits: OrderLimits;
-  /** The header of the referenced slot in its D-instance's current view, if this replica has it. */
+  /**
+   * The header of the referenced slot in the current view of its dissemination instance (D-instance), if
+   * this replica has that header.
+   */
   readonly header: (reference: Reference) => Proposal | undefined;
 }
 
@@ -42,7 +45,7 @@ export class Instances {
   /** All instances, indexed by id: the D-instance of each replica, then the O-instance. */
   readonly all: readonly Agreement[];
   readonly #options: InstancesOptions;
-  #notices: Notice[] = NONE;
+  #notices: Notice[] = NO_NOTICES;
   readonly #ports: readonly Port[];
 
   constructor(options: InstancesOptions) {
@@ -82,7 +85,7 @@ export class Instances {
   /** Removes and returns the queued notices. */
   takeNotices(): readonly Notice[] {
     const notices = this.#notices;
-    this.#notices = NONE;
+    this.#notices = NO_NOTICES;
     return notices;
   }
 
@@ -146,13 +149,14 @@ export class Instances {
     this.#queueNotice({ type: "left", instance });
   }
 
+  /** Called when an instance has seen a stable checkpoint beyond what this replica has executed. */
   #onOutrun(anchor: Anchor): void {
     this.#options.context.superior.outrun(anchor);
   }
 
   /** Queues a notice. The array starts with one element, because there is rarely a second. */
   #queueNotice(notice: Notice): void {
-    if (this.#notices === NONE) this.#notices = [notice];
+    if (this.#notices === NO_NOTICES) this.#notices = [notice];
     else this.#notices.push(notice);
   }
 
@@ -192,7 +196,7 @@ export class Instances {
   }
 }
 
-const NONE: Notice[] = [];
+const NO_NOTICES: Notice[] = [];
 
 /** A callback of an instance, queued until the call into the instance has returned. */
 export type Notice =

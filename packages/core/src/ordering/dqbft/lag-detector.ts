@@ -1,6 +1,6 @@
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 
-/** A D-instance is slow if its latency exceeds the median by this factor. */
+/** A dissemination instance (D-instance) is slow if its latency exceeds the median by this factor. */
 const FACTOR = 8;
 /** Weight of the newest sample in the moving average. */
 const WEIGHT = 1 / 8;
@@ -12,18 +12,20 @@ const WEIGHT = 1 / 8;
  */
 export class LagDetector {
   readonly #n: number;
-  /** The value of `#now` at the arrival of each undecided header. At most one window per D-instance. */
+  /**
+   * The value of `#logicalClock` at the arrival of each undecided header. At most one window per D-instance.
+   */
   readonly #seenAt: (Map<SequenceNumber, number> | null)[];
-  readonly #average: Float64Array;
+  readonly #averageLatencies: Float64Array;
   /** The logical clock: the number of slots that all D-instances together have decided at this replica. */
-  #now = 0;
+  #logicalClock = 0;
   #threshold: number;
   #nextUpdateAt: number;
 
   constructor(n: number) {
     this.#n = n;
     this.#seenAt = new Array<null>(n).fill(null);
-    this.#average = new Float64Array(n);
+    this.#averageLatencies = new Float64Array(n);
     this.#threshold = this.#thresholdMin;
     this.#nextUpdateAt = n;
   }
@@ -31,19 +33,19 @@ export class LagDetector {
   onHeader(instance: ReplicaId, seq: SequenceNumber): void {
     const seen = this.#seenAt[instance] ?? new Map<SequenceNumber, number>();
     this.#seenAt[instance] = seen;
-    if (!seen.has(seq)) seen.set(seq, this.#now);
+    if (!seen.has(seq)) seen.set(seq, this.#logicalClock);
   }
 
   onDecided(instance: ReplicaId, seq: SequenceNumber): void {
-    this.#now += 1;
+    this.#logicalClock += 1;
     const seen = this.#seenAt[instance];
     const at = seen?.get(seq);
     if (at !== undefined) {
       seen?.delete(seq);
-      const average = this.#average[instance] ?? 0;
-      this.#average[instance] = average + (this.#now - at - average) * WEIGHT;
+      const average = this.#averageLatencies[instance] ?? 0;
+      this.#averageLatencies[instance] = average + (this.#logicalClock - at - average) * WEIGHT;
     }
-    if (this.#now >= this.#nextUpdateAt) this.#updateThreshold();
+    if (this.#logicalClock >= this.#nextUpdateAt) this.#updateThreshold();
   }
 
   /** Forgets the headers up to `low`, or by default all headers of the D-instance. */
@@ -53,15 +55,15 @@ export class LagDetector {
   }
 
   isSlow(instance: ReplicaId): boolean {
-    if ((this.#average[instance] ?? 0) > this.#threshold) return true;
+    if ((this.#averageLatencies[instance] ?? 0) > this.#threshold) return true;
     // A map keeps the order of insertion, so its first entry is the oldest undecided header.
     const oldest = this.#seenAt[instance]?.values().next();
-    return oldest?.done === false && this.#now - oldest.value > this.#threshold;
+    return oldest?.done === false && this.#logicalClock - oldest.value > this.#threshold;
   }
 
   #updateThreshold(): void {
-    this.#nextUpdateAt = this.#now + this.#n;
-    const sorted = [...this.#average].sort((a, b) => a - b);
+    this.#nextUpdateAt = this.#logicalClock + this.#n;
+    const sorted = [...this.#averageLatencies].sort((a, b) => a - b);
     const median = sorted[sorted.length >> 1] ?? 0;
     this.#threshold = Math.max(this.#thresholdMin, FACTOR * median);
   }

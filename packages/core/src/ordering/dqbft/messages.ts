@@ -21,9 +21,10 @@ export class HeaderRelay implements Message {
 }
 
 /**
- * Reports that a slot of a D-instance is ordered, but not decided at the sender (dqbft.md 4.5). The message
- * carries no proof. A receiver that has not decided the ordering O-slot obtains that slot, with its proof,
- * through the O-instance. If f + 1 replicas report the same slot, at least one of them is correct.
+ * Reports that a slot of a dissemination instance (D-instance) is ordered, but not decided at the sender
+ * (dqbft.md 4.5). The message carries no proof. A receiver that has not decided the ordering O-slot obtains
+ * that slot, with its proof, through the ordering instance (O-instance). If f + 1 replicas report the same
+ * slot, at least one of them is correct.
  */
 export class Need implements Message {
   readonly kind: MessageKind = MessageKind.Need;

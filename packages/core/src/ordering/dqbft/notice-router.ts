@@ -15,12 +15,14 @@ import type { Sequencer } from "./sequencer.ts";
 import type { DqbftState } from "./state.ts";
 
 /**
- * Passes the instances' notices to the parts of DQBFT. No part calls the router. An accepted D-proposal goes to
- * `Headers`, from which `OrderPrimary` proposes references. Accepted and decided O-values go to `OrderLog`.
- * Decided O-values and batches go to `Sequencer`, which executes them. `FailureDetector` times each stage.
+ * Passes the instances' notices to the parts of DQBFT. No part calls the router. An accepted proposal of a
+ * dissemination instance (D-instance) goes to `Headers`, from which `OrderPrimary` proposes references.
+ * Accepted and decided values of the ordering instance (O-values) go to `OrderLog`. Decided O-values and
+ * batches go to `Sequencer`, which executes them. `FailureDetector` times each stage.
  */
 export class NoticeRouter {
   readonly #context: OrdererContext;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #n: number;
   readonly #state: DqbftState;
@@ -28,8 +30,8 @@ export class NoticeRouter {
   readonly #sequencer: Sequencer;
   readonly #orderPrimary: OrderPrimary;
   /** D-instances whose current view belongs to a substitute. */
-  readonly #away = new Set<ReplicaId>();
-  /** The configuration that the instances were told of. */
+  readonly #substitutedInstances = new Set<ReplicaId>();
+  /** The newest configuration for which the instances were reconfigured. */
   #configuration: Configuration = 0;
 
   constructor(context: OrdererContext, port: Port, components: Components) {
@@ -42,9 +44,9 @@ export class NoticeRouter {
     this.#orderPrimary = components.orderPrimary;
   }
 
-  /** Coordinators that serve no new commands. */
+  /** The coordinators whose instance a substitute leads, in ascending order. They propose no new commands. */
   get away(): readonly ReplicaId[] {
-    return [...this.#away].sort((a, b) => a - b);
+    return [...this.#substitutedInstances].sort((a, b) => a - b);
   }
 
   /**
@@ -57,24 +59,24 @@ export class NoticeRouter {
       for (const notice of notices) this.#onNotice(notice);
       const blocked = this.#sequencer.run();
       const moved = this.#reconfigure();
-      if (blocked !== null) this.#pursue(blocked.instance, blocked.seq);
+      if (blocked !== null) this.#pullUpTo(blocked.instance, blocked.seq);
       this.#failures.gapFilling.run();
       const proposed = this.#orderPrimary.propose();
       if (proposed !== null) this.#onAccepted(proposed);
       if (proposed === null && notices.length === 0 && !moved) break;
     }
-    for (const instance of this.#state.log.takeMoved()) this.#failures.detector.look(instance);
-    if (touched !== null) this.#look(touched);
+    for (const instance of this.#state.log.takeMoved()) this.#failures.detector.updateStopwatches(instance);
+    if (touched !== null) this.#reviewInstance(touched);
   }
 
-  #look(instance: InstanceId): void {
+  #reviewInstance(instance: InstanceId): void {
     this.#state.progress.note(instance, this.#state.instances.of(instance));
-    this.#failures.detector.look(instance);
+    this.#failures.detector.updateStopwatches(instance);
   }
 
   /**
-   * Reconfigures each instance separately after an admission has executed (dqbft.md H13). Returns whether it
-   * did.
+   * Reconfigures each instance separately after an admission has executed (dqbft.md H13). Returns whether the
+   * instances were reconfigured.
    */
   #reconfigure(): boolean {
     const { executed } = this.#context.members;
@@ -87,10 +89,10 @@ export class NoticeRouter {
   /** Like {@link settle}, after an event that may have affected every instance. */
   settleAll(): void {
     this.settle(null);
-    for (let instance = 0; instance <= this.#n; instance += 1) this.#look(instance);
+    for (let instance = 0; instance <= this.#n; instance += 1) this.#reviewInstance(instance);
   }
 
-  /** The low watermark of an instance moves. */
+  /** Raises an instance's low watermark to `low`, and discards the records of the slots up to `low`. */
   advance(instance: InstanceId, low: SequenceNumber, anchor: Anchor): void {
     this.#state.instances.of(instance).advance(low, anchor);
     if (instance === this.#state.instances.orderInstance)
@@ -139,7 +141,11 @@ export class NoticeRouter {
     this.#failures.relays.onSlot();
   }
 
-  /** The slots of a slow O-primary's own D-instance are decided slowly too, so they show no difference. */
+  /**
+   * Whether a slot can measure the speed of the O-primary, by the time from the slot's decision to its
+   * ordering. A D-instance that the O-primary leads gives no samples: if the O-primary is slow, these slots
+   * are decided slowly too.
+   */
   #isPaceSample(instance: ReplicaId, { seq }: Proposal): boolean {
     const { primary, active } = this.#state.instances.order;
     const agreement = this.#state.instances.of(instance);
@@ -158,7 +164,7 @@ export class NoticeRouter {
       const overwritten = this.#state.submissions.decided(seq, value);
       if (overwritten !== null) this.#context.superior.dropped(overwritten);
     }
-    this.#failures.detector.look(instance);
+    this.#failures.detector.updateStopwatches(instance);
   }
 
   #onOrdered(seq: SequenceNumber, list: OrderList): void {
@@ -170,7 +176,7 @@ export class NoticeRouter {
     for (const entry of list.entries) {
       if (entry.type === "reference" && entry.instance < this.#n) {
         observer?.onStage("ordered", entry.instance, entry.seq);
-        this.#pursue(entry.instance, this.#state.log.owed(entry.instance));
+        this.#pullUpTo(entry.instance, this.#state.log.owed(entry.instance));
       }
     }
   }
@@ -180,7 +186,7 @@ export class NoticeRouter {
   }
 
   /** Pulls the slots of a D-instance up to an ordered slot that this replica has not seen. */
-  #pursue(instance: ReplicaId, seq: SequenceNumber): void {
+  #pullUpTo(instance: ReplicaId, seq: SequenceNumber): void {
     const agreement = this.#state.instances.of(instance);
     if (agreement.known < seq) agreement.pursue(seq);
   }
@@ -213,7 +219,7 @@ export class NoticeRouter {
 
   #onLeft(instance: InstanceId): void {
     if (instance !== this.#state.instances.orderInstance) this.#onDisseminatorMoved(instance);
-    this.#failures.detector.look(instance);
+    this.#failures.detector.updateStopwatches(instance);
   }
 
   /**
@@ -228,7 +234,7 @@ export class NoticeRouter {
     this.#failures.relays.onLeft(instance);
     this.#failures.gapFilling.onView(instance);
     this.#failures.reinstatement.onView(instance);
-    if (this.#state.instances.of(instance).view % this.#n === 0) this.#away.delete(instance);
-    else this.#away.add(instance);
+    if (this.#state.instances.of(instance).view % this.#n === 0) this.#substitutedInstances.delete(instance);
+    else this.#substitutedInstances.add(instance);
   }
 }

@@ -3,7 +3,7 @@ import type { OrderLimits, OrderList } from "./order-value.ts";
 import type { OrdererPart } from "./orderer-part.ts";
 import { ReferenceRule } from "./reference-rule.ts";
 
-const NONE: readonly InstanceId[] = [];
+const NO_INSTANCES: readonly InstanceId[] = [];
 
 interface Slot {
   readonly list: OrderList;
@@ -24,9 +24,9 @@ export class OrderLog {
    * number.
    */
   readonly #slots = new Map<SequenceNumber, Slot>();
-  #accepted: ReferenceRule;
+  #acceptedReferences: ReferenceRule;
   #acceptedSeq: SequenceNumber = 0;
-  #decided: ReferenceRule;
+  #decidedReferences: ReferenceRule;
   #decidedSeq: SequenceNumber = 0;
   /** D-instances for which `next` or `owed` may have changed since the last `takeMoved`. */
   readonly #changedInstances = new Set<InstanceId>();
@@ -34,8 +34,8 @@ export class OrderLog {
   constructor(limits: OrderLimits) {
     this.#limits = limits;
     const cut = new Array<SequenceNumber>(limits.n).fill(0);
-    this.#accepted = new ReferenceRule(limits, cut);
-    this.#decided = new ReferenceRule(limits, cut);
+    this.#acceptedReferences = new ReferenceRule(limits, cut);
+    this.#decidedReferences = new ReferenceRule(limits, cut);
   }
 
   /** Every O-slot up to this one is accepted or decided here. */
@@ -50,7 +50,7 @@ export class OrderLog {
 
   /** The next slot of a D-instance to be ordered: the first that the accepted O-slots will not execute. */
   next(instance: InstanceId): SequenceNumber {
-    return this.#accepted.next(instance);
+    return this.#acceptedReferences.next(instance);
   }
 
   /**
@@ -58,14 +58,14 @@ export class OrderLog {
    * decide all slots up to this one.
    */
   owed(instance: InstanceId): SequenceNumber {
-    return this.#decided.next(instance) - 1;
+    return this.#decidedReferences.next(instance) - 1;
   }
 
   /**
    * The D-instances whose {@link next} or {@link owed} may have changed since the last call of this method.
    */
   takeMoved(): readonly InstanceId[] {
-    if (this.#changedInstances.size === 0) return NONE;
+    if (this.#changedInstances.size === 0) return NO_INSTANCES;
     const moved = [...this.#changedInstances];
     this.#changedInstances.clear();
     return moved;
@@ -106,7 +106,7 @@ export class OrderLog {
   restore({ executed, cut }: OrdererPart): void {
     if (executed <= this.#decidedSeq) return;
     this.#decidedSeq = executed;
-    this.#decided = new ReferenceRule(this.#limits, cut);
+    this.#decidedReferences = new ReferenceRule(this.#limits, cut);
     for (const seq of this.#slots.keys()) if (seq <= executed) this.#slots.delete(seq);
     this.#recomputeAccepted();
     this.#foldDecided();
@@ -114,7 +114,7 @@ export class OrderLog {
 
   #recomputeAccepted(): void {
     for (let instance = 0; instance < this.#limits.n; instance += 1) this.#changedInstances.add(instance);
-    this.#accepted = this.#decided.copy();
+    this.#acceptedReferences = this.#decidedReferences.copy();
     this.#acceptedSeq = this.#decidedSeq;
     this.#foldAccepted();
   }
@@ -124,7 +124,7 @@ export class OrderLog {
       const slot = this.#slots.get(this.#acceptedSeq + 1);
       if (slot === undefined) return;
       this.#acceptedSeq += 1;
-      this.#fold(this.#accepted, slot.list);
+      this.#applyList(this.#acceptedReferences, slot.list);
     }
   }
 
@@ -133,12 +133,12 @@ export class OrderLog {
       const slot = this.#slots.get(this.#decidedSeq + 1);
       if (slot?.decided !== true) return;
       this.#decidedSeq += 1;
-      this.#fold(this.#decided, slot.list);
+      this.#applyList(this.#decidedReferences, slot.list);
       this.#slots.delete(this.#decidedSeq);
     }
   }
 
-  #fold(rule: ReferenceRule, list: OrderList): void {
+  #applyList(rule: ReferenceRule, list: OrderList): void {
     rule.fold(list);
     for (const entry of list.entries) {
       if (entry.type === "reference" && entry.instance < this.#limits.n)

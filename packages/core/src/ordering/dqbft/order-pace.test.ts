@@ -39,7 +39,7 @@ class Backup {
     for (let left = micros; this.#timer !== null && this.#timer <= left; ) {
       left -= this.#timer;
       this.#timer = null;
-      this.pace.expire();
+      this.pace.onTimer();
     }
   }
 }

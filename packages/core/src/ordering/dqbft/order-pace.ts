@@ -21,6 +21,7 @@ const SAMPLES_TO_FORGIVE = 1024;
 const DOUBLINGS_MAX = 6;
 
 export interface OrderPaceOptions {
+  /** The outlet for effects: asks the driver to set and cancel timers. */
   readonly port: Pick<Port, "setTimer" | "cancelTimer">;
   readonly timer: TimerId;
   readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay" | "orderBatchDelay">;
@@ -37,7 +38,7 @@ export interface OrderPaceOptions {
  */
 export class OrderPace {
   readonly #options: OrderPaceOptions;
-  #stage: "idle" | "deciding" | "ordering" = "idle";
+  #sampleStage: "idle" | "deciding" | "ordering" = "idle";
   #instance: ReplicaId = 0;
   #seq: SequenceNumber = 0;
   /**
@@ -49,7 +50,7 @@ export class OrderPace {
   #punctualSamples = 0;
   /** Each view change after a complaint doubles the period, so that a cluster in which every O-primary is slow stops changing views. */
   #doublings = 0;
-  #complained = false;
+  #hasComplained = false;
 
   constructor(options: OrderPaceOptions) {
     this.#options = options;
@@ -57,10 +58,10 @@ export class OrderPace {
 
   /** Takes an undecided and unordered D-slot as the next sample, unless a sample is under way. */
   onHeader(instance: ReplicaId, seq: SequenceNumber): void {
-    if (this.#stage !== "idle") return;
+    if (this.#sampleStage !== "idle") return;
 
     const { port, timer, parameters } = this.#options;
-    this.#stage = "deciding";
+    this.#sampleStage = "deciding";
     this.#instance = instance;
     this.#seq = seq;
     this.#periods = 0;
@@ -68,10 +69,10 @@ export class OrderPace {
   }
 
   onDecided(instance: ReplicaId, seq: SequenceNumber): void {
-    if (this.#stage !== "deciding" || instance !== this.#instance || seq !== this.#seq) return;
+    if (this.#sampleStage !== "deciding" || instance !== this.#instance || seq !== this.#seq) return;
 
-    this.#stage = "ordering";
-    this.#options.port.setTimer(this.#options.timer, this.#period);
+    this.#sampleStage = "ordering";
+    this.#options.port.setTimer(this.#options.timer, this.#periodLength);
   }
 
   /**
@@ -79,12 +80,12 @@ export class OrderPace {
    * the last ordered slot of a D-instance.
    */
   onOrdered(log: { owed(instance: ReplicaId): SequenceNumber }): void {
-    if (this.#stage === "idle" || log.owed(this.#instance) < this.#seq) return;
+    if (this.#sampleStage === "idle" || log.owed(this.#instance) < this.#seq) return;
 
     this.#endSample();
     if (this.#periods > 0) return;
     this.#periodsInSeries = 0;
-    this.#complained = false;
+    this.#hasComplained = false;
     this.#punctualSamples = (this.#punctualSamples + 1) % SAMPLES_TO_FORGIVE;
     if (this.#punctualSamples === 0) this.#doublings = Math.max(0, this.#doublings - 1);
   }
@@ -96,8 +97,8 @@ export class OrderPace {
 
   /** Called when the ordering instance enters a view. Doubles the period if this replica had complained. */
   onOrderView(): void {
-    if (this.#complained) this.#doublings = Math.min(DOUBLINGS_MAX, this.#doublings + 1);
-    this.#complained = false;
+    if (this.#hasComplained) this.#doublings = Math.min(DOUBLINGS_MAX, this.#doublings + 1);
+    this.#hasComplained = false;
     this.reset();
   }
 
@@ -110,29 +111,30 @@ export class OrderPace {
     this.#periodsInSeries = 0;
   }
 
-  expire(): void {
-    if (this.#stage !== "ordering") return this.reset();
+  /** Counts one period in which the sampled slot was not ordered, and complains after too many. */
+  onTimer(): void {
+    if (this.#sampleStage !== "ordering") return this.reset();
 
     const { port, timer, parameters, complain } = this.#options;
-    const perSample = Math.ceil(parameters.suspicionDelay / 2 / this.#period / SAMPLES_MIN);
+    const perSample = Math.ceil(parameters.suspicionDelay / 2 / this.#periodLength / SAMPLES_MIN);
     this.#punctualSamples = 0;
     this.#periods += 1;
     this.#periodsInSeries += 1;
     if (this.#periodsInSeries >= perSample * SAMPLES_MIN) {
-      this.#complained = true;
+      this.#hasComplained = true;
       complain();
     }
-    if (this.#periods < perSample) port.setTimer(timer, this.#period);
+    if (this.#periods < perSample) port.setTimer(timer, this.#periodLength);
   }
 
-  get #period(): Micros {
+  get #periodLength(): Micros {
     const { pullDelay, orderBatchDelay } = this.#options.parameters;
     const period = Math.max(Math.ceil(pullDelay / PERIODS_PER_PULL), BATCH_DELAYS_MIN * orderBatchDelay);
     return period * 2 ** this.#doublings;
   }
 
   #endSample(): void {
-    if (this.#stage !== "idle") this.#options.port.cancelTimer(this.#options.timer);
-    this.#stage = "idle";
+    if (this.#sampleStage !== "idle") this.#options.port.cancelTimer(this.#options.timer);
+    this.#sampleStage = "idle";
   }
 }

@@ -11,11 +11,15 @@ import { encodeOrderValue, type OrderList, orderListOf } from "./order-value.ts"
 
 export interface OrderPrimaryOptions {
   readonly context: OrdererContext;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly timer: TimerId;
   readonly instances: InstanceTable;
   readonly headers: Headers;
-  /** Whether a D-instance is slow, so that its slots are ordered only when they are decided. */
+  /**
+   * Whether a dissemination instance (D-instance) is slow, so that its slots are ordered only when they are
+   * decided.
+   */
   readonly isSlow: (instance: ReplicaId) => boolean;
   readonly assignments: Assignments;
   readonly log: OrderLog;
@@ -53,8 +57,8 @@ export class OrderPrimary {
   }
 
   /** Called when the batching delay has passed. */
-  expire(): void {
-    this.#pacer.expire();
+  onTimer(): void {
+    this.#pacer.onTimer();
   }
 
   /** Proposes one O-value if the pacer allows, and records it as accepted. Returns its entries, or null. */

@@ -25,6 +25,7 @@ export interface Assign {
   readonly request: AssignRequest;
 }
 
+/** One entry of an ordered list: a reference to a disseminated slot, or a client's reassignment. */
 export type Entry = Reference | Assign;
 
 /**

@@ -11,25 +11,25 @@ import type { OrderLimits, OrderList, Reference } from "./order-value.ts";
 export class ReferenceRule {
   readonly #limits: OrderLimits;
   /** For each D-instance, the slot of the last reference that was taken. */
-  readonly #cut: SequenceNumber[];
+  readonly #lastReferencedSlots: SequenceNumber[];
   readonly #referenceCounts: number[];
 
   constructor(limits: OrderLimits, cut: readonly SequenceNumber[]) {
     this.#limits = limits;
-    this.#cut = [...cut];
+    this.#lastReferencedSlots = [...cut];
     this.#referenceCounts = cut.map(() => 0);
   }
 
   get cut(): readonly SequenceNumber[] {
-    return this.#cut;
+    return this.#lastReferencedSlots;
   }
 
   next(instance: InstanceId): SequenceNumber {
-    return present(this.#cut[instance], "the D-instance must exist in this cluster") + 1;
+    return present(this.#lastReferencedSlots[instance], "the D-instance must exist in this cluster") + 1;
   }
 
   copy(): ReferenceRule {
-    return new ReferenceRule(this.#limits, this.#cut);
+    return new ReferenceRule(this.#limits, this.#lastReferencedSlots);
   }
 
   /** Starts the next O-slot. */
@@ -56,7 +56,7 @@ export class ReferenceRule {
 
   /** Records that a reference which {@link admits} accepted has been taken. */
   take(reference: Reference): void {
-    this.#cut[reference.instance] = reference.seq;
+    this.#lastReferencedSlots[reference.instance] = reference.seq;
   }
 
   /** Applies the rule to all entries of one O-slot. */

@@ -52,12 +52,12 @@ test("a replica whose D-instance is in a foreign view asks for it back, less and
   reinstatement.onView(SELF);
   expect(timers(REJOIN)).toEqual([100]);
   expect(around.sent()).toEqual([[-1, new Rejoin(1)]]);
-  reinstatement.expire(REJOIN);
+  reinstatement.onTimer(REJOIN);
   expect(timers(REJOIN).at(-1)).toBe(200);
   expect(around.sent()).toEqual([[-1, new Rejoin(2)]]);
   around.d(SELF).enter(5, SELF);
   reinstatement.onView(SELF);
-  reinstatement.expire(REJOIN);
+  reinstatement.onTimer(REJOIN);
   expect(around.sent()).toEqual([]);
 });
 
@@ -199,7 +199,7 @@ test("H16: one that flaps is given its D-instance back less and less often", () 
   expect(timers(GRANT + 1)).toEqual([100]);
   around.effects.length = 0;
   expect(attempt(10)).toBe(false);
-  reinstatement.expire(GRANT + 1);
+  reinstatement.onTimer(GRANT + 1);
   expect(attempt(15)).toBe(true);
 });
 
@@ -215,20 +215,20 @@ test("H16: one that opens no view waits anew once a substitute has opened one, h
   expect(around.d(1).suspected).toEqual([5]);
   around.d(1).active = false;
   reinstatement.onView(1);
-  reinstatement.expire(GRANT + 1);
+  reinstatement.onTimer(GRANT + 1);
   expect(timers(GRANT + 1)).toEqual([100, 200]);
   // Its pause is over before anybody has opened a view.
   around.d(1).enter(6, 2);
   reinstatement.onView(1);
   expect(timers(GRANT + 1).at(-1)).toBe(200);
   expect(asked()).toBe(false);
-  reinstatement.expire(GRANT + 1);
+  reinstatement.onTimer(GRANT + 1);
   expect(asked()).toBe(true);
   // One that does open its view is not kept waiting for that.
   for (const signer of [0, 3, 4]) reinstatement.onReinstate(vote(signer, 10));
   around.d(1).enter(10, 1);
   reinstatement.onView(1);
-  reinstatement.expire(GRANT + 1);
+  reinstatement.onTimer(GRANT + 1);
   around.d(1).enter(11, 2);
   reinstatement.onView(1);
   expect(asked()).toBe(true);

@@ -12,7 +12,9 @@ import type { InstanceTable } from "./instances.ts";
 export interface ReinstatementOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly hash: Hash;
   readonly instances: Pick<InstanceTable, "of">;
@@ -23,7 +25,7 @@ export interface ReinstatementOptions {
   readonly delay: Micros;
   /** Tells whether this replica's identity is admitted. Until it is, the replica cannot be a primary. */
   readonly members: Pick<Members, "ownSince" | "configuration">;
-  /** Called when a D-instance moves to a view of its home, to reset its timeouts. */
+  /** Called when a dissemination instance (D-instance) moves to a view of its home, to reset its timeouts. */
   readonly granted: (instance: ReplicaId) => void;
 }
 
@@ -47,12 +49,12 @@ export interface ReinstatementOptions {
  */
 export class Reinstatement {
   readonly #options: ReinstatementOptions;
-  readonly #rejoining: BackOff;
+  readonly #rejoinBackOff: BackOff;
   /** For each home, the back-off that limits how often its instance is returned. Allocated on first use. */
   readonly #grants: (BackOff | null)[];
   #nonce = 0;
   /** The slot of the newest stable checkpoint. A home that has executed less has not caught up. */
-  #stable: SequenceNumber = 0;
+  #stableSlot: SequenceNumber = 0;
   /** Replicas whose `Rejoin` is deferred, because their D-instance was in a view change when it arrived. */
   readonly #requesters = new Set<ReplicaId>();
   /** The nonce of the open challenge to each replica. */
@@ -72,7 +74,7 @@ export class Reinstatement {
   constructor(options: ReinstatementOptions) {
     this.#options = options;
     const { port, delay, rejoinTimer, faults } = options;
-    this.#rejoining = new BackOff(port, rejoinTimer, delay);
+    this.#rejoinBackOff = new BackOff(port, rejoinTimer, delay);
     this.#grants = new Array<null>(faults.n).fill(null);
   }
 
@@ -94,10 +96,10 @@ export class Reinstatement {
   }
 
   /** Handles the expiry of the rejoin timer or of a grant timer. */
-  expire(timer: TimerId): void {
+  onTimer(timer: TimerId): void {
     const { rejoinTimer, grantTimer } = this.#options;
-    if (timer !== rejoinTimer) return this.#grants[timer - grantTimer]?.expire();
-    this.#rejoining.expire();
+    if (timer !== rejoinTimer) return this.#grants[timer - grantTimer]?.onTimer();
+    this.#rejoinBackOff.onTimer();
     this.#rejoin();
   }
 
@@ -122,7 +124,7 @@ export class Reinstatement {
 
   /** Records the slot of a stable checkpoint. */
   onStable(seq: SequenceNumber): void {
-    this.#stable = Math.max(this.#stable, seq);
+    this.#stableSlot = Math.max(this.#stableSlot, seq);
   }
 
   /** Answers with `executed`, the last slot of the global order that this replica has executed. */
@@ -133,7 +135,7 @@ export class Reinstatement {
   onHealth(from: ReplicaId, { nonce, executed }: Health): void {
     if (this.#challenges.get(from) !== nonce) return;
     this.#challenges.delete(from);
-    if (executed < this.#stable || !this.#mayGrant(from)) return;
+    if (executed < this.#stableSlot || !this.#mayGrant(from)) return;
     this.#sign(from, this.#nextHomeView(from));
   }
 
@@ -194,10 +196,10 @@ export class Reinstatement {
     const { self, port } = this.#options;
     const { ownSince, configuration } = this.#options.members;
     if (!this.#hasSubstitute(self) || ownSince > configuration) return;
-    if (this.#rejoining.running) return;
+    if (this.#rejoinBackOff.running) return;
     this.#nonce += 1;
     port.broadcast(new Rejoin(this.#nonce));
-    this.#rejoining.start();
+    this.#rejoinBackOff.start();
     this.#requesters.add(self);
     this.#handleRejoin(self);
   }

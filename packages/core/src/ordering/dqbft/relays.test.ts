@@ -50,32 +50,32 @@ test("nothing is passed on where slots are decided and ordered in time, and then
   around.d(1).decided = 1;
   log.accept(1, new OrderList([{ type: "reference", instance: 1, seq: 1 }], true));
   around.effects.length = 0;
-  relays.expire();
+  relays.onTimer();
   expect(around.effects).toEqual([]);
 });
 
 test("3.2.4: a header whose slot is late is passed on to a few, once; a late one is older than a period", () => {
   accept(1, 1);
   log.accept(1, new OrderList([{ type: "reference", instance: 1, seq: 1 }], true));
-  relays.expire();
+  relays.onTimer();
   expect(around.sent()).toEqual([]);
-  relays.expire();
+  relays.onTimer();
   const sent = around.sent();
   expect(sent.map(([, message]) => message)).toEqual([1, 2].map(() => new HeaderRelay(1, header(1))));
-  relays.expire();
+  relays.onTimer();
   expect(around.sent()).toEqual([]);
 });
 
 test("3.2.5, case 2: the coordinator sends a header to the O-primary again and again, until it is ordered", () => {
   accept(SELF, 1);
   around.d(SELF).decided = 1;
-  relays.expire();
-  relays.expire();
+  relays.onTimer();
+  relays.onTimer();
   expect(targets()).toContain(O_PRIMARY);
-  relays.expire();
+  relays.onTimer();
   expect(targets()).toEqual([O_PRIMARY]);
   log.accept(1, new OrderList([{ type: "reference", instance: SELF, seq: 1 }], true));
-  relays.expire();
+  relays.onTimer();
   expect(around.sent()).toEqual([]);
 });
 
@@ -91,13 +91,13 @@ test("4.3: the O-primary is shown a D-instance's view by one header, if there is
 test("a slot that is decided and not ordered for a whole period is named, with a header or without, until it is ordered", () => {
   around.d(1).decided = 1;
   relays.onSlot();
-  relays.expire();
+  relays.onTimer();
   expect(unordered).toEqual([]);
-  relays.expire();
+  relays.onTimer();
   expect(unordered).toEqual([1]);
   log.accept(1, new OrderList([{ type: "reference", instance: 1, seq: 1 }], true));
   around.effects.length = 0;
-  relays.expire();
+  relays.onTimer();
   expect([unordered, around.effects]).toEqual([[1], []]);
 });
 
@@ -105,8 +105,8 @@ test("a tick passes on a bounded number of headers", () => {
   for (let instance = 0; instance < N; instance += 1) {
     for (let seq = 1; seq <= 30; seq += 1) accept(instance, seq);
   }
-  relays.expire();
-  relays.expire();
+  relays.onTimer();
+  relays.onTimer();
   expect(new Set(around.sent().map(([, message]) => JSON.stringify(message))).size).toBeLessThanOrEqual(64);
 });
 
@@ -116,17 +116,17 @@ test("a relay tells of a slot, whose batch is pulled from whoever passed it on, 
   expect(around.sent()).toEqual([[5, new Pull(2, 2, true)]]);
   expect(around.d(1).pursued).toEqual([2]);
   around.d(1).known = 2;
-  relays.expire();
+  relays.onTimer();
   relays.onRelay(6, new HeaderRelay(1, header(2)));
   expect(around.sent()).toEqual([]);
 });
 
 test("what belongs to a view that has ended is passed on no more", () => {
   accept(1, 1);
-  relays.expire();
+  relays.onTimer();
   headers.clear(1);
   relays.onLeft(1);
-  relays.expire();
+  relays.onTimer();
   expect(around.sent()).toEqual([]);
 });
 
@@ -144,6 +144,6 @@ test("of relays that tell nothing new, and of more than a peer should send, no s
     [5, 6].map((peer) => ({ type: "report", peer, reason: Misbehaviour.TooManyRelays })),
   );
   expect(around.effects.filter(({ type }) => type === "set-timer").length).toBe(1);
-  relays.expire();
+  relays.onTimer();
   expect(admitted(5)).toBe(256);
 });

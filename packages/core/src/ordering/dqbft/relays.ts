@@ -11,6 +11,7 @@ import type { OrderLog } from "./order-log.ts";
 export interface RelaysOptions {
   readonly self: ReplicaId;
   readonly n: number;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly timer: TimerId;
   /**
@@ -23,7 +24,7 @@ export interface RelaysOptions {
   readonly headers: Headers;
   readonly instances: InstanceTable;
   readonly log: OrderLog;
-  /** Whether the protocol of the D-instances supports Pull messages. */
+  /** Whether the protocol of the dissemination instances (D-instances) supports Pull messages. */
   readonly answersPulls: boolean;
   /** Called when the next slot of a D-instance has been decided but not ordered for at least `delay`. */
   readonly unordered: (instance: ReplicaId) => void;
@@ -125,7 +126,8 @@ export class Relays {
     this.#startTimer();
   }
 
-  expire(): void {
+  /** Relays the headers of the slots that were known at the last tick and are still late. */
+  onTimer(): void {
     this.#isTimerSet = false;
     this.#pulledUpTo.clear();
     this.#relayCounts.clear();

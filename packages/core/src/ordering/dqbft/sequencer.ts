@@ -11,10 +11,12 @@ export interface SequencerOptions {
   /** A checkpoint is due after this many slots of the ordering instance. */
   readonly checkpointPeriod: number;
   /**
-   * The window of a D-instance. A checkpoint is also due when one D-instance has executed half this many
-   * slots, because its window could otherwise fill up before the next checkpoint (dqbft.md H5).
+   * The window of a dissemination instance (D-instance). A checkpoint is also due when one D-instance has
+   * executed half this many slots, because its window could otherwise fill up before the next checkpoint
+   * (dqbft.md H5).
    */
   readonly disseminationWindow: number;
+  /** The rest of the replica, which supplies the requests and executes them once they are ordered. */
   readonly superior: Pick<OrdererSuperior, "execute" | "assign" | "checkpoint" | "isCheckpointDue">;
 }
 
@@ -25,9 +27,9 @@ export interface SequencerOptions {
  */
 export class Sequencer {
   readonly #options: SequencerOptions;
-  readonly #ordered = new Map<SequenceNumber, OrderList>();
+  readonly #decidedOrderLists = new Map<SequenceNumber, OrderList>();
   /** The decided batches that have not executed, by D-instance. Each map is allocated on first use. */
-  readonly #disseminated: (Map<SequenceNumber, Value> | null)[];
+  readonly #decidedBatches: (Map<SequenceNumber, Value> | null)[];
   #rule: ReferenceRule;
   /** The last O-slot whose entries have all executed. */
   #executed: SequenceNumber = 0;
@@ -41,7 +43,7 @@ export class Sequencer {
   constructor(options: SequencerOptions) {
     this.#options = options;
     const cut = new Array<SequenceNumber>(options.limits.n).fill(0);
-    this.#disseminated = cut.map(() => null);
+    this.#decidedBatches = cut.map(() => null);
     this.#rule = new ReferenceRule(options.limits, cut);
     this.#checkpoint = { seq: 0, cut };
   }
@@ -56,12 +58,12 @@ export class Sequencer {
   }
 
   onOrdered(seq: SequenceNumber, list: OrderList): void {
-    if (seq > this.#executed) this.#ordered.set(seq, list);
+    if (seq > this.#executed) this.#decidedOrderLists.set(seq, list);
   }
 
   onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
     if (seq > present(this.cut[instance], "the D-instance must exist in this cluster"))
-      this.#of(instance).set(seq, value);
+      this.#decidedBatchesOf(instance).set(seq, value);
     if (this.#blockingReference?.instance === instance && this.#blockingReference.seq === seq)
       this.#blockingReference = null;
   }
@@ -70,12 +72,12 @@ export class Sequencer {
   run(): Reference | null {
     if (this.#blockingReference !== null) return this.#blockingReference;
     for (;;) {
-      const list = this.#ordered.get(this.#executed + 1);
+      const list = this.#decidedOrderLists.get(this.#executed + 1);
       if (list === undefined) return null;
       if (this.#entriesDone === 0) this.#rule.begin();
       this.#blockingReference = this.#runSlot(list);
       if (this.#blockingReference !== null) return this.#blockingReference;
-      this.#ordered.delete(this.#executed + 1);
+      this.#decidedOrderLists.delete(this.#executed + 1);
       this.#executed += 1;
       this.#entriesDone = 0;
       this.#considerCheckpoint();
@@ -95,8 +97,9 @@ export class Sequencer {
     this.#checkpoint = { seq: executed, cut };
     this.#blockingReference = null;
     this.#entriesDone = 0;
-    for (const seq of this.#ordered.keys()) if (seq <= executed) this.#ordered.delete(seq);
-    for (const [instance, slots] of this.#disseminated.entries()) {
+    for (const seq of this.#decidedOrderLists.keys())
+      if (seq <= executed) this.#decidedOrderLists.delete(seq);
+    for (const [instance, slots] of this.#decidedBatches.entries()) {
       for (const seq of slots?.keys() ?? []) if (seq <= (cut[instance] ?? 0)) slots?.delete(seq);
     }
   }
@@ -119,7 +122,7 @@ export class Sequencer {
   #runReference(reference: Reference): boolean {
     if (reference.instance >= this.#options.limits.n) return true;
     const expected = reference.seq === this.#rule.next(reference.instance);
-    const value = expected ? this.#of(reference.instance).get(reference.seq) : undefined;
+    const value = expected ? this.#decidedBatchesOf(reference.instance).get(reference.seq) : undefined;
     // Checked before `admits`, which counts the reference, because a blocked reference is retried.
     if (expected && value === undefined && this.#rule.hasRoom(reference.instance)) return false;
     if (!this.#rule.admits(reference)) return true; // Skipped at every replica (dqbft.md H7, H21).
@@ -127,7 +130,7 @@ export class Sequencer {
     const [seq, entry] = [this.#executed + 1, this.#entriesDone];
     this.#options.superior.execute({ seq, entry, coordinator: reference.instance, value });
     this.#rule.take(reference);
-    this.#of(reference.instance).delete(reference.seq);
+    this.#decidedBatchesOf(reference.instance).delete(reference.seq);
     return true;
   }
 
@@ -143,9 +146,9 @@ export class Sequencer {
     superior.checkpoint(this.#executed, this.snapshot());
   }
 
-  #of(instance: ReplicaId): Map<SequenceNumber, Value> {
-    const made = this.#disseminated[instance] ?? new Map<SequenceNumber, Value>();
-    this.#disseminated[instance] = made;
+  #decidedBatchesOf(instance: ReplicaId): Map<SequenceNumber, Value> {
+    const made = this.#decidedBatches[instance] ?? new Map<SequenceNumber, Value>();
+    this.#decidedBatches[instance] = made;
     return made;
   }
 }

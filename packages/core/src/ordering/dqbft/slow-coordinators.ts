@@ -10,8 +10,9 @@ const DEADLINES_PER_PULL = 5;
 
 export interface SlowCoordinatorsOptions {
   readonly self: ReplicaId;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
-  /** The id of the timer for D-instance 0. D-instance j uses this id plus j. */
+  /** The id of the timer for the first dissemination instance (D-instance). D-instance j uses this id plus j. */
   readonly firstTimer: TimerId;
   readonly pullDelay: Micros;
   readonly instances: InstanceTable;
@@ -61,12 +62,12 @@ export class SlowCoordinators {
    * slots. Peers answer with their votes, and this replica then builds the certificates in the coordinator's
    * place.
    */
-  expire(timer: TimerId): void {
+  onTimer(timer: TimerId): void {
     const { self, firstTimer, instances, log } = this.#options;
     const instance = timer - firstTimer;
     if (instances.order.primary !== self) return this.#deadlines.cancel(instance);
 
-    if (!this.#deadlines.expire(instance)) return;
+    if (!this.#deadlines.onTimer(instance)) return;
     const [first, last] = [instances.of(instance).decided + 1, log.next(instance) - 1];
     if (first <= last && this.isSlow(instance))
       instances.port(instance).broadcast(new Pull(first, last, false));

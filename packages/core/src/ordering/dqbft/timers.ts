@@ -1,6 +1,6 @@
 import type { TimerId } from "../../kernel/ids.ts";
 
-/** The composition's own timers. */
+/** The ids of the timers that the DQBFT orderer sets itself, as opposed to those of its agreement instances. */
 export const Timer: Readonly<
   Record<"OrderBatch" | "Blame" | "Relay" | "Grace" | "Rejoin" | "Pace" | "Grant" | "Deadline", TimerId>
 > = {
@@ -12,6 +12,9 @@ export const Timer: Readonly<
   Pace: 6,
   /** Base id of the reinstatement back-off timers: the timer for replica j is this id plus j. */
   Grant: 16,
-  /** Base id of the decision deadline timers: the timer for D-instance j is this id plus j. */
+  /**
+   * Base id of the decision deadline timers: the timer for replica j's dissemination instance is this id
+   * plus j.
+   */
   Deadline: 32_768,
 };

@@ -14,7 +14,9 @@ const VIEWS_MAX = 8;
 export interface BallotOptions {
   readonly instance: InstanceId;
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   /** Called with each quorum certificate formed. */
   readonly certified: (certificate: Certificate) => void;

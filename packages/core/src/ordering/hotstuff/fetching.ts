@@ -13,6 +13,7 @@ import { answerWith, type HotStuffBlock, type HotStuffBlocks, HotStuffFetch } fr
 export interface FetchingOptions {
   readonly self: ReplicaId;
   readonly n: number;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly chain: Chain;
   readonly timer: TimerId;
@@ -53,7 +54,7 @@ export class Fetching {
     this.#blocks = [];
     // `from` is this replica itself if it formed the certificate or recovered it from the log.
     if (this.#peers.includes(from)) this.#ask(from);
-    else this.expire();
+    else this.onTimer();
   }
 
   onBlocks({ blocks }: HotStuffBlocks): void {
@@ -63,11 +64,11 @@ export class Fetching {
       if (this.#options.chain.get(block.parent) !== undefined) return this.#finish();
       if (block.seq <= this.#options.chain.committed.seq + 1) return this.stop();
     }
-    this.expire();
+    this.onTimer();
   }
 
   /** Asks the next peer, after a time-out or an incomplete answer. */
-  expire(): void {
+  onTimer(): void {
     if (this.#target === null) return;
     this.#peerIndex += 1;
     this.#ask(this.#peers[this.#peerIndex % this.#peers.length] as ReplicaId);

@@ -64,7 +64,7 @@ class HotStuff implements Orderer {
   /** A peer's certificate that proves a commit this replica missed. Applied once its block is fetched. */
   #missedProof: Certificate | null = null;
   /** This replica's proposed blocks with commands that have not executed yet. */
-  readonly #submitted = new Map<Digest, ChainedBlock>();
+  readonly #ownBlocks = new Map<Digest, ChainedBlock>();
   /** The last block that is executed. */
   #executed: BlockPosition = GENESIS;
   #low: SequenceNumber = 0;
@@ -113,7 +113,7 @@ class HotStuff implements Orderer {
   start({ part, anchor, records }: Saved): void {
     if (part !== null) {
       const place = decodePart(part);
-      this.#restart(place);
+      this.#restartAt(place);
       this.#low = anchor === null ? 0 : Math.min(place.seq, decodePart(anchor.part).seq);
     }
     const blocks: HotStuffBlock[] = [];
@@ -145,7 +145,7 @@ class HotStuff implements Orderer {
     }
     const { view } = this.#pacemaker;
     const waits = batches.waiting || this.routing.any;
-    if (this.#leads) {
+    if (this.#mustLeadView) {
       const hasBatch = batches.waiting && this.#mayPropose;
       if (!hasBatch && (waits || this.#demand.isNeeded(view))) this.#proposeBlock(noop(this.#context.hash));
     } else if (waits && !this.#demand.isNeeded(view)) this.#requestOwnView();
@@ -170,9 +170,9 @@ class HotStuff implements Orderer {
   }
 
   expire(_instance: InstanceId, timer: TimerId): void {
-    if (timer === FETCH_TIMER) this.#fetching.expire();
+    if (timer === FETCH_TIMER) this.#fetching.onTimer();
     else {
-      this.#pacemaker.expire();
+      this.#pacemaker.onTimer();
       if (!this.#isIdle || this.routing.any) this.#requestOwnView();
     }
     this.#settle();
@@ -193,16 +193,16 @@ class HotStuff implements Orderer {
 
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[] {
     const place = decodePart(own ?? anchor.part);
-    if (own === null) this.#jump(place);
+    if (own === null) this.#continueFromTransferredState(place);
     // Keep the blocks since the previous stable checkpoint. Peers further behind need a state transfer.
     else this.#chain.prune(this.#low);
     this.#low = place.seq;
     return [{ instance: INSTANCE, seq: place.view }];
   }
 
-  #jump(place: BlockPosition): void {
+  #continueFromTransferredState(place: BlockPosition): void {
     invariant(place.seq > this.executed, "a transferred state must be newer than this one");
-    this.#restart(place);
+    this.#restartAt(place);
     this.#low = place.seq;
     this.#fetching.stop();
     this.#settle();
@@ -219,11 +219,11 @@ class HotStuff implements Orderer {
   /** Whether this replica may propose a batch now. */
   get #mayPropose(): boolean {
     const { orderWindow } = this.#context.parameters;
-    return this.#leads && this.#height < this.#low + proposalWindowOf(orderWindow);
+    return this.#mustLeadView && this.#height < this.#low + proposalWindowOf(orderWindow);
   }
 
   get #isIdle(): boolean {
-    return this.#submitted.size === 0;
+    return this.#ownBlocks.size === 0;
   }
 
   /** Height of the highest certified block. */
@@ -232,7 +232,7 @@ class HotStuff implements Orderer {
   }
 
   /** Whether this replica leads the view and has not proposed in it. */
-  get #leads(): boolean {
+  get #mustLeadView(): boolean {
     const { self, faults } = this.#context;
     const { view } = this.#pacemaker;
     if (leaderOf(view, faults.n) !== self || this.#voter.votedView >= view) return false;
@@ -248,7 +248,7 @@ class HotStuff implements Orderer {
     const assignments = this.routing.take();
     const block = HotStuffBlock.of({ view, justify, value, assignments, viewEnd }, hash);
     const link = present(this.#addBlock(block), "the highest certified block must be in the tree");
-    if (value.bytes.length > 0) this.#submitted.set(block.digest, link);
+    if (value.bytes.length > 0) this.#ownBlocks.set(block.digest, link);
     this.#voter.cast(link);
     this.#port.broadcast(block);
   }
@@ -317,7 +317,7 @@ class HotStuff implements Orderer {
     for (const link of committed) this.#execute(link);
   }
 
-  #restart(place: BlockPosition): void {
+  #restartAt(place: BlockPosition): void {
     this.#chain.restart(place);
     this.#executed = place;
     this.#checkpoint = place.seq;
@@ -335,7 +335,7 @@ class HotStuff implements Orderer {
       this.routing.settle(request);
     }
     this.#executed = { seq, view, digest };
-    this.#submitted.delete(digest);
+    this.#ownBlocks.delete(digest);
     if (seq - this.#checkpoint < parameters.checkpointPeriod && !superior.isCheckpointDue()) return;
     this.#checkpoint = seq;
     superior.checkpoint(seq, encodePart(this.#executed));
@@ -374,9 +374,9 @@ class HotStuff implements Orderer {
   /** Runs after every event: votes, re-queues the batches of abandoned blocks, and updates the view timer. */
   #settle(): void {
     this.#addReadyBlocks();
-    for (const [digest, link] of this.#submitted) {
+    for (const [digest, link] of this.#ownBlocks) {
       if (link.view >= this.#chain.highView || this.#chain.includes(link)) continue;
-      this.#submitted.delete(digest);
+      this.#ownBlocks.delete(digest);
       if (link.block !== null) this.#context.superior.dropped(link.block.value);
     }
     const waiting = !this.#isIdle || this.routing.any || this.#demand.isNeeded(this.#pacemaker.view);

@@ -73,7 +73,7 @@ test("7: the time doubles with each view that fails, halves with each that does 
 test("7: the view of a leader that is down is given up at once, repeated at the usual pace, and doubles no time", () => {
   const { pacemaker, effects } = setUp([1]);
   pacemaker.pace(true);
-  pacemaker.expire();
+  pacemaker.onTimer();
   pacemaker.pace(true);
   pacemaker.onEnd({ view: 1, aggregate: NOTHING });
   pacemaker.pace(true);

@@ -12,7 +12,9 @@ export interface PacemakerOptions {
   readonly self: ReplicaId;
   readonly instance: InstanceId;
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly timer: TimerId;
   /** Base time-out of a view. It doubles after views that time out. */
@@ -99,7 +101,7 @@ export class Pacemaker {
   }
 
   /** Handles expiry of the view timer: this replica gives up the current view. */
-  expire(): void {
+  onTimer(): void {
     this.#isTimerSet = false;
     this.#timeOut();
   }

@@ -11,6 +11,7 @@ import { type HotStuffBlock, leaderOf } from "./messages.ts";
  */
 export class Proposals {
   readonly #n: number;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #chain: Chain;
   /**

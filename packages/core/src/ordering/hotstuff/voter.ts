@@ -10,7 +10,9 @@ export interface VoterOptions {
   readonly self: ReplicaId;
   readonly n: number;
   readonly instance: InstanceId;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly chain: Chain;
   /** Replicas presumed down. A vote whose collector is one of them is broadcast instead (hotstuff.md 7). */

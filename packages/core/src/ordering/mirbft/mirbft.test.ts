@@ -158,7 +158,9 @@ class Stage {
   }
 
   suspected(replica: ReplicaId): boolean {
-    return present(this.agreement.context.leadership, "many lead").doubts(replica);
+    return present(this.agreement.context.leadership, "the instance must have several leaders").doubts(
+      replica,
+    );
   }
 
   /** Gives it its turn, with these batches waiting; `waiting` says that there are more, which are not ready. */

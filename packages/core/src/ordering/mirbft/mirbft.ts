@@ -43,7 +43,7 @@ import { LogExecution } from "../single/log-execution.ts";
 import { decodePart, lowIn } from "../single/single-part.ts";
 import { AwaitedRequests } from "../suspicion/awaited-requests.ts";
 import { Blame } from "../suspicion/blame.ts";
-import { type Key, Row } from "../suspicion/stopwatches.ts";
+import { Duty, type Key } from "../suspicion/stopwatches.ts";
 import type { Watch } from "../suspicion/watch.ts";
 import { MIR_MESSAGES, MirKind } from "./messages.ts";
 import { NewViewBroadcast } from "./new-view-broadcast.ts";
@@ -54,7 +54,7 @@ import { type Turn, type TurnOptions, Turns } from "./turns.ts";
 const INSTANCE: InstanceId = 0;
 const [BLAME_TIMER, VOTES_TIMER]: readonly [TimerId, TimerId] = [1, 2];
 /** An awaited request is overdue once this many windows of slots have been proposed without it. */
-const TWIN_WINDOWS = 4;
+const CENSORSHIP_WINDOWS_MAX = 4;
 
 /** A callback from the agreement, queued until the call into the agreement has returned. */
 type Notice =
@@ -77,6 +77,7 @@ class MirBft implements Orderer {
   readonly #address: InstanceAddress;
   readonly #agreement: Agreement;
   readonly #schedule: Schedule;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly #jobs: Jobs;
   readonly #blame: Blame;
   readonly #watch: Watch;
@@ -108,9 +109,9 @@ class MirBft implements Orderer {
     this.#jobs = new Jobs(port);
     const clock = { timer: BLAME_TIMER, parameters, behind: () => superior.behind, unheard };
     this.#blame = new Blame({ self, faults, port, jobs: this.#jobs, ...clock });
-    const help = (row: Row, key: Key): void => this.#help(row, key);
+    const help = (duty: Duty, key: Key): void => this.#onHalfTimeout(duty, key);
     this.#watch = this.#blame.watch({ instance: INSTANCE, agreement: this.#schedule, period, help });
-    this.#awaited = new AwaitedRequests(this.#watch, TWIN_WINDOWS * window);
+    this.#awaited = new AwaitedRequests(this.#watch, CENSORSHIP_WINDOWS_MAX * window);
     this.#execution = new LogExecution({
       ...context,
       instance: INSTANCE,
@@ -134,7 +135,7 @@ class MirBft implements Orderer {
       coordinatorOf: (client) => this.#schedule.ownerOf(client),
       away: [],
       expect: ({ client, timestamp }) => this.#awaited.expect(client, timestamp),
-      served: (client, timestamp) => this.#served(client, timestamp),
+      served: (client, timestamp) => this.#onRequestServed(client, timestamp),
       reassign: () => {},
     };
   }
@@ -199,7 +200,7 @@ class MirBft implements Orderer {
 
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance !== COMPOSITION) this.#agreement.expire(timer);
-    else if (timer === BLAME_TIMER) this.#blame.expire();
+    else if (timer === BLAME_TIMER) this.#blame.onTimer();
     else this.#newViews.tick();
     this.#settle();
   }
@@ -244,12 +245,12 @@ class MirBft implements Orderer {
   #superior(): Superior {
     const { superior, observer } = this.#context;
     return {
-      judge: (proposal) => this.#judge(proposal),
+      judge: (proposal) => this.#judgeProposal(proposal),
       proposed: ({ seq, value }) => {
         observer?.onStage("proposed", INSTANCE, seq);
         if (value !== null) this.#notices.push({ type: "proposed", value });
       },
-      contradicted: ({ view, seq }) => this.#accuse(view, seq),
+      contradicted: ({ view, seq }) => this.#accuseLeader(view, seq),
       committed: (seq, value) => this.#execution.decided(seq, value),
       entered: (standing) => void this.#notices.push({ type: "entered", standing }),
       left: () => void this.#notices.push({ type: "left" }),
@@ -261,21 +262,21 @@ class MirBft implements Orderer {
    * Accepts a batch only if all its clients belong to the slot's leader in the slot's turn. A proposal for a
    * later turn is held until this replica reaches that turn (mirbft.md 3).
    */
-  #judge({ view, seq, value }: Proposal): Verdict {
+  #judgeProposal({ view, seq, value }: Proposal): Verdict {
     const { hash } = this.#context;
-    const batch = present(value, "a fresh proposal has its value");
+    const batch = present(value, "a new proposal must have its value");
     const turn = this.#turns.of(seq);
     if (turn > this.#schedule.turn) return Verdict.Hold;
     const leader = this.#schedule.leaderOf(seq);
     const requests = requestsOf(batch, hash);
     const isOwner = requests.every(({ client }) => this.#schedule.ownerOf(client, turn) === leader);
     const verdict = isOwner ? judgeBatch(batch, hash) : Verdict.Fault;
-    if (verdict === Verdict.Fault) this.#accuse(view, seq);
+    if (verdict === Verdict.Fault) this.#accuseLeader(view, seq);
     return verdict;
   }
 
   /** Blames the leader of a slot for a protocol violation, and complains about the epoch. */
-  #accuse(view: number, seq: SequenceNumber): void {
+  #accuseLeader(view: number, seq: SequenceNumber): void {
     this.#suspected.onLate(this.#schedule.leaderOf(seq), seq);
     this.#watch.accuse(view);
   }
@@ -290,14 +291,14 @@ class MirBft implements Orderer {
     if (turn > this.#schedule.turn) this.#enterTurn(turn);
     this.#watch.follow();
     const { known, low } = this.#agreement;
-    if (known >= low + proposalWindowOf(this.#turns.window)) this.#watch.pause(Row.Proposal);
-    else this.#watch.resume(Row.Proposal);
+    if (known >= low + proposalWindowOf(this.#turns.window)) this.#watch.pause(Duty.Proposal);
+    else this.#watch.resume(Duty.Proposal);
   }
 
   /** Starts a turn once all earlier slots have executed. Each bucket of clients moves to the next leader. */
   #enterTurn(turn: Turn): void {
     this.#schedule.turn = turn;
-    this.#watch.restart(Row.Proposal);
+    this.#watch.restart(Duty.Proposal);
     this.#context.superior.moved();
     this.#agreement.reconsider();
     this.#callBack();
@@ -335,7 +336,7 @@ class MirBft implements Orderer {
     this.#context.superior.moved();
   }
 
-  #served(client: Digest, timestamp: number): void {
+  #onRequestServed(client: Digest, timestamp: number): void {
     this.#awaited.served(client, timestamp);
     this.#suspected.onDone(client);
   }
@@ -344,13 +345,13 @@ class MirBft implements Orderer {
    * Called when half of a time-out has passed. Notes which replica is late, and either asks peers for the
    * missing decision or forwards the client's request to the leader that must propose it.
    */
-  #help(row: Row, key: Key): void {
-    if (row === Row.Decision) {
+  #onHalfTimeout(duty: Duty, key: Key): void {
+    if (duty === Duty.Decision) {
       this.#suspected.onLate(this.#schedule.leaderOf(Number(key)), key);
       return this.#agreement.pursue(this.#agreement.known);
     }
     const client = String(key);
-    if (row !== Row.Proposal) return;
+    if (duty !== Duty.Proposal) return;
     if (!this.#context.superior.forward(client)) this.#awaited.served(client, COUNTER_MAX);
     // Blame the client's leader only if no slot is undecided: the leader may be waiting for that slot too.
     else if (this.#agreement.decided >= this.#schedule.goal)

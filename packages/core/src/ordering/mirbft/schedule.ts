@@ -21,7 +21,10 @@ export class Schedule implements Watched {
   }
 
   get leaders(): readonly ReplicaId[] {
-    return present(this.#agreement.standing.leaders, "many lead");
+    return present(
+      this.#agreement.standing.leaders,
+      "Mir-BFT's agreement instance must have several leaders",
+    );
   }
 
   leaderOf(seq: SequenceNumber): ReplicaId {

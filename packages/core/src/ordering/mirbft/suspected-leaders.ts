@@ -5,9 +5,11 @@ import type { Turn } from "./turns.ts";
 /** Maximum number of times that the period of doubt about a replica is doubled. */
 const DOUBLINGS_MAX = 10;
 
+/** The exclusion of a suspected replica from the set of leaders. */
 interface Doubt {
   /** The first turn in which the replica may lead again. */
   readonly until: Turn;
+  /** How many exclusions the replica has had. Each one lasts twice as long as the one before, up to a limit. */
   readonly times: number;
 }
 
@@ -19,25 +21,25 @@ interface Doubt {
 export class SuspectedLeaders {
   readonly #self: ReplicaId;
   readonly #f: number;
-  readonly #silent: ReadonlySet<ReplicaId>;
+  readonly #silentPeers: ReadonlySet<ReplicaId>;
   /** Replicas that were not lagging according to their last status message. */
   readonly #upToDate = new Set<ReplicaId>();
   /** The doubts by replica, ordered from the least to the most recently renewed. */
-  readonly #suspected = new Map<ReplicaId, Doubt>();
+  readonly #doubtByReplica = new Map<ReplicaId, Doubt>();
   /** The overdue slot or client request, and the replica responsible for it. */
-  #late: { readonly replica: ReplicaId; readonly key: Key } | null = null;
+  #overdue: { readonly replica: ReplicaId; readonly key: Key } | null = null;
 
   /** `f` is the number of tolerated faults. `silent` holds the replicas not heard from lately. */
   constructor(self: ReplicaId, f: number, silent: ReadonlySet<ReplicaId>) {
     this.#self = self;
     this.#f = f;
-    this.#silent = silent;
+    this.#silentPeers = silent;
     this.#upToDate.add(self);
   }
 
   has(replica: ReplicaId, turn: Turn): boolean {
     if (replica === this.#self) return false;
-    return this.#silent.has(replica) || (this.#suspected.get(replica)?.until ?? 0) > turn;
+    return this.#silentPeers.has(replica) || (this.#doubtByReplica.get(replica)?.until ?? 0) > turn;
   }
 
   /**
@@ -47,8 +49,8 @@ export class SuspectedLeaders {
    */
   isLeftOut(replica: ReplicaId, turn: Turn): boolean {
     if (replica === this.#self) return false;
-    if (this.#silent.has(replica)) return true;
-    const doubted = [...this.#suspected.keys()].filter((each) => this.has(each, turn));
+    if (this.#silentPeers.has(replica)) return true;
+    const doubted = [...this.#doubtByReplica.keys()].filter((each) => this.has(each, turn));
     return doubted.slice(-this.#f).includes(replica);
   }
 
@@ -66,25 +68,25 @@ export class SuspectedLeaders {
   add(replica: ReplicaId, turn: Turn): void {
     // The replica counts as up to date again only after its next status message.
     if (replica !== this.#self) this.#upToDate.delete(replica);
-    const { until, times } = this.#suspected.get(replica) ?? { until: 0, times: 0 };
+    const { until, times } = this.#doubtByReplica.get(replica) ?? { until: 0, times: 0 };
     const longer = { until: turn + 2 ** Math.min(times + 1, DOUBLINGS_MAX), times: times + 1 };
-    this.#suspected.delete(replica);
-    this.#suspected.set(replica, until > turn ? { until, times } : longer);
+    this.#doubtByReplica.delete(replica);
+    this.#doubtByReplica.set(replica, until > turn ? { until, times } : longer);
   }
 
   /** Records the replica responsible for a slot or request that has used up half of its time-out. */
   onLate(replica: ReplicaId, key: Key): void {
-    this.#late = { replica, key };
+    this.#overdue = { replica, key };
   }
 
   /** Clears the overdue slot or request once it has completed. */
   onDone(key: Key): void {
-    if (this.#late?.key === key) this.#late = null;
+    if (this.#overdue?.key === key) this.#overdue = null;
   }
 
   /** Called when the epoch ends: doubts the replica responsible for the overdue slot or request, if any. */
   onLeft(turn: Turn): void {
-    if (this.#late !== null) this.add(this.#late.replica, turn);
-    this.#late = null;
+    if (this.#overdue !== null) this.add(this.#overdue.replica, turn);
+    this.#overdue = null;
   }
 }

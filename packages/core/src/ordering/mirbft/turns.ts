@@ -43,10 +43,12 @@ export class Turns {
     this.length = rotates ? TURN_LENGTH * Math.max(this.checkpointPeriod, n) : Number.POSITIVE_INFINITY;
   }
 
+  /** The turn to which a slot belongs. */
   of(seq: SequenceNumber): Turn {
     return Math.floor((seq - 1) / this.length);
   }
 
+  /** The last slot of a turn. */
   lastOf(turn: Turn): SequenceNumber {
     return (turn + 1) * this.length;
   }

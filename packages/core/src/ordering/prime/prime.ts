@@ -32,7 +32,7 @@ import {
 } from "../orderer.ts";
 import { ReassignmentRouting } from "../reassignment-routing.ts";
 import { Blame } from "../suspicion/blame.ts";
-import { Row } from "../suspicion/stopwatches.ts";
+import { Duty } from "../suspicion/stopwatches.ts";
 import type { Watch } from "../suspicion/watch.ts";
 import { type CheckContext, checks } from "./checks.ts";
 import { covers, type Numbers, numberOf } from "./eligibility.ts";
@@ -139,8 +139,8 @@ class Prime implements Orderer {
       instance: this.#instance,
       agreement: this.#agreement,
       period: parameters.checkpointPeriod,
-      help: (row) => {
-        if (row === Row.Decision) this.#agreement.pursue(this.#agreement.known);
+      help: (duty) => {
+        if (duty === Duty.Decision) this.#agreement.pursue(this.#agreement.known);
       },
     });
     this.#checks = { protocol, address, summaries: this.#summaries };
@@ -202,7 +202,7 @@ class Prime implements Orderer {
     if (instance === this.#instance) this.#agreement.expire(timer);
     else {
       this.#timers.expired(timer);
-      if (timer === Timer.Blame) this.#blame.expire();
+      if (timer === Timer.Blame) this.#blame.onTimer();
       else if (timer === Timer.Acks) this.#preOrdering.sendAcks();
       else if (timer === Timer.Measure) this.#lateness.tick();
       else if (timer === Timer.Repair) this.#onRepairTick();

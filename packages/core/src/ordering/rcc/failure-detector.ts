@@ -9,7 +9,7 @@ import type { Value } from "../../wire/value.ts";
 import type { OrdererContext } from "../orderer.ts";
 import { AwaitedRequests } from "../suspicion/awaited-requests.ts";
 import { Blame } from "../suspicion/blame.ts";
-import { ITEMS_MAX, type Key, Row } from "../suspicion/stopwatches.ts";
+import { Duty, ITEMS_MAX, type Key } from "../suspicion/stopwatches.ts";
 import type { Watch, WatchAccount } from "../suspicion/watch.ts";
 import { fillerOf } from "./contribution.ts";
 import type { Instances } from "./instances.ts";
@@ -20,13 +20,15 @@ import type { Rounds } from "./rounds.ts";
  * A primary may fill this many windows of slots without proposing an awaited client request. After that the
  * request is overdue (`F_D` in dqbft.md 11).
  */
-const TWIN_WINDOWS = 4;
+const CENSORSHIP_WINDOWS_MAX = 4;
 
 export interface FailureDetectorOptions {
   readonly context: OrdererContext;
   readonly instances: Instances;
   readonly rounds: Rounds;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly timer: TimerId;
 }
@@ -40,13 +42,13 @@ export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   readonly #watches: readonly Watch[];
   /** The awaited requests of each coordinator, allocated on first use. */
-  readonly #awaited: (AwaitedRequests | null)[];
+  readonly #awaitedRequests: (AwaitedRequests | null)[];
   /** The coordinator that is expected to propose each client's requests. */
   readonly #coordinators = new Map<Digest, ReplicaId>();
   /** For each instance, the round that it must decide before its timeout; 0 if it is not behind. */
-  readonly #due: Round[];
+  readonly #dueRounds: Round[];
   /** The value of `rounds.decidedGoal` when {@link lookAhead} last checked all instances. */
-  #seen: Round = 0;
+  #lastCheckedGoal: Round = 0;
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
@@ -60,11 +62,11 @@ export class FailureDetector {
         instance,
         agreement,
         period: parameters.disseminationWindow,
-        help: (row, key) => this.#help(instance, row, key),
+        help: (duty, key) => this.#onHalfTimeout(instance, duty, key),
       }),
     );
-    this.#awaited = instances.all.map(() => null);
-    this.#due = instances.all.map(() => 0);
+    this.#awaitedRequests = instances.all.map(() => null);
+    this.#dueRounds = instances.all.map(() => 0);
   }
 
   /** The statistics of the instance's watch, for status reports. */
@@ -82,93 +84,96 @@ export class FailureDetector {
     if (before !== undefined && before !== coordinator) this.served(client, COUNTER_MAX);
     if (!this.#coordinators.has(client) && this.#coordinators.size >= ITEMS_MAX) return;
     this.#coordinators.set(client, coordinator);
-    this.#awaitedOf(coordinator).expect(client, timestamp);
+    this.#awaitedRequestsOf(coordinator).expect(client, timestamp);
   }
 
   served(client: Digest, timestamp: number): void {
     const coordinator = this.#coordinators.get(client);
     if (coordinator === undefined) return;
-    const awaited = this.#awaitedOf(coordinator);
+    const awaited = this.#awaitedRequestsOf(coordinator);
     awaited.served(client, timestamp);
     if (!awaited.expects(client)) this.#coordinators.delete(client);
   }
 
   onProposed(instance: ReplicaId, value: Value): void {
     if (fillerOf(value) !== null) return;
-    this.#awaited[instance]?.onProposed(requestsOf(value, this.#options.context.hash));
+    this.#awaitedRequests[instance]?.onProposed(requestsOf(value, this.#options.context.hash));
   }
 
   onExecuted(instance: ReplicaId, value: Value): void {
-    this.#awaited[instance]?.onExecuted(requestsOf(value, this.#options.context.hash));
+    this.#awaitedRequests[instance]?.onExecuted(requestsOf(value, this.#options.context.hash));
   }
 
   /** Restarts the waits of an instance that has entered a view. */
   onEntered(instance: ReplicaId): void {
     const watch = this.#watch(instance);
     watch.follow();
-    watch.stopAll(Row.Proposal);
-    this.#awaited[instance]?.restart();
-    this.look(instance);
+    watch.stopAll(Duty.Proposal);
+    this.#awaitedRequests[instance]?.restart();
+    this.updateStopwatches(instance);
   }
 
   /** Updates an instance's stopwatches after an event of the instance. */
-  look(instance: ReplicaId): void {
+  updateStopwatches(instance: ReplicaId): void {
     const { instances, context } = this.#options;
     const watch = this.#watch(instance);
     watch.follow();
     const { known, low } = instances.of(instance);
     const isFull = known >= low + proposalWindowOf(context.parameters.disseminationWindow);
-    if (isFull || !instances.isHome(instance)) watch.pause(Row.Proposal);
-    else watch.resume(Row.Proposal);
-    if (isFull) watch.pause(Row.Fill);
-    else watch.resume(Row.Fill);
-    this.#await(instance);
+    if (isFull || !instances.isHome(instance)) watch.pause(Duty.Proposal);
+    else watch.resume(Duty.Proposal);
+    if (isFull) watch.pause(Duty.Fill);
+    else watch.resume(Duty.Fill);
+    this.#timeLaggingInstance(instance);
   }
 
   /** If a later round was decided, starts timing the instances that have not reached it. */
   lookAhead(): void {
     const { decidedGoal } = this.#options.rounds;
-    if (decidedGoal === this.#seen) return;
-    this.#seen = decidedGoal;
-    for (const instance of this.#due.keys()) this.#await(instance);
+    if (decidedGoal === this.#lastCheckedGoal) return;
+    this.#lastCheckedGoal = decidedGoal;
+    for (const instance of this.#dueRounds.keys()) this.#timeLaggingInstance(instance);
   }
 
   /**
    * Times an instance that lags. Once any instance has decided something to execute in a round, every
    * instance must decide that round before a timeout, with a batch or with an empty filler.
    */
-  #await(instance: ReplicaId): void {
+  #timeLaggingInstance(instance: ReplicaId): void {
     const { rounds } = this.#options;
     const { round } = rounds.lane(instance).decided;
-    const due = this.#due[instance] ?? 0;
+    const due = this.#dueRounds[instance] ?? 0;
     const watch = this.#watch(instance);
     if (due > 0 && round <= due) return;
-    if (due > 0) watch.stop(Row.Fill);
+    if (due > 0) watch.stop(Duty.Fill);
     const next = round <= rounds.decidedGoal ? rounds.decidedGoal : 0;
-    this.#due[instance] = next;
-    if (next > 0) watch.start(Row.Fill);
+    this.#dueRounds[instance] = next;
+    if (next > 0) watch.start(Duty.Fill);
   }
 
   /**
    * Called at half of a timeout: forwards a client's requests to the primary, or pulls undecided slots from
    * peers.
    */
-  #help(instance: ReplicaId, row: Row, key: Key): void {
+  #onHalfTimeout(instance: ReplicaId, duty: Duty, key: Key): void {
     const { context, instances } = this.#options;
-    if (row === Row.Proposal) {
+    if (duty === Duty.Proposal) {
       if (!context.superior.forward(String(key))) this.served(String(key), COUNTER_MAX);
       return;
     }
-    if (row === Row.Decision) instances.of(instance).pursue(instances.of(instance).known);
+    if (duty === Duty.Decision) instances.of(instance).pursue(instances.of(instance).known);
   }
 
-  #awaitedOf(coordinator: ReplicaId): AwaitedRequests {
-    const found = this.#awaited[coordinator] ?? null;
+  #awaitedRequestsOf(coordinator: ReplicaId): AwaitedRequests {
+    const found = this.#awaitedRequests[coordinator] ?? null;
     if (found !== null) return found;
     const { context, rounds } = this.#options;
     const { hash, parameters } = context;
-    const made = new AwaitedRequests(this.#watch(coordinator), TWIN_WINDOWS * parameters.disseminationWindow);
-    this.#awaited[coordinator] = made;
+    const made = new AwaitedRequests(
+      this.#watch(coordinator),
+      CENSORSHIP_WINDOWS_MAX * parameters.disseminationWindow,
+    );
+    this.#awaitedRequests[coordinator] = made;
     for (const value of rounds.lane(coordinator).values()) {
       if (fillerOf(value) === null) made.onProposed(requestsOf(value, hash));
     }
@@ -176,6 +181,6 @@ export class FailureDetector {
   }
 
   #watch(instance: InstanceId): Watch {
-    return present(this.#watches[instance], "an instance of this cluster");
+    return present(this.#watches[instance], "the instance must exist in this cluster");
   }
 }

@@ -70,11 +70,11 @@ export class Instances {
   }
 
   of(instance: InstanceId): Agreement {
-    return present(this.all[instance], "an instance of this cluster");
+    return present(this.all[instance], "the instance must exist in this cluster");
   }
 
   address(instance: InstanceId): InstanceAddress {
-    return present(this.#addresses[instance], "an instance of this cluster");
+    return present(this.#addresses[instance], "the instance must exist in this cluster");
   }
 
   /**

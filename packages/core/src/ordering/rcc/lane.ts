@@ -6,13 +6,13 @@ import { fillerOf, matters } from "./contribution.ts";
 /** Number of a round, from 1. */
 export type Round = number;
 
-interface Known {
+interface KnownSlot {
   readonly value: Value;
   readonly decided: boolean;
 }
 
 /** The end of a gapless prefix of slots. */
-interface Front {
+interface PrefixEnd {
   /** The first slot after the prefix, and (`round`) the first round that this slot covers. */
   seq: SequenceNumber;
   round: Round;
@@ -28,9 +28,9 @@ export class Lane {
   /** The next slot to execute, and its round. */
   #seq: SequenceNumber = 1;
   #round: Round = 1;
-  readonly #slots = new Map<SequenceNumber, Known>();
-  readonly #accepted: Front = { seq: 1, round: 1, goal: 0 };
-  readonly #decided: Front = { seq: 1, round: 1, goal: 0 };
+  readonly #slots = new Map<SequenceNumber, KnownSlot>();
+  readonly #acceptedPrefix: PrefixEnd = { seq: 1, round: 1, goal: 0 };
+  readonly #decidedPrefix: PrefixEnd = { seq: 1, round: 1, goal: 0 };
 
   /** The last slot executed. */
   get cut(): SequenceNumber {
@@ -49,37 +49,39 @@ export class Lane {
   }
 
   /** The end of the prefix of proposed or decided slots. {@link decided} counts only decided slots. */
-  get accepted(): Readonly<Front> {
-    return this.#accepted;
+  get accepted(): Readonly<PrefixEnd> {
+    return this.#acceptedPrefix;
   }
 
-  get decided(): Readonly<Front> {
-    return this.#decided;
+  get decided(): Readonly<PrefixEnd> {
+    return this.#decidedPrefix;
   }
 
   /** Records a proposal of the instance's current view. */
   accept(seq: SequenceNumber, value: Value): void {
     const known = this.#slots.get(seq);
     if (seq < this.#seq || known?.decided === true || known?.value.digest === value.digest) return;
-    this.#put(seq, value, false);
+    this.#storeSlot(seq, value, false);
   }
 
   decide(seq: SequenceNumber, value: Value): void {
     if (seq < this.#seq || this.#slots.get(seq)?.decided === true) return;
-    this.#put(seq, value, true);
-    this.#extend(this.#decided, true);
+    this.#storeSlot(seq, value, true);
+    this.#extendPrefix(this.#decidedPrefix, true);
   }
 
   /** Discards the undecided proposals when the instance enters a view. */
   reopen(): void {
     for (const [seq, { decided }] of this.#slots) if (!decided) this.#slots.delete(seq);
-    this.#rewind(this.#accepted);
-    this.#extend(this.#accepted, false);
+    this.#resetPrefix(this.#acceptedPrefix);
+    this.#extendPrefix(this.#acceptedPrefix, false);
   }
 
   /** Advances past the next slot, which is being executed. */
   pass(): void {
-    this.#round += roundsOf(present(this.#slots.get(this.#seq), "a slot that is decided").value);
+    this.#round += roundsOf(
+      present(this.#slots.get(this.#seq), "a slot that executes must be decided").value,
+    );
     this.#slots.delete(this.#seq);
     this.#seq += 1;
   }
@@ -89,9 +91,9 @@ export class Lane {
     for (const seq of this.#slots.keys()) if (seq <= cut) this.#slots.delete(seq);
     this.#seq = cut + 1;
     this.#round = round;
-    for (const front of [this.#accepted, this.#decided]) {
-      this.#rewind(front);
-      this.#extend(front, front === this.#decided);
+    for (const front of [this.#acceptedPrefix, this.#decidedPrefix]) {
+      this.#resetPrefix(front);
+      this.#extendPrefix(front, front === this.#decidedPrefix);
     }
   }
 
@@ -100,20 +102,20 @@ export class Lane {
     for (const { value } of this.#slots.values()) yield value;
   }
 
-  #put(seq: SequenceNumber, value: Value, decided: boolean): void {
+  #storeSlot(seq: SequenceNumber, value: Value, decided: boolean): void {
     const before = this.#slots.get(seq);
     this.#slots.set(seq, { value, decided });
-    if (before !== undefined && before.value.digest !== value.digest) this.#rewind(this.#accepted);
-    this.#extend(this.#accepted, false);
+    if (before !== undefined && before.value.digest !== value.digest) this.#resetPrefix(this.#acceptedPrefix);
+    this.#extendPrefix(this.#acceptedPrefix, false);
   }
 
-  #rewind(front: Front): void {
+  #resetPrefix(front: PrefixEnd): void {
     front.seq = this.#seq;
     front.round = this.#round;
     front.goal = 0;
   }
 
-  #extend(front: Front, decided: boolean): void {
+  #extendPrefix(front: PrefixEnd, decided: boolean): void {
     for (;;) {
       const known = this.#slots.get(front.seq);
       if (known === undefined || (decided && !known.decided)) return;

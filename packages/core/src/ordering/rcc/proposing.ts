@@ -20,6 +20,7 @@ const PAUSE_DOUBLINGS_MAX = 5;
 
 export interface ProposingOptions {
   readonly context: OrdererContext;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly instances: Instances;
   readonly rounds: Rounds;
@@ -33,26 +34,26 @@ export class Proposing {
   readonly submissions: Submissions = new Submissions();
   readonly #options: ProposingOptions;
   /** The clients' reassignment requests that this replica must propose. */
-  readonly #moves = new Assignments();
+  readonly #reassignments = new Assignments();
   /** The slot of the last batch that this replica proposed. */
   #lastBatch: SequenceNumber = 0;
   /** Other replicas' instances in which this replica is currently the substitute primary. */
-  readonly #substituted = new Set<ReplicaId>();
+  readonly #ledAsSubstitute = new Set<ReplicaId>();
   /** Instances that a substitute leads. The replicas with these ids cannot propose clients' commands. */
-  readonly #away = new Set<ReplicaId>();
+  readonly #ledBySubstitute = new Set<ReplicaId>();
 
   constructor(options: ProposingOptions) {
     this.#options = options;
   }
 
   get away(): readonly ReplicaId[] {
-    return [...this.#away].sort((a, b) => a - b);
+    return [...this.#ledBySubstitute].sort((a, b) => a - b);
   }
 
   /** Whether this replica may propose commands. */
   get maySubmit(): boolean {
     const { self } = this.#options.context;
-    return !this.#away.has(self) && this.#mayPropose(self);
+    return !this.#ledBySubstitute.has(self) && this.#mayPropose(self);
   }
 
   /** Whether all batches that this replica proposed have executed. */
@@ -71,7 +72,9 @@ export class Proposing {
    */
   fillOwn(waiting: boolean): boolean {
     const { self } = this.#options.context;
-    return !this.#away.has(self) && this.#fill(self, { left: waiting ? 1 : 0, pause: 0 });
+    return (
+      !this.#ledBySubstitute.has(self) && this.#proposeFillers(self, { left: waiting ? 1 : 0, pause: 0 })
+    );
   }
 
   /**
@@ -80,10 +83,10 @@ export class Proposing {
    */
   fillOthers(): boolean {
     let filled = false;
-    for (const instance of this.#substituted) {
+    for (const instance of this.#ledAsSubstitute) {
       const { count } = this.#options.instances.of(instance).standing;
       const doublings = Math.min(Math.max(0, count - 1), PAUSE_DOUBLINGS_MAX);
-      filled = this.#fill(instance, { left: 0, pause: PAUSE_ROUNDS * 2 ** doublings }) || filled;
+      filled = this.#proposeFillers(instance, { left: 0, pause: PAUSE_ROUNDS * 2 ** doublings }) || filled;
     }
     return filled;
   }
@@ -95,7 +98,7 @@ export class Proposing {
   move(request: AssignRequest): void {
     const { self, faults } = this.#options.context;
     const ring = Array.from({ length: faults.n }, (_, step) => (request.coordinator + step) % faults.n);
-    const proposer = ring.find((replica) => !this.#away.has(replica)) ?? request.coordinator;
+    const proposer = ring.find((replica) => !this.#ledBySubstitute.has(replica)) ?? request.coordinator;
     if (proposer !== self) this.#options.port.send(proposer, request);
     else this.keep(request);
   }
@@ -105,22 +108,23 @@ export class Proposing {
    * with different views could send it back and forth.
    */
   keep(request: AssignRequest): void {
-    if (this.#options.context.superior.wants(request)) this.#moves.offer(request);
+    if (this.#options.context.superior.wants(request)) this.#reassignments.offer(request);
   }
 
   /** Forgets a reassignment request that has executed. */
   moved(request: AssignRequest): void {
-    this.#moves.settle(request);
+    this.#reassignments.settle(request);
   }
 
   /** Called when an instance leaves or enters a view. Records whether a substitute leads the instance. */
   onView(instance: ReplicaId): void {
     const { instances, context } = this.#options;
     const { active, primary } = instances.of(instance);
-    if (instances.isHome(instance)) this.#away.delete(instance);
-    else this.#away.add(instance);
-    if (active && primary === context.self && this.#away.has(instance)) this.#substituted.add(instance);
-    else this.#substituted.delete(instance);
+    if (instances.isHome(instance)) this.#ledBySubstitute.delete(instance);
+    else this.#ledBySubstitute.add(instance);
+    if (active && primary === context.self && this.#ledBySubstitute.has(instance))
+      this.#ledAsSubstitute.add(instance);
+    else this.#ledAsSubstitute.delete(instance);
   }
 
   /**
@@ -130,19 +134,22 @@ export class Proposing {
   onOwnEntered({ maximum }: Standing): void {
     const { superior } = this.#options.context;
     for (const value of this.submissions.dropAbove(maximum)) superior.dropped(value);
-    this.#moves.reopen([]);
+    this.#reassignments.reopen([]);
     if (this.maySubmit) return;
-    for (const request of this.#moves.unproposed) this.move(request);
+    for (const request of this.#reassignments.unproposed) this.move(request);
   }
 
   /** Proposes fillers up to the goal round, less `left` rounds. Each filler covers `pause` extra rounds. */
-  #fill(instance: ReplicaId, { left, pause }: { readonly left: number; readonly pause: number }): boolean {
+  #proposeFillers(
+    instance: ReplicaId,
+    { left, pause }: { readonly left: number; readonly pause: number },
+  ): boolean {
     const { rounds, context } = this.#options;
     const { self, hash } = context;
     let filled = false;
     while (this.#mayPropose(instance)) {
       const missing = rounds.goal + 1 - rounds.lane(instance).accepted.round - left;
-      const moves = instance === self ? this.#moves.take(ASSIGNMENTS_MAX) : [];
+      const moves = instance === self ? this.#reassignments.take(ASSIGNMENTS_MAX) : [];
       if (missing <= 0 && moves.length === 0) return filled;
       const count = Math.min(Math.max(missing, 1) + pause, FILLED_ROUNDS_MAX);
       this.#propose(instance, encodeFiller(count, moves, hash));

@@ -59,7 +59,9 @@ class Rcc implements Orderer {
   readonly #protocol: AgreementProtocol;
   readonly #context: OrdererContext;
   readonly #n: number;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly #jobs: Jobs;
   readonly #instances: Instances;
   readonly #rounds: Rounds;
@@ -180,8 +182,8 @@ class Rcc implements Orderer {
 
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance !== COMPOSITION) this.#instances.of(instance).expire(timer);
-    else if (timer === Timer.Blame) this.#detector.blame.expire();
-    else this.#reinstatement.expire(timer);
+    else if (timer === Timer.Blame) this.#detector.blame.onTimer();
+    else this.#reinstatement.onTimer(timer);
     this.#settle(instance === COMPOSITION ? null : instance);
   }
 
@@ -209,15 +211,15 @@ class Rcc implements Orderer {
 
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[] {
     const part = decodePart(own ?? anchor.part, this.#n);
-    if (own === null) this.#jump(part);
+    if (own === null) this.#continueFromTransferredState(part);
     for (const [instance, low] of part.cut.entries()) this.#instances.of(instance).advance(low, anchor);
     this.#reinstatement.onStable(anchor.seq);
     this.#settleAll();
     return part.cut.map((seq, instance) => ({ instance, seq }));
   }
 
-  #jump(part: RccPart): void {
-    invariant(part.executed > this.executed, "a state is transferred forwards");
+  #continueFromTransferredState(part: RccPart): void {
+    invariant(part.executed > this.executed, "a transferred state must be newer than this one");
     this.#rounds.restore(part);
     const { self, superior } = this.#context;
     for (const value of this.#proposing.submissions.dropUpTo(part.cut[self] ?? 0)) superior.dropped(value);
@@ -251,18 +253,18 @@ class Rcc implements Orderer {
       if (!this.#proposing.fillOthers() && notices.length === 0) break;
     }
     this.#detector.lookAhead();
-    if (touched !== null) this.#look(touched);
+    if (touched !== null) this.#reviewInstance(touched);
   }
 
   /** Like `#settle`, after an event that may have affected every instance. */
   #settleAll(): void {
     this.#settle(null);
-    for (const instance of this.#instances.all.keys()) this.#look(instance);
+    for (const instance of this.#instances.all.keys()) this.#reviewInstance(instance);
   }
 
-  #look(instance: InstanceId): void {
+  #reviewInstance(instance: InstanceId): void {
     this.#progress.note(instance, this.#instances.of(instance));
-    this.#detector.look(instance);
+    this.#detector.updateStopwatches(instance);
   }
 
   #onNotice(notice: Notice): void {
@@ -308,7 +310,7 @@ class Rcc implements Orderer {
   #onLeft(instance: ReplicaId): void {
     this.#proposing.onView(instance);
     this.#reinstatement.onView(instance);
-    this.#detector.look(instance);
+    this.#detector.updateStopwatches(instance);
   }
 
   #createRounds(): Rounds {

@@ -32,22 +32,22 @@ export function shuffled<Item>(
 /** Pseudo-random 32-bit numbers, read from a hash chain: the seed, the hash of the seed, and so on. */
 class Draws {
   readonly #hash: Hash;
-  #block: Digest;
-  #used = 0;
+  #randomBlock: Digest;
+  #drawsFromBlock = 0;
 
   constructor(seed: Digest, hash: Hash) {
-    this.#block = seed;
+    this.#randomBlock = seed;
     this.#hash = hash;
   }
 
   next(): number {
-    if (this.#used === DRAWS_PER_BLOCK) {
-      this.#block = this.#hash(fromDigest(this.#block));
-      this.#used = 0;
+    if (this.#drawsFromBlock === DRAWS_PER_BLOCK) {
+      this.#randomBlock = this.#hash(fromDigest(this.#randomBlock));
+      this.#drawsFromBlock = 0;
     }
-    const bytes = fromDigest(this.#block);
-    const draw = new DataView(bytes.buffer).getUint32(this.#used * 4, true);
-    this.#used += 1;
+    const bytes = fromDigest(this.#randomBlock);
+    const draw = new DataView(bytes.buffer).getUint32(this.#drawsFromBlock * 4, true);
+    this.#drawsFromBlock += 1;
     return draw;
   }
 }

@@ -13,6 +13,7 @@ export interface RoundsOptions {
   /** A checkpoint is due after this many rounds, or after `slotsPerCheckpoint` slots of any one instance. */
   readonly checkpointPeriod: number;
   readonly slotsPerCheckpoint: number;
+  /** The rest of the replica, which supplies the requests and executes them once they are ordered. */
   readonly superior: Pick<OrdererSuperior, "assign" | "checkpoint" | "isCheckpointDue"> & {
     readonly execute: (delivery: Delivery, slot: SequenceNumber) => void;
   };
@@ -42,10 +43,12 @@ export class Rounds {
   readonly #lanes: readonly Lane[];
   /** Number of executed rounds. A round that every instance skips with an earlier filler is not counted. */
   #executed: SequenceNumber = 0;
+  /** The last round in which an accepted proposal of any instance has something to execute. */
   #goal: Round = 0;
+  /** The last round in which a decided slot of any instance has something to execute. */
   #decidedGoal: Round = 0;
   /** The instance whose next slot is undecided and blocks execution; null if none is known to block. */
-  #blocked: ReplicaId | null = null;
+  #blockingInstance: ReplicaId | null = null;
   /** The position of the last checkpoint taken, stable or not. It is the same at all correct replicas. */
   #checkpoint: { readonly seq: SequenceNumber; readonly cut: readonly SequenceNumber[] };
 
@@ -78,7 +81,7 @@ export class Rounds {
   }
 
   lane(instance: ReplicaId): Lane {
-    return present(this.#lanes[instance], "an instance of this cluster");
+    return present(this.#lanes[instance], "the instance must exist in this cluster");
   }
 
   accept(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
@@ -96,8 +99,8 @@ export class Rounds {
 
   /** Executes rounds until one has an undecided contribution. */
   run(): void {
-    while (this.#blocked === null || this.lane(this.#blocked).next !== null) {
-      const turns = this.#collect();
+    while (this.#blockingInstance === null || this.lane(this.#blockingInstance).next !== null) {
+      const turns = this.#collectContributions();
       if (turns === null) return;
       this.#execute(turns);
     }
@@ -118,15 +121,15 @@ export class Rounds {
     this.#checkpoint = { seq: executed, cut };
     for (const [instance, lane] of this.#lanes.entries())
       lane.restart(cut[instance] ?? 0, rounds[instance] ?? 1);
-    this.#blocked = null;
+    this.#blockingInstance = null;
   }
 
   /**
-   * The contributions to the next round. If one is undecided, records its instance in `#blocked` and returns
-   * null.
+   * The contributions to the next round. If one is undecided, records its instance in `#blockingInstance` and
+   * returns null.
    */
-  #collect(): readonly Turn[] | null {
-    this.#blocked = null;
+  #collectContributions(): readonly Turn[] | null {
+    this.#blockingInstance = null;
     let round = Number.POSITIVE_INFINITY;
     for (const lane of this.#lanes) round = Math.min(round, lane.round);
     const turns: Turn[] = [];
@@ -134,7 +137,7 @@ export class Rounds {
       if (lane.round !== round) continue;
       const value = lane.next;
       if (value === null) {
-        this.#blocked = instance;
+        this.#blockingInstance = instance;
         return null;
       }
       turns.push({ instance, slot: lane.cut + 1, value });

@@ -28,14 +28,14 @@ export class RoundRules extends ListedRules {
   readonly #context: RulebookContext;
   readonly #values = new Map<Digest, Uint8Array>();
   /** For each instance, its next slot and the first round that this slot covers. */
-  readonly #next: { seq: SequenceNumber; round: number }[];
+  readonly #nextSlots: { seq: SequenceNumber; round: number }[];
   /** The sequence number of the current round in the global order. */
   #seq: SequenceNumber = 0;
 
   constructor(context: RulebookContext) {
     super();
     this.#context = context;
-    this.#next = Array.from({ length: context.faults.n }, () => ({ seq: 1, round: 1 }));
+    this.#nextSlots = Array.from({ length: context.faults.n }, () => ({ seq: 1, round: 1 }));
   }
 
   /** Records the bytes of each proposed value by digest. */
@@ -47,15 +47,15 @@ export class RoundRules extends ListedRules {
 
   protected override open(replica: ReplicaId): string | null {
     this.#seq += 1;
-    const round = Math.min(...this.#next.map((next) => next.round));
+    const round = Math.min(...this.#nextSlots.map((next) => next.round));
     const slots: { coordinator: ReplicaId; digest: Digest; held: Held }[] = [];
-    for (const [instance, next] of this.#next.entries()) {
+    for (const [instance, next] of this.#nextSlots.entries()) {
       if (next.round !== round) continue;
       const digest = this.#context.certified(instance, next.seq, replica);
       if (digest === null) {
         return `round ${this.#seq} is executed, and no quorum stands behind slot ${next.seq} of instance ${instance}`;
       }
-      const held = read(this.#values.get(digest) ?? new Uint8Array(0));
+      const held = parseSlotValue(this.#values.get(digest) ?? new Uint8Array(0));
       next.seq += 1;
       next.round += held.rounds;
       slots.push({ coordinator: instance, digest, held });
@@ -71,7 +71,7 @@ export class RoundRules extends ListedRules {
   }
 }
 
-function read(bytes: Uint8Array): Held {
+function parseSlotValue(bytes: Uint8Array): Held {
   const nothing = { rounds: 1, isBatch: false, moves: [] };
   if (bytes.length === 0) return nothing;
   const input = new Reader(bytes);

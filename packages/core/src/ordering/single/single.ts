@@ -41,7 +41,7 @@ import {
 } from "../orderer.ts";
 import { AwaitedRequests } from "../suspicion/awaited-requests.ts";
 import { Blame } from "../suspicion/blame.ts";
-import { type Key, Row } from "../suspicion/stopwatches.ts";
+import { Duty, type Key } from "../suspicion/stopwatches.ts";
 import type { Watch } from "../suspicion/watch.ts";
 import { LogExecution } from "./log-execution.ts";
 import { decodePart, lowIn } from "./single-part.ts";
@@ -69,6 +69,7 @@ class Single implements Orderer {
   readonly #context: OrdererContext;
   readonly #protocol: AgreementProtocol;
   readonly #agreement: Agreement;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly #jobs: Jobs;
   readonly #blame: Blame;
   readonly #watch: Watch;
@@ -100,7 +101,7 @@ class Single implements Orderer {
       instance: INSTANCE,
       agreement: this.#agreement,
       period: parameters.checkpointPeriod,
-      help: (row, key) => this.#onHalfTimeout(row, key),
+      help: (duty, key) => this.#onHalfTimeout(duty, key),
     });
     this.#awaited = new AwaitedRequests(this.#watch, CENSORSHIP_WINDOWS_MAX * window);
     this.#execution = new LogExecution({
@@ -171,7 +172,7 @@ class Single implements Orderer {
   }
 
   expire(instance: InstanceId, timer: TimerId): void {
-    if (instance === COMPOSITION) this.#blame.expire();
+    if (instance === COMPOSITION) this.#blame.onTimer();
     else this.#agreement.expire(timer);
     this.#settle();
   }
@@ -240,8 +241,8 @@ class Single implements Orderer {
     this.#watch.follow();
     const { known, low } = this.#agreement;
     if (known >= low + proposalWindowOf(this.#context.parameters.orderWindow))
-      this.#watch.pause(Row.Proposal);
-    else this.#watch.resume(Row.Proposal);
+      this.#watch.pause(Duty.Proposal);
+    else this.#watch.resume(Duty.Proposal);
   }
 
   #reconfigure(): void {
@@ -266,10 +267,10 @@ class Single implements Orderer {
    * Called at half of a timeout: pulls undecided slots from peers, or forwards a client's requests to the
    * primary.
    */
-  #onHalfTimeout(row: Row, key: Key): void {
-    if (row === Row.Decision) return this.#agreement.pursue(this.#agreement.known);
+  #onHalfTimeout(duty: Duty, key: Key): void {
+    if (duty === Duty.Decision) return this.#agreement.pursue(this.#agreement.known);
     const client = String(key);
-    if (row === Row.Proposal && !this.#context.superior.forward(client)) {
+    if (duty === Duty.Proposal && !this.#context.superior.forward(client)) {
       this.#awaited.served(client, COUNTER_MAX);
     }
   }

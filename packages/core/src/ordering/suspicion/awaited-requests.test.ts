@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Request } from "../../wire/request.ts";
 import { AwaitedRequests } from "./awaited-requests.ts";
-import { ITEMS_MAX, type Key, Row } from "./stopwatches.ts";
+import { Duty, ITEMS_MAX, type Key } from "./stopwatches.ts";
 import type { Watch } from "./watch.ts";
 
 /** Notes which stopwatches run, and how often each was started. */
@@ -13,12 +13,12 @@ class Stage {
 
   constructor() {
     const watch = {
-      start: (row: Row, key: Key, twin: number) => {
-        expect([row, twin]).toEqual([Row.Proposal, 9]);
+      start: (duty: Duty, key: Key, twin: number) => {
+        expect([duty, twin]).toEqual([Duty.Proposal, 9]);
         if (!this.running.has(key)) this.starts.push(key);
         this.running.add(key);
       },
-      stop: (_row: Row, key: Key) => void this.running.delete(key),
+      stop: (_duty: Duty, key: Key) => void this.running.delete(key),
       count: () => {
         this.counted += 1;
       },

@@ -1,6 +1,6 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/request.ts";
-import { ITEMS_MAX, Row } from "./stopwatches.ts";
+import { Duty, ITEMS_MAX } from "./stopwatches.ts";
 import type { Watch } from "./watch.ts";
 
 /**
@@ -12,12 +12,12 @@ export class AwaitedRequests {
   readonly #watch: Watch;
   readonly #slotsMax: number;
   /** The latest timestamp expected of each client. */
-  readonly #expected = new Map<Digest, number>();
+  readonly #expectedTimestamps = new Map<Digest, number>();
   /**
    * The latest timestamp of each client in this view's proposals that have not executed. Bounded by the
    * window.
    */
-  readonly #proposed = new Map<Digest, number>();
+  readonly #proposedTimestamps = new Map<Digest, number>();
 
   /**
    * A wait expires by time, or when the coordinator has made `slotsMax` proposals without the request. The second
@@ -33,34 +33,34 @@ export class AwaitedRequests {
    * is ignored until that client resends it.
    */
   expect(client: Digest, timestamp: number): void {
-    const before = this.#expected.get(client);
-    if (before === undefined && this.#expected.size >= ITEMS_MAX) return;
-    this.#expected.set(client, Math.max(before ?? 0, timestamp));
+    const before = this.#expectedTimestamps.get(client);
+    if (before === undefined && this.#expectedTimestamps.size >= ITEMS_MAX) return;
+    this.#expectedTimestamps.set(client, Math.max(before ?? 0, timestamp));
     this.#updateStopwatch(client);
   }
 
   /** Whether a request of this client is awaited. */
   expects(client: Digest): boolean {
-    return this.#expected.has(client);
+    return this.#expectedTimestamps.has(client);
   }
 
   /** Stops waiting for the client's requests up to the timestamp. */
   served(client: Digest, timestamp: number): void {
-    const expected = this.#expected.get(client);
+    const expected = this.#expectedTimestamps.get(client);
     if (expected === undefined) return;
     if (expected > timestamp) return this.#updateStopwatch(client);
-    this.#expected.delete(client);
-    this.#watch.stop(Row.Proposal, client);
+    this.#expectedTimestamps.delete(client);
+    this.#watch.stop(Duty.Proposal, client);
   }
 
   /** Records the requests of a proposal in the current view. */
   onProposed(requests: readonly Request[]): void {
-    this.#watch.count(Row.Proposal);
+    this.#watch.count(Duty.Proposal);
     for (const { client, timestamp } of requests) {
-      if (timestamp <= (this.#proposed.get(client) ?? 0)) continue;
-      this.#proposed.set(client, timestamp);
-      if (!this.#expected.has(client)) continue;
-      this.#watch.stop(Row.Proposal, client); // Progress restarts the stopwatch for later requests.
+      if (timestamp <= (this.#proposedTimestamps.get(client) ?? 0)) continue;
+      this.#proposedTimestamps.set(client, timestamp);
+      if (!this.#expectedTimestamps.has(client)) continue;
+      this.#watch.stop(Duty.Proposal, client); // Progress restarts the stopwatch for later requests.
       this.#updateStopwatch(client);
     }
   }
@@ -71,8 +71,8 @@ export class AwaitedRequests {
    */
   onExecuted(requests: readonly Request[]): void {
     for (const { client, timestamp } of requests) {
-      if ((this.#proposed.get(client) ?? 0) > timestamp) continue;
-      this.#proposed.delete(client);
+      if ((this.#proposedTimestamps.get(client) ?? 0) > timestamp) continue;
+      this.#proposedTimestamps.delete(client);
       this.#updateStopwatch(client);
     }
   }
@@ -82,14 +82,14 @@ export class AwaitedRequests {
    * again.
    */
   restart(): void {
-    this.#proposed.clear();
-    for (const client of this.#expected.keys()) this.#updateStopwatch(client);
+    this.#proposedTimestamps.clear();
+    for (const client of this.#expectedTimestamps.keys()) this.#updateStopwatch(client);
   }
 
   #updateStopwatch(client: Digest): void {
-    const expected = this.#expected.get(client);
+    const expected = this.#expectedTimestamps.get(client);
     if (expected === undefined) return;
-    if ((this.#proposed.get(client) ?? 0) >= expected) this.#watch.stop(Row.Proposal, client);
-    else this.#watch.start(Row.Proposal, client, this.#slotsMax);
+    if ((this.#proposedTimestamps.get(client) ?? 0) >= expected) this.#watch.stop(Duty.Proposal, client);
+    else this.#watch.start(Duty.Proposal, client, this.#slotsMax);
   }
 }

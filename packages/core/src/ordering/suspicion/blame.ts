@@ -7,7 +7,7 @@ import type { Parameters } from "../../parameters.ts";
 import type { Check } from "../../wire/check.ts";
 import type { Contradiction } from "../../wire/contradiction.ts";
 import { type Complaint, complaintChecks } from "../../wire/suspicion.ts";
-import { Row } from "./stopwatches.ts";
+import { Duty } from "./stopwatches.ts";
 import { Watch, type WatchContext, type WatchOptions } from "./watch.ts";
 
 /** Ticks in one suspicion delay, which sets the resolution of all timeouts. */
@@ -37,7 +37,7 @@ export interface BlameOptions {
  *
  * The way from a delay to a view change:
  * 1. The orderer starts a stopwatch in the instance's `Watch` when the primary has something to do.
- * 2. {@link expire} ticks every watch. At half of a timeout the watch calls the orderer's `help`, which sends
+ * 2. {@link onTimer} ticks every watch. At half of a timeout the watch calls the orderer's `help`, which sends
  *    or fetches messages that may have been lost.
  * 3. At the timeout the watch signs a complaint and broadcasts it. This replica continues to vote.
  * 4. Peers' complaints arrive at {@link receive}. With complaints of f + 1 replicas, the watch relays them
@@ -61,8 +61,8 @@ export class Blame {
       port,
       jobs,
       unheard,
-      ticks: (row) => (row === Row.Stale ? graceTicks : TICKS_PER_DELAY),
-      arm: () => this.#arm(),
+      ticks: (duty) => (duty === Duty.Stale ? graceTicks : TICKS_PER_DELAY),
+      arm: () => this.#setTimerIfBusy(),
     };
   }
 
@@ -92,14 +92,14 @@ export class Blame {
     this.#watches.get(complaint.instance)?.receive(complaint);
   }
 
-  expire(): void {
+  onTimer(): void {
     this.#isTimerSet = false;
     const behind = this.#options.behind();
     for (const watch of this.#watches.values()) watch.tick(behind);
-    this.#arm();
+    this.#setTimerIfBusy();
   }
 
-  #arm(): void {
+  #setTimerIfBusy(): void {
     if (this.#isTimerSet || !this.#anyBusy()) return;
     this.#isTimerSet = true;
     this.#options.port.setTimer(this.#options.timer, this.#tickDelay);

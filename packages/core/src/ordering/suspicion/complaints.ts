@@ -15,7 +15,7 @@ export class Complaints {
   /** The complaints by signer. Allocated when the first complaint arrives. */
   #bySigner: Map<ReplicaId, StoredComplaint> | null = null;
 
-  get any(): boolean {
+  get hasAny(): boolean {
     return this.#bySigner !== null && this.#bySigner.size > 0;
   }
 

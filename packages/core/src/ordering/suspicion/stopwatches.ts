@@ -2,7 +2,7 @@
  * The duties of a primary that are timed. Each is one row of the table in dqbft.md 8, which also defines the
  * timeouts named below. The O-primary is the primary of DQBFT's ordering instance.
  */
-export const Row = {
+export const Duty = {
   /** From holding a client's command until its coordinator proposes it: `T_D`. */
   Proposal: 0,
   /** From learning of a slot until it is decided: `T_C` and `T_OC`. */
@@ -16,20 +16,21 @@ export const Row = {
   /** From holding a client's reassignment request until the O-primary proposes it. */
   Assign: 5,
 } as const;
-export type Row = (typeof Row)[keyof typeof Row];
+export type Duty = (typeof Duty)[keyof typeof Duty];
 
-/** Identifies a wait within a row: a slot, a client or an instance, as the caller chooses. */
+/** Identifies a wait within a duty: a slot, a client or an instance, as the caller chooses. */
 export type Key = number | string;
 
-/** Maximum number of concurrent waits in one row. Further waits are ignored until they are started again. */
+/** Maximum number of concurrent waits in one duty. Further waits are ignored until they are started again. */
 export const ITEMS_MAX = 4096;
 
+/** One timed wait for the primary, such as the wait for one slot or for one client's request. */
 interface Wait {
   /** The key of the wait; null once the wait has ended and the item can be reused. */
   key: Key | null;
-  /** The row's clock when the wait began. */
+  /** The duty's clock when the wait began. */
   startedAt: number;
-  /** The row's count of slots when the wait began. */
+  /** The duty's count of slots when the wait began. */
   countedAt: number;
   /**
    * The number of counted slots after which the wait expires even if time is left, before the multiplier is
@@ -39,7 +40,7 @@ interface Wait {
   reportedHalfway: boolean;
 }
 
-/** The result of checking a row's waits. */
+/** The result of checking a duty's waits. */
 export interface Overdue {
   /** Whether a wait has reached its timeout or its limit of counted slots. */
   readonly expired: boolean;
@@ -48,7 +49,7 @@ export interface Overdue {
 }
 
 /**
- * Times all waits for one duty of a primary (one `Row`). The waits share one clock, which can pause, and each
+ * Times all waits for one duty of a primary (one `Duty`). The waits share one clock, which can pause, and each
  * wait records the clock's value at its start.
  */
 export class Stopwatches {
@@ -58,11 +59,11 @@ export class Stopwatches {
   #reusableWait: Wait | null = null;
   /** Allocated when two waits first overlap, and used from then on. */
   #waits: Map<Key, Wait> | null = null;
-  #clock = 0;
+  #elapsedTicks = 0;
   #slotCount = 0;
   paused = false;
 
-  /** Whether the row has a wait and is not paused. */
+  /** Whether the duty has a wait and is not paused. */
   get running(): boolean {
     if (this.paused) return false;
     return this.#waits === null ? this.#singleWait !== null : this.#waits.size > 0;
@@ -88,19 +89,25 @@ export class Stopwatches {
 
   #initialiseWait(item: Wait | null, key: Key, slotsMax: number): Wait {
     if (item === null)
-      return { key, startedAt: this.#clock, countedAt: this.#slotCount, slotsMax, reportedHalfway: false };
+      return {
+        key,
+        startedAt: this.#elapsedTicks,
+        countedAt: this.#slotCount,
+        slotsMax,
+        reportedHalfway: false,
+      };
     item.key = key;
-    item.startedAt = this.#clock;
+    item.startedAt = this.#elapsedTicks;
     item.countedAt = this.#slotCount;
     item.slotsMax = slotsMax;
     item.reportedHalfway = false;
     return item;
   }
 
-  #all(): Iterable<Wait> {
+  #allWaits(): Iterable<Wait> {
     if (this.#waits !== null) return this.#waits.values();
     const single = this.#singleWait;
-    return single === null ? NONE : [single];
+    return single === null ? NO_WAITS : [single];
   }
 
   /** Ends the wait with this key, if there is one. */
@@ -116,15 +123,15 @@ export class Stopwatches {
 
   /** Resets the elapsed time and the counted slots of all waits to zero. */
   restart(): void {
-    for (const item of this.#all()) {
-      item.startedAt = this.#clock;
+    for (const item of this.#allWaits()) {
+      item.startedAt = this.#elapsedTicks;
       item.countedAt = this.#slotCount;
       item.reportedHalfway = false;
     }
   }
 
   tick(): void {
-    if (!this.paused) this.#clock += 1;
+    if (!this.paused) this.#elapsedTicks += 1;
   }
 
   /**
@@ -139,12 +146,12 @@ export class Stopwatches {
    * Checks all waits against a timeout of `ticks * multiplier`. A wait starts partway through a tick, so it
    * expires only when the timeout is exceeded.
    */
-  look(ticks: number, multiplier: number): Overdue {
+  findOverdue(ticks: number, multiplier: number): Overdue {
     const length = ticks * multiplier;
     const halfway: Key[] = [];
     let expired = false;
-    for (const item of this.#all()) {
-      const waited = this.#clock - item.startedAt;
+    for (const item of this.#allWaits()) {
+      const waited = this.#elapsedTicks - item.startedAt;
       const counted = this.#slotCount - item.countedAt;
       if (waited > length || counted >= item.slotsMax * multiplier) expired = true;
       if (item.reportedHalfway || (waited <= length / 2 && counted < (item.slotsMax * multiplier) / 2))
@@ -156,4 +163,4 @@ export class Stopwatches {
   }
 }
 
-const NONE: readonly Wait[] = [];
+const NO_WAITS: readonly Wait[] = [];

@@ -6,7 +6,7 @@ import { FaultModel } from "../../kernel/fault-model.ts";
 import { Complaint, complaintClaim } from "../../wire/suspicion.ts";
 import { COMPOSITION } from "../orderer.ts";
 import { Blame, TICKS_PER_DELAY } from "./blame.ts";
-import { ITEMS_MAX, type Key, Row } from "./stopwatches.ts";
+import { Duty, ITEMS_MAX, type Key } from "./stopwatches.ts";
 import type { Watch } from "./watch.ts";
 
 const TIMER = 7;
@@ -24,7 +24,7 @@ class Stage {
   };
   readonly effects: Effect[] = [];
   readonly suspected: number[] = [];
-  readonly helped: [Row, Key][] = [];
+  readonly helped: [Duty, Key][] = [];
   readonly blame: Blame;
   readonly watch: Watch;
   readonly said: Complaint[] = [];
@@ -49,7 +49,7 @@ class Stage {
       behind: () => this.behind,
       unheard: this.unheard,
     });
-    const help = (row: Row, key: Key): void => void this.helped.push([row, key]);
+    const help = (duty: Duty, key: Key): void => void this.helped.push([duty, key]);
     this.watch = this.blame.watch({ instance: 0, agreement: this.agreement, period: PERIOD, help });
   }
 
@@ -59,7 +59,7 @@ class Stage {
       this.perform();
       if (!this.timing) return;
       this.timing = false;
-      this.blame.expire();
+      this.blame.onTimer();
     }
     this.perform();
   }
@@ -111,7 +111,7 @@ const FULL = TICKS_PER_DELAY + 1;
 
 test("a wait that lasts its full length makes this replica complain, once signed; not a tick sooner", () => {
   const stage = new Stage();
-  stage.watch.start(Row.Proposal, "client");
+  stage.watch.start(Duty.Proposal, "client");
   stage.pass(FULL - 1);
   expect(stage.takeSigners()).toEqual([]);
   stage.pass(1);
@@ -121,11 +121,11 @@ test("a wait that lasts its full length makes this replica complain, once signed
 
 test("what comes in time stops its wait, and starting again while it runs changes nothing", () => {
   const stage = new Stage();
-  stage.watch.start(Row.Proposal, "early");
-  stage.watch.start(Row.Proposal, "late");
+  stage.watch.start(Duty.Proposal, "early");
+  stage.watch.start(Duty.Proposal, "late");
   stage.pass(FULL - 2);
-  stage.watch.start(Row.Proposal, "late");
-  stage.watch.stop(Row.Proposal, "early");
+  stage.watch.start(Duty.Proposal, "late");
+  stage.watch.stop(Duty.Proposal, "early");
   stage.pass(2);
   expect(stage.takeSigners()).toEqual([0]);
 });
@@ -135,10 +135,10 @@ test("at rest no timer runs: none at first, none once nothing is waited for and 
   stage.watch.follow();
   stage.perform();
   expect(stage.timing).toBe(false);
-  stage.watch.start(Row.Fill, 3);
+  stage.watch.start(Duty.Fill, 3);
   stage.pass(2);
   expect(stage.timing).toBe(true);
-  stage.watch.stop(Row.Fill, 3);
+  stage.watch.stop(Duty.Fill, 3);
   stage.pass(1);
   expect(stage.timing).toBe(false);
   stage.complain(1, 0);
@@ -149,14 +149,14 @@ test("at rest no timer runs: none at first, none once nothing is waited for and 
 
 test("a complaint is said again before others forget it, for as long as its reason lasts", () => {
   const stage = new Stage();
-  stage.watch.start(Row.Fill, 3);
+  stage.watch.start(Duty.Fill, 3);
   stage.pass(FULL);
   expect(stage.takeSigners()).toEqual([0]);
   for (let i = 0; i < 5; i += 1) {
     stage.pass(TICKS_PER_DELAY);
     expect(stage.takeSigners().length).toBeGreaterThanOrEqual(1);
   }
-  stage.watch.stop(Row.Fill, 3);
+  stage.watch.stop(Duty.Fill, 3);
   stage.pass(TICKS_PER_DELAY);
   expect(stage.takeSigners()).toEqual([]);
 });
@@ -166,14 +166,14 @@ test("enough complaints end the view, ours among them, and are shown to all", ()
   stage.complain(1, 0);
   stage.complain(2, 0);
   expect(stage.suspected).toEqual([]);
-  stage.watch.start(Row.Fill, 3);
+  stage.watch.start(Duty.Fill, 3);
   stage.pass(1);
   stage.takeSigners();
   stage.complain(3, 0);
   expect(stage.suspected).toEqual([1]);
   expect(stage.takeSigners().sort()).toEqual([1, 2, 3]);
   const own = new Stage(5);
-  own.watch.start(Row.Fill, 3);
+  own.watch.start(Duty.Fill, 3);
   own.pass(FULL - 1);
   own.complain(1, 0);
   own.complain(2, 0);
@@ -224,7 +224,7 @@ test("complaints about views that are past are forgotten at once", () => {
 test("a complaint is signed once, however long that takes", () => {
   const stage = new Stage();
   stage.signs = false;
-  stage.watch.start(Row.Fill, 3);
+  stage.watch.start(Duty.Fill, 3);
   stage.pass(5 * FULL);
   expect(stage.asked).toBe(1);
 });
@@ -242,7 +242,7 @@ test("H24: a complaint that was kept while the instance worked well is void", ()
 
 test("our own complaint is signed anew when the instance has gone on", () => {
   const stage = new Stage(5);
-  stage.watch.start(Row.Proposal, "censored");
+  stage.watch.start(Duty.Proposal, "censored");
   stage.pass(FULL);
   stage.decide(PERIOD);
   stage.pass(FULL);
@@ -252,7 +252,7 @@ test("our own complaint is signed anew when the instance has gone on", () => {
 
 test("while the instance changes its view nothing is timed; in the view that it enters every wait begins anew", () => {
   const stage = new Stage(3);
-  stage.watch.start(Row.Proposal, "client");
+  stage.watch.start(Duty.Proposal, "client");
   stage.pass(FULL - 1);
   Object.assign(stage.agreement, { view: 1, active: false });
   stage.watch.follow();
@@ -288,24 +288,24 @@ test("whoever complains about a later view has left this one: it counts, and the
 
 test("H23: a pause keeps the time that has passed", () => {
   const stage = new Stage();
-  stage.watch.start(Row.Proposal, "client");
-  stage.watch.start(Row.Order, 1);
+  stage.watch.start(Duty.Proposal, "client");
+  stage.watch.start(Duty.Order, 1);
   stage.pass(FULL - 2);
-  stage.watch.pause(Row.Proposal);
-  stage.watch.stop(Row.Order, 1);
+  stage.watch.pause(Duty.Proposal);
+  stage.watch.stop(Duty.Order, 1);
   stage.pass(FULL);
   expect(stage.timing).toBe(false);
-  stage.watch.resume(Row.Proposal);
+  stage.watch.resume(Duty.Proposal);
   stage.pass(1);
   expect(stage.takeSigners()).toEqual([]);
   stage.pass(1);
   expect(stage.takeSigners()).toEqual([0]);
 });
 
-test("H23: pausing one row does not pause the others", () => {
+test("H23: pausing one duty does not pause the others", () => {
   const stage = new Stage();
-  stage.watch.pause(Row.Proposal);
-  stage.watch.start(Row.Decision, 1);
+  stage.watch.pause(Duty.Proposal);
+  stage.watch.start(Duty.Decision, 1);
   stage.pass(FULL);
   expect(stage.takeSigners()).toEqual([0]);
 });
@@ -313,24 +313,24 @@ test("H23: pausing one row does not pause the others", () => {
 test("H23: a count twin runs out in pauses too, and grows with the timers", () => {
   const stage = new Stage();
   stage.enter(1);
-  stage.watch.start(Row.Order, 0); // Keeps the clock going.
-  stage.watch.start(Row.Proposal, "client", 10);
-  stage.watch.pause(Row.Proposal);
-  stage.watch.count(Row.Proposal, 19);
+  stage.watch.start(Duty.Order, 0); // Keeps the clock going.
+  stage.watch.start(Duty.Proposal, "client", 10);
+  stage.watch.pause(Duty.Proposal);
+  stage.watch.count(Duty.Proposal, 19);
   stage.pass(1);
   expect(stage.takeSigners()).toEqual([]);
-  stage.watch.count(Row.Proposal);
+  stage.watch.count(Duty.Proposal);
   stage.pass(1);
   expect(stage.takeSigners()).toEqual([0]);
 });
 
 test("at half time the layer above may help, once for each wait and view", () => {
   const stage = new Stage();
-  stage.watch.start(Row.Proposal, "client");
+  stage.watch.start(Duty.Proposal, "client");
   stage.pass(TICKS_PER_DELAY / 2);
   expect(stage.helped).toEqual([]);
   stage.pass(4);
-  expect(stage.helped).toEqual([[Row.Proposal, "client"]]);
+  expect(stage.helped).toEqual([[Duty.Proposal, "client"]]);
   stage.enter(1);
   stage.pass(2 * TICKS_PER_DELAY);
   expect(stage.helped).toHaveLength(2);
@@ -356,7 +356,7 @@ test("H22: the lowest undecided slot up to the highest known is timed, present o
 
 test("a replica that is behind accuses nobody: the time does not count; it believes others all the same", () => {
   const stage = new Stage(3);
-  stage.watch.start(Row.Decision, 1);
+  stage.watch.start(Duty.Decision, 1);
   stage.pass(FULL - 3);
   stage.behind = true;
   stage.pass(5 * FULL);
@@ -407,15 +407,15 @@ test("timers double with every view change, up to a most; good work forgives the
 
 test("a grace ends sooner than a suspicion", () => {
   const stage = new Stage();
-  stage.watch.start(Row.Stale, 0);
+  stage.watch.start(Duty.Stale, 0);
   stage.pass(3);
   expect(stage.takeSigners()).toEqual([0]);
 });
 
 test("what is timed at once is bounded", () => {
   const stage = new Stage();
-  for (let key = 0; key < ITEMS_MAX + 10; key += 1) stage.watch.start(Row.Proposal, key);
-  for (let key = 0; key < ITEMS_MAX; key += 1) stage.watch.stop(Row.Proposal, key);
+  for (let key = 0; key < ITEMS_MAX + 10; key += 1) stage.watch.start(Duty.Proposal, key);
+  for (let key = 0; key < ITEMS_MAX; key += 1) stage.watch.stop(Duty.Proposal, key);
   stage.pass(2);
   expect(stage.timing).toBe(false);
 });
@@ -433,7 +433,7 @@ test("a complaint is authentic by its signer's signature, for an instance and a 
 
 test("for people: views entered, those of the home among them, complaints made here, and whose are live", () => {
   const stage = new Stage();
-  stage.watch.start(Row.Proposal, "client");
+  stage.watch.start(Duty.Proposal, "client");
   stage.pass(FULL);
   stage.complain(3, 0);
   expect(stage.watch.account).toMatchObject({ viewChanges: 0, complaints: 1, complainers: [0, 3] });
@@ -447,7 +447,7 @@ test("for people: views entered, those of the home among them, complaints made h
 test("views whose primaries are down are skipped together with the one that failed, and those found down later at once", () => {
   const stage = new Stage();
   stage.unheard.add(1).add(2);
-  stage.watch.start(Row.Proposal, "client");
+  stage.watch.start(Duty.Proposal, "client");
   stage.pass(FULL);
   stage.complain(3, 2);
   stage.complain(4, 2);
@@ -464,7 +464,7 @@ test("views whose primaries are down are skipped together with the one that fail
 test("replicas that differ on who is down leave for the first view whose primary somebody believes in", () => {
   const stage = new Stage();
   stage.unheard.add(1).add(2);
-  stage.watch.start(Row.Proposal, "client");
+  stage.watch.start(Duty.Proposal, "client");
   stage.pass(FULL);
   expect(stage.said.at(-1)?.view).toBe(2);
   stage.complain(3, 0);
@@ -475,7 +475,7 @@ test("replicas that differ on who is down leave for the first view whose primary
 test("who hears nothing of more than f replicas is cut off itself, and skips nobody", () => {
   const stage = new Stage();
   stage.unheard.add(1).add(2).add(3);
-  stage.watch.start(Row.Proposal, "client");
+  stage.watch.start(Duty.Proposal, "client");
   stage.pass(FULL);
   expect(stage.said.at(-1)?.view).toBe(0);
 });

@@ -8,7 +8,7 @@ import { Complaint, complaintClaim } from "../../wire/suspicion.ts";
 import { passOn } from "../passing-on.ts";
 import { Complaints } from "./complaints.ts";
 import { Patience } from "./patience.ts";
-import { type Key, Row, Stopwatches } from "./stopwatches.ts";
+import { Duty, type Key, Stopwatches } from "./stopwatches.ts";
 
 /** The part of an agreement instance that a watch uses. */
 export type Watched = Pick<Agreement, "view" | "primary" | "active" | "decided" | "known" | "suspect">;
@@ -25,19 +25,21 @@ export interface WatchOptions {
    * Called at half of the timeout, to send the primary data that it may lack. Must not call back into the
    * watch.
    */
-  readonly help: (row: Row, key: Key) => void;
+  readonly help: (duty: Duty, key: Key) => void;
 }
 
 /** What all watches of an orderer share. */
 export interface WatchContext {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   /** Replicas presumed down. */
   readonly unheard: ReadonlySet<ReplicaId>;
-  /** The timeout of each row, in ticks, before the multiplier is applied. */
-  readonly ticks: (row: Row) => number;
+  /** The timeout of each duty, in ticks, before the multiplier is applied. */
+  readonly ticks: (duty: Duty) => number;
   /** Arms the tick timer if any watch is busy. */
   readonly arm: () => void;
 }
@@ -54,7 +56,7 @@ export interface WatchAccount {
   readonly complainers: readonly ReplicaId[];
 }
 
-const ROWS: readonly Row[] = Object.values(Row);
+const DUTIES: readonly Duty[] = Object.values(Duty);
 
 /**
  * The failure detector for one instance (dqbft.md 8). Stopwatches time the duties of the primary. When one
@@ -68,15 +70,15 @@ export class Watch {
   readonly #options: WatchOptions;
   readonly #context: WatchContext;
   /**
-   * The stopwatches of each row, allocated on first use because most rows of most instances are never used.
+   * The stopwatches of each duty, allocated on first use because most duties of most instances are never used.
    */
-  readonly #rows: (Stopwatches | null)[] = ROWS.map(() => null);
+  readonly #stopwatchesByDuty: (Stopwatches | null)[] = DUTIES.map(() => null);
   readonly #complaints = new Complaints();
   readonly #backOff: Patience;
   /** The instance's view and `active` flag at the last {@link follow}. */
   #view: View = 0;
   #active = true;
-  /** The undecided slot that the stopwatch of `Row.Decision` times; 0 if there is none. */
+  /** The undecided slot that the stopwatch of `Duty.Decision` times; 0 if there is none. */
   #awaitedSlot = 0;
   /** The latest view whose primary was seen to violate the protocol; -1 if none. */
   #accusedView: View = -1;
@@ -109,6 +111,7 @@ export class Watch {
     return this.#backOff.multiplier;
   }
 
+  /** The counts of view changes, reinstatements and complaints, and who complains of the current view. */
   get account(): WatchAccount {
     const complainers = this.#complaints.from(this.#options.agreement.view).map(({ signer }) => signer);
     return { ...this.#counts, complainers };
@@ -119,54 +122,54 @@ export class Watch {
    * change is under way.
    */
   get busy(): boolean {
-    if (this.#complaints.any || !this.#active) return true;
+    if (this.#complaints.hasAny || !this.#active) return true;
     if (this.#slowView === this.#view) return true;
-    return this.#accusedView === this.#view || this.#rows.some((row) => row?.running === true);
+    return this.#accusedView === this.#view || this.#stopwatchesByDuty.some((duty) => duty?.running === true);
   }
 
   /**
-   * Starts a wait, unless it is running already. The wait expires at the row's timeout, or once {@link count}
+   * Starts a wait, unless it is running already. The wait expires at the duty's timeout, or once {@link count}
    * has counted `slotsMax` slots, times the multiplier (dqbft.md H23).
    */
-  start(row: Row, key: Key = 0, slotsMax: number = Number.POSITIVE_INFINITY): void {
-    this.#row(row).start(key, slotsMax);
+  start(duty: Duty, key: Key = 0, slotsMax: number = Number.POSITIVE_INFINITY): void {
+    this.#stopwatchesOf(duty).start(key, slotsMax);
     this.#context.arm();
   }
 
   /** Ends a wait. */
-  stop(row: Row, key: Key = 0): void {
-    this.#rows[row]?.stop(key);
+  stop(duty: Duty, key: Key = 0): void {
+    this.#stopwatchesByDuty[duty]?.stop(key);
   }
 
-  /** Ends all waits of the row. */
-  stopAll(row: Row): void {
-    this.#rows[row]?.stopAll();
+  /** Ends all waits of the duty. */
+  stopAll(duty: Duty): void {
+    this.#stopwatchesByDuty[duty]?.stopAll();
   }
 
-  /** Gives all waits of the row their full timeout again. */
-  restart(row: Row): void {
-    this.#rows[row]?.restart();
+  /** Gives all waits of the duty their full timeout again. */
+  restart(duty: Duty): void {
+    this.#stopwatchesByDuty[duty]?.restart();
   }
 
   /**
-   * Stops the row's clock and keeps its elapsed time. Used while the window is full, when even a correct
+   * Stops the duty's clock and keeps its elapsed time. Used while the window is full, when even a correct
    * primary cannot propose (dqbft.md H23).
    */
-  pause(row: Row): void {
-    this.#row(row).paused = true;
+  pause(duty: Duty): void {
+    this.#stopwatchesOf(duty).paused = true;
   }
 
-  resume(row: Row): void {
-    this.#row(row).paused = false;
+  resume(duty: Duty): void {
+    this.#stopwatchesOf(duty).paused = false;
     this.#context.arm();
   }
 
   /**
    * Counts slots in which the primary could have proposed an awaited item. They count towards the slot limit
-   * of each wait, even while the row is paused.
+   * of each wait, even while the duty is paused.
    */
-  count(row: Row, slots = 1): void {
-    this.#rows[row]?.count(slots);
+  count(duty: Duty, slots = 1): void {
+    this.#stopwatchesByDuty[duty]?.count(slots);
   }
 
   /**
@@ -215,19 +218,19 @@ export class Watch {
   follow(): void {
     const { view, active, decided, known } = this.#options.agreement;
     if (view !== this.#view || active !== this.#active) this.#onViewOrStateChanged(view, active);
-    this.#backOff.progress(decided, this.#complaints.any);
+    this.#backOff.progress(decided, this.#complaints.hasAny);
     const awaited = known > decided ? decided + 1 : 0;
     if (awaited === this.#awaitedSlot) return;
-    this.stop(Row.Decision, this.#awaitedSlot);
+    this.stop(Duty.Decision, this.#awaitedSlot);
     this.#awaitedSlot = awaited;
-    if (awaited > 0) this.start(Row.Decision, awaited);
+    if (awaited > 0) this.start(Duty.Decision, awaited);
   }
 
   /** Handles an authenticated complaint about this instance, received from its signer or from a relay. */
   receive(complaint: Complaint): void {
     const { agreement, period } = this.#options;
     if (complaint.view < agreement.view || agreement.decided - complaint.decided > period) return;
-    this.#complaints.store(complaint, this.#lifetime);
+    this.#complaints.store(complaint, this.#complaintLifetime);
     this.#leaveIfEnoughComplain();
     this.#context.arm();
   }
@@ -239,17 +242,17 @@ export class Watch {
     if (!this.#active) return this.#complain();
     let expired = this.#slowView === this.#view;
     this.#slowView = -1;
-    if (!behind) for (const row of ROWS) expired = this.#tickRow(row) || expired;
+    if (!behind) for (const duty of DUTIES) expired = this.#tickDuty(duty) || expired;
     if (behind || !(expired || this.#accusedView === this.#view)) return;
     this.#complain();
   }
 
-  #tickRow(row: Row): boolean {
-    const stopwatches = this.#rows[row] ?? null;
+  #tickDuty(duty: Duty): boolean {
+    const stopwatches = this.#stopwatchesByDuty[duty] ?? null;
     if (stopwatches === null) return false;
     stopwatches.tick();
-    const { expired, halfway } = stopwatches.look(this.#context.ticks(row), this.multiplier);
-    for (const key of halfway) this.#options.help(row, key);
+    const { expired, halfway } = stopwatches.findOverdue(this.#context.ticks(duty), this.multiplier);
+    for (const key of halfway) this.#options.help(duty, key);
     return expired;
   }
 
@@ -307,7 +310,7 @@ export class Watch {
   }
 
   #broadcastComplaint(complaint: Complaint): void {
-    this.#ticksUntilRepeat = Math.max(1, Math.floor(this.#lifetime / 2));
+    this.#ticksUntilRepeat = Math.max(1, Math.floor(this.#complaintLifetime / 2));
     this.#context.port.broadcast(complaint);
     if (this.#proof?.view === this.#failedView) this.#relayProof(this.#proof);
     this.receive(complaint);
@@ -346,7 +349,7 @@ export class Watch {
     this.#active = active;
     this.#context.arm();
     if (!active) return;
-    for (const row of this.#rows) row?.restart();
+    for (const duty of this.#stopwatchesByDuty) duty?.restart();
     if (view > 0) this.#onEntered(view);
   }
 
@@ -357,13 +360,13 @@ export class Watch {
   }
 
   /** Lifetime of a complaint in ticks: one timeout plus the current tick. */
-  get #lifetime(): number {
-    return this.#context.ticks(Row.Decision) * this.multiplier + 1;
+  get #complaintLifetime(): number {
+    return this.#context.ticks(Duty.Decision) * this.multiplier + 1;
   }
 
-  #row(row: Row): Stopwatches {
-    const made = this.#rows[row] ?? new Stopwatches();
-    this.#rows[row] = made;
+  #stopwatchesOf(duty: Duty): Stopwatches {
+    const made = this.#stopwatchesByDuty[duty] ?? new Stopwatches();
+    this.#stopwatchesByDuty[duty] = made;
     return made;
   }
 }

@@ -15,13 +15,16 @@ export interface EpochEndOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly hash: Hash;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly epoch: EpochState;
   /** The digest of the tree, once a checkpoint at or after the end has been saved; null before. */
   readonly finalState: () => Digest | null;
   /** Whether an executed entry has no proof yet. */
   readonly awaitsProofs: () => boolean;
+  /** Passes news about the end of the epoch to the driver. */
   readonly tell: (news: EpochNews) => void;
 }
 
@@ -41,7 +44,7 @@ export class EpochEnd {
   readonly #options: EpochEndOptions;
   readonly #shares = new ShareCollection();
   #draft: Draft | null = null;
-  #hasWaited = false;
+  #hasWaitedForProofs = false;
   #isCertified = false;
 
   constructor(options: EpochEndOptions) {
@@ -56,7 +59,7 @@ export class EpochEnd {
     const { self, epoch, hash, port, jobs, finalState, awaitsProofs } = this.#options;
     if (epoch.finalSlot === null || this.#draft !== null) return;
     const state = finalState();
-    if (state === null || (awaitsProofs() && !this.#hasWaited)) return;
+    if (state === null || (awaitsProofs() && !this.#hasWaitedForProofs)) return;
 
     const { change, digest, approvals } = present(epoch.pending, "the change that has ended the epoch");
     const handover = { slot: epoch.finalSlot, state, approved: { change, digest, approvals } };
@@ -76,7 +79,7 @@ export class EpochEnd {
    * makes those proofs again for clients that repeat their requests.
    */
   stopWaiting(): void {
-    this.#hasWaited = this.#options.epoch.hasEnded;
+    this.#hasWaitedForProofs = this.#options.epoch.hasEnded;
   }
 
   /** Repeats this replica's share: in every status period, and when a peer reconnects. */

@@ -54,13 +54,13 @@ export class EpochState implements PagedState {
   /** The number of slots in all earlier epochs. */
   readonly slotsBefore: SequenceNumber;
   readonly #options: EpochStateOptions;
-  #serial = 0;
+  #changeSerial = 0;
   #pending: PendingChange | null = null;
   #finalSlot: SequenceNumber | null = null;
   #isDirty = false;
   /** Whether the state is that of the previous epoch's end, and no slot of this epoch has been finished. */
   #isOpening = false;
-  #isEntering = false;
+  #isEnteringEpoch = false;
   #hasUncheckpointedChange = false;
 
   constructor(options: EpochStateOptions) {
@@ -74,7 +74,7 @@ export class EpochState implements PagedState {
 
   /** The number of changes that this epoch has accepted, cancellations included. */
   get serial(): number {
-    return this.#serial;
+    return this.#changeSerial;
   }
 
   /** The pending change, if any. The object is replaced whenever a member's readiness changes. */
@@ -116,7 +116,7 @@ export class EpochState implements PagedState {
       "the edge has looked at every approval before a value is decided here",
     );
     const { change } = approved;
-    if (change.epoch !== epoch.number + 1 || change.serial !== this.#serial + 1) return false;
+    if (change.epoch !== epoch.number + 1 || change.serial !== this.#changeSerial + 1) return false;
     const isCancellation = change.description.length === 0;
     if (isCancellation !== (change.required.length === 0)) return false;
     return (
@@ -129,7 +129,7 @@ export class EpochState implements PagedState {
   propose(request: Request): void {
     const approved = changeOf(request) as ApprovedChange;
     const { serial, required } = approved.change;
-    this.#serial = serial;
+    this.#changeSerial = serial;
     this.#hasUncheckpointedChange = true;
     this.#setPending(
       required.length === 0 ? null : { ...approved, readiness: required.map(() => Readiness.Awaited) },
@@ -141,7 +141,7 @@ export class EpochState implements PagedState {
    * ordinary request, as in earlier versions.
    */
   isReady(request: Request): boolean {
-    return (this.#serial > 0 || this.slotsBefore > 0) && readyOf(request) !== null;
+    return (this.#changeSerial > 0 || this.slotsBefore > 0) && readyOf(request) !== null;
   }
 
   /**
@@ -175,9 +175,9 @@ export class EpochState implements PagedState {
 
   /** Runs `restore`, which loads the final state of the previous epoch. That epoch's roster and change are left out. */
   enter(restore: () => void): void {
-    this.#isEntering = true;
+    this.#isEnteringEpoch = true;
     restore();
-    this.#isEntering = false;
+    this.#isEnteringEpoch = false;
     this.#isOpening = true;
   }
 
@@ -189,10 +189,10 @@ export class EpochState implements PagedState {
 
   page(index: number): Uint8Array {
     const roster = this.#options.members.page(index);
-    if (this.#serial === 0) return roster;
+    if (this.#changeSerial === 0) return roster;
     const out = new Writer(roster.length + 16)
       .raw(roster)
-      .u32(this.#serial)
+      .u32(this.#changeSerial)
       .u48(this.#finalSlot ?? 0);
     if (this.#pending === null) return out.finish();
     APPROVED_CHANGE.write(this.#pending, out);
@@ -200,12 +200,12 @@ export class EpochState implements PagedState {
   }
 
   load(pages: readonly Uint8Array[]): void {
-    const [page] = this.#isEntering ? [encodeRoster(GENESIS_ROSTER)] : pages;
+    const [page] = this.#isEnteringEpoch ? [encodeRoster(GENESIS_ROSTER)] : pages;
     if (page === undefined || pages.length !== 1) throw new DecodeError("a roster of another shape");
     const input = new Reader(page);
     this.#options.members.load([encodeRoster(readRoster(input))]);
     const [serial, finalSlot] = input.remaining === 0 ? [0, 0] : [input.u32(), input.u48()];
-    this.#serial = serial;
+    this.#changeSerial = serial;
     this.#finalSlot = finalSlot === 0 ? null : finalSlot;
     this.#pending = input.remaining === 0 ? null : readPending(input);
     input.end();

@@ -45,7 +45,7 @@ export class Epochs {
   readonly #end: EpochEnd;
   /** The digest of the pending change that was last reported to the driver. */
   #reportedChange: Digest | null = null;
-  #ready: Request | null = null;
+  #readyRequest: Request | null = null;
 
   constructor(options: EpochsOptions) {
     this.#options = options;
@@ -63,7 +63,7 @@ export class Epochs {
    */
   sayReady(request: Request): void {
     request.valid = true;
-    this.#ready = request;
+    this.#readyRequest = request;
     this.#send(request);
   }
 
@@ -73,7 +73,7 @@ export class Epochs {
     if (message instanceof FetchAnchor) {
       const { newest } = checkpointer.anchors;
       if (newest !== null && newest.seq > message.stable) port.send(from, newest);
-    } else if (from >= faults.n) this.#onGuest(from, message);
+    } else if (from >= faults.n) this.#onGuestMessage(from, message);
     else if (message instanceof HandoverShare) this.#end.onShare(from, message);
     else return false;
     return true;
@@ -105,7 +105,7 @@ export class Epochs {
    * Called once per status period. Repeats this member's `Ready`, and requests the first slot of a new epoch.
    */
   renew(): void {
-    if (this.#ready !== null) this.#send(this.#ready);
+    if (this.#readyRequest !== null) this.#send(this.#readyRequest);
     if (this.#options.epoch.isOpening) this.#requestFirstSlot();
   }
 
@@ -128,7 +128,7 @@ export class Epochs {
     port.broadcast(new Forward(request));
   }
 
-  #onGuest(from: ReplicaId, message: Message): void {
+  #onGuestMessage(from: ReplicaId, message: Message): void {
     const { port, checkpointer, handler } = this.#options;
     if (message instanceof FetchNodes) checkpointer.receive(from, message);
     else if (message instanceof Forward && message.request.valid === true) handler.onReady(message.request);

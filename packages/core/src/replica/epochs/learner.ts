@@ -39,7 +39,7 @@ import { isTreeOnDisk, rootIn, savedTransfer, TREE_LEAVES } from "../tree-form.t
 const TRANSFERS_MAX = 4;
 /** Status periods for which a joining machine waits for a newer checkpoint after a long transfer. */
 const IDLE_PERIODS_MAX = 5;
-const NOTHING: Uint8Array = new Uint8Array(0);
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
  * The reason why a machine runs a learner.
@@ -84,6 +84,7 @@ export function holdsState(
  */
 export class Learner implements Driven {
   readonly #options: LearnerOptions;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #store: NodeStore;
   readonly #nodes: HotNodes;
@@ -99,10 +100,10 @@ export class Learner implements Driven {
   #orphanIds: readonly number[];
   #transferCount = 0;
   /** Status periods since the running transfer began, or since the last one ended. */
-  #periods = 0;
+  #statusPeriods = 0;
   /** Whether the last transfer ended within two status periods. */
   #wasQuick = false;
-  #ready: Request | null = null;
+  #readyRequest: Request | null = null;
   #isDone = false;
 
   constructor(options: LearnerOptions) {
@@ -123,7 +124,7 @@ export class Learner implements Driven {
       executed: () => this.#savedSeq,
       newest: () => this.#newest,
       isBehind: () => this.#store.isBehind,
-      collect: (anchor, before) => this.#collect(anchor, before),
+      collect: (anchor, before) => this.#startCollecting(anchor, before),
       install: (anchor, collected) => this.#install(anchor, collected as TreeCollecting),
     });
   }
@@ -135,7 +136,7 @@ export class Learner implements Driven {
 
   /** Sends a `Ready` to the members, now and in every status period. */
   sayReady(request: Request): void {
-    this.#ready = request;
+    this.#readyRequest = request;
     this.#port.broadcast(new Forward(request));
   }
 
@@ -157,7 +158,8 @@ export class Learner implements Driven {
     else if (message instanceof StatePages || message instanceof StateDigests)
       this.#transfer.onAnswer(from, message);
     // A member that has started signs nothing until enough peers have answered its request for milestones.
-    else if (message instanceof Milestones && message.asks) this.#port.send(from, this.#noMilestones(false));
+    else if (message instanceof Milestones && message.asks)
+      this.#port.send(from, this.#emptyMilestones(false));
     this.#proceed();
   }
 
@@ -166,10 +168,11 @@ export class Learner implements Driven {
   reassign(): void {}
   complete(): void {}
 
+  /** Called when one of the learner's timers has expired. */
   expire(_instance: InstanceId, timer: TimerId): void {
     if (timer === TRANSFER_TIMER) this.#transfer.tick();
     else {
-      this.#periods += 1;
+      this.#statusPeriods += 1;
       this.#snapshots.tick();
       this.#transfer.renew();
       this.announce();
@@ -201,7 +204,7 @@ export class Learner implements Driven {
 
   announce(): void {
     this.#port.broadcast(new FetchAnchor(this.#newest?.seq ?? 0));
-    if (this.#ready !== null) this.#port.broadcast(new Forward(this.#ready));
+    if (this.#readyRequest !== null) this.#port.broadcast(new Forward(this.#readyRequest));
   }
 
   #onAnchor(from: ReplicaId, anchor: Anchor): void {
@@ -229,7 +232,7 @@ export class Learner implements Driven {
    */
   #isRecent(newest: SequenceNumber): boolean {
     if (this.#transferCount >= TRANSFERS_MAX) return true;
-    return newest <= this.#savedSeq && (this.#wasQuick || this.#periods >= IDLE_PERIODS_MAX);
+    return newest <= this.#savedSeq && (this.#wasQuick || this.#statusPeriods >= IDLE_PERIODS_MAX);
   }
 
   #finish(news: EpochNews): void {
@@ -238,10 +241,10 @@ export class Learner implements Driven {
     this.#options.outbox.push({ type: "epoch", news });
   }
 
-  #collect(anchor: Anchor, before: Collecting | null): Collecting {
+  #startCollecting(anchor: Anchor, before: Collecting | null): Collecting {
     const ids = this.#orphanIds;
     this.#orphanIds = [];
-    if (before === null) this.#periods = 0;
+    if (before === null) this.#statusPeriods = 0;
     const left = { ids, found: indexLeft(this.#store, ids, this.#options.hash) };
     return new TreeCollecting({ anchor, before, nodes: this.#nodes, own: this.#root, left });
   }
@@ -250,7 +253,7 @@ export class Learner implements Driven {
     const { role, memory, outbox } = this.#options;
     // The loss of earlier data is logged, because the replica that starts on this checkpoint could not detect
     // it.
-    if (role === "member" && memory?.lost === true) this.#port.persist(0, this.#noMilestones(true));
+    if (role === "member" && memory?.lost === true) this.#port.persist(0, this.#emptyMilestones(true));
     const saved = savedTransfer(anchor.part, collected, this.#root, this.#nodes);
     outbox.push({
       type: "save-checkpoint",
@@ -258,16 +261,16 @@ export class Learner implements Driven {
     });
     // Effects after a persisted record wait for the disk, so "caught-up" is reported only when the checkpoint
     // is durable.
-    this.#port.persist(0, anchor.seq > 0 ? anchor : this.#noMilestones(memory?.lost === true));
+    this.#port.persist(0, anchor.seq > 0 ? anchor : this.#emptyMilestones(memory?.lost === true));
     this.#root = collected.root;
     this.#savedSeq = anchor.seq;
     this.#transferCount += 1;
-    this.#wasQuick = this.#periods <= 1;
-    this.#periods = 0;
+    this.#wasQuick = this.#statusPeriods <= 1;
+    this.#statusPeriods = 0;
     this.announce();
   }
 
-  #noMilestones(asks: boolean): Milestones {
+  #emptyMilestones(asks: boolean): Milestones {
     return new Milestones(asks, new Array<number>(this.#options.faults.n).fill(0));
   }
 }
@@ -277,8 +280,8 @@ export class Learner implements Driven {
  * digest, so the anchor needs no certificate.
  */
 function firstAnchor(state: Digest): Anchor {
-  const proof = new CheckpointProof({ seq: 0, root: state, aggregate: NOTHING });
-  return new Anchor({ proof, part: NOTHING, pageCount: TREE_LEAVES, path: [state] });
+  const proof = new CheckpointProof({ seq: 0, root: state, aggregate: NO_BYTES });
+  return new Anchor({ proof, part: NO_BYTES, pageCount: TREE_LEAVES, path: [state] });
 }
 
 /** The root of a saved checkpoint's tree; null if the checkpoint is in the flat form. */

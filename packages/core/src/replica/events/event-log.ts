@@ -14,8 +14,8 @@ const PIECE_BYTES = 65_536;
 /** An event's first entry begins with the log's size before and after the event. */
 const HEADER_BYTES = 12;
 /**
- * The key of the entry that stores the marks `#end`, `#expired` and `#deleted`. The first event creates the
- * entry.
+ * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`. The first event
+ * creates the entry.
  */
 const MARKS_KEY = new Uint8Array(0);
 /**
@@ -30,7 +30,7 @@ interface Mark {
   readonly bytes: number;
 }
 
-const START: Mark = { count: 0, bytes: 0 };
+const LOG_START: Mark = { count: 0, bytes: 0 };
 
 /** The events that commands have emitted, numbered from 1, in the state's tree. Old events are deleted as new ones come. */
 export class EventLog implements DirectPart {
@@ -39,9 +39,9 @@ export class EventLog implements DirectPart {
   readonly #storageLimit: Mark;
   /** The log's entries in the state tree; null while the state is not a tree. */
   #entries: Entries | null = null;
-  #end = START;
-  #expired = START;
-  #deleted = START;
+  #end = LOG_START;
+  #expiredUpTo = LOG_START;
+  #deletedUpTo = LOG_START;
   /**
    * The keys of the newest events, indexed by event number modulo `RECENT_KEYS`. A key is truncated to one
    * byte more than the longest filter, so filters match as they would on the whole key.
@@ -68,17 +68,17 @@ export class EventLog implements DirectPart {
 
   /** The number of the newest event that the retention no longer covers. */
   get expired(): number {
-    return this.#expired.count;
+    return this.#expiredUpTo.count;
   }
 
   /** The number of the newest event that is no longer stored. At most {@link expired}. */
   get deleted(): number {
-    return this.#deleted.count;
+    return this.#deletedUpTo.count;
   }
 
   /** An estimate of how many events the retention covers, if their sizes stay as they are. */
   get capacity(): number {
-    const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expired.bytes];
+    const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expiredUpTo.bytes];
     return count === 0
       ? this.#retentionLimit.count
       : Math.min(this.#retentionLimit.count, (this.#retentionLimit.bytes * count) / bytes);
@@ -88,8 +88,8 @@ export class EventLog implements DirectPart {
     this.#entries = entries;
     const marks = entries.get(MARKS_KEY);
     const input = marks === undefined ? null : new Reader(marks);
-    const read = (): Mark => (input === null ? START : { count: input.u48(), bytes: input.u48() });
-    [this.#end, this.#expired, this.#deleted] = [read(), read(), read()];
+    const read = (): Mark => (input === null ? LOG_START : { count: input.u48(), bytes: input.u48() });
+    [this.#end, this.#expiredUpTo, this.#deletedUpTo] = [read(), read(), read()];
     this.#openedAt = this.count;
   }
 
@@ -107,7 +107,8 @@ export class EventLog implements DirectPart {
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
     this.#trim(entries);
     const marks = new Writer(36);
-    for (const { count, bytes } of [this.#end, this.#expired, this.#deleted]) marks.u48(count).u48(bytes);
+    for (const { count, bytes } of [this.#end, this.#expiredUpTo, this.#deletedUpTo])
+      marks.u48(count).u48(bytes);
     entries.put(MARKS_KEY, marks.finish());
   }
 
@@ -124,42 +125,43 @@ export class EventLog implements DirectPart {
 
   /** A stored event, encoded. The bytes are valid until the log changes. */
   read(number: number): Uint8Array {
-    const first = this.#piece(number, 0);
+    const first = this.#readPiece(number, 0);
     if (first.length < PIECE_BYTES) return first.subarray(HEADER_BYTES);
     const { start, end } = this.#header(number);
     const out = new Writer(end - start).raw(first.subarray(HEADER_BYTES));
-    for (let piece = 1; out.length < end - start; piece += 1) out.raw(this.#piece(number, piece));
+    for (let piece = 1; out.length < end - start; piece += 1) out.raw(this.#readPiece(number, piece));
     return out.finish();
   }
 
   #trim(entries: Entries): void {
-    while (this.#exceeds(this.#expired, this.#retentionLimit)) this.#expired = this.#next(this.#expired);
-    while (this.#exceeds(this.#deleted, this.#storageLimit)) {
-      const next = this.#next(this.#deleted);
-      const length = HEADER_BYTES + next.bytes - this.#deleted.bytes;
+    while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit))
+      this.#expiredUpTo = this.#markAfter(this.#expiredUpTo);
+    while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) {
+      const next = this.#markAfter(this.#deletedUpTo);
+      const length = HEADER_BYTES + next.bytes - this.#deletedUpTo.bytes;
       for (let at = 0; at < length; at += PIECE_BYTES) entries.delete(keyOf(next.count, at / PIECE_BYTES));
-      this.#deleted = next;
+      this.#deletedUpTo = next;
     }
   }
 
   /**
    * Whether the events after the mark `from` exceed the limit in number or size. A single event never does.
    */
-  #exceeds(from: Mark, limit: Mark): boolean {
+  #exceedsLimit(from: Mark, limit: Mark): boolean {
     const count = this.#end.count - from.count;
     return count > 1 && (count > limit.count || this.#end.bytes - from.bytes > limit.bytes);
   }
 
-  #next({ count }: Mark): Mark {
+  #markAfter({ count }: Mark): Mark {
     return { count: count + 1, bytes: this.#header(count + 1).end };
   }
 
   #header(number: number): { readonly start: number; readonly end: number } {
-    const input = new Reader(this.#piece(number, 0));
+    const input = new Reader(this.#readPiece(number, 0));
     return { start: input.u48(), end: input.u48() };
   }
 
-  #piece(number: number, piece: number): Uint8Array {
+  #readPiece(number: number, piece: number): Uint8Array {
     return present(this.#entries?.get(keyOf(number, piece)), "an event that the log stores");
   }
 }

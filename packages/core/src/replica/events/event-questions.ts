@@ -41,6 +41,7 @@ export interface LogFacts {
 const TYPES = ["page", "expired", "facts"] as const;
 const EVENT_BYTES_MIN = 18;
 
+/** Whether an event's key equals the filter's key, or begins with it if the filter is a prefix. */
 export function passes(filter: EventFilter, key: Uint8Array): boolean {
   const { length } = filter.key;
   if (filter.isPrefix ? key.length < length : key.length !== length) return false;

@@ -67,7 +67,7 @@ export class EventSource implements ReadSource {
       return encodeLogFacts({ service: id?.name ?? "", isPublic: mayReadEvents === undefined });
     }
     const { filter, after, last } = question;
-    return after < deleted || !this.#fits(after, last) ? "unknown" : this.#page(filter, after, last);
+    return after < deleted || !this.#fitsOnePage(after, last) ? "unknown" : this.#page(filter, after, last);
   }
 
   effort(bytes: Uint8Array): number {
@@ -87,7 +87,7 @@ export class EventSource implements ReadSource {
     if (needed > count) return null;
     if (needed > this.#newestPageEnd) this.#newestPageEnd = count;
     let last = Math.min(this.#newestPageEnd, after + PAGE_EVENTS_MAX);
-    while (!this.#fits(after, last)) last = after + Math.ceil((last - after) / 2);
+    while (!this.#fitsOnePage(after, last)) last = after + Math.ceil((last - after) / 2);
     return { type: "page", filter, after, last };
   }
 
@@ -109,7 +109,7 @@ export class EventSource implements ReadSource {
     return key !== undefined && !passes(filter, key);
   }
 
-  #fits(after: number, last: number): boolean {
+  #fitsOnePage(after: number, last: number): boolean {
     if (last === after + 1) return true;
     return last - after <= PAGE_EVENTS_MAX && this.#log.bytesOf(after, last) <= PAGE_EVENT_BYTES_MAX;
   }

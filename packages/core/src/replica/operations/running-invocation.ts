@@ -65,7 +65,7 @@ const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
 export class RunningInvocation implements Invocation {
   readonly #options: InvocationOptions;
   #occasion: Occasion = NO_OCCASION;
-  #index = 0;
+  #operationIndex = 0;
   #isInCommand = false;
   #needsTime = false;
   #events: ServiceEvent[] = [];
@@ -93,7 +93,7 @@ export class RunningInvocation implements Invocation {
   /** Begins the operation with this index in its request. */
   begin(occasion: Occasion, index: number): void {
     this.#occasion = occasion;
-    this.#index = index;
+    this.#operationIndex = index;
     this.#needsTime = false;
   }
 
@@ -117,7 +117,7 @@ export class RunningInvocation implements Invocation {
   }
 
   id(): Digest {
-    const out = new Writer(64).raw(ID_PREFIX).digest(this.#occasion.origin).u32(this.#index);
+    const out = new Writer(64).raw(ID_PREFIX).digest(this.#occasion.origin).u32(this.#operationIndex);
     return this.#options.hash(out.finish());
   }
 

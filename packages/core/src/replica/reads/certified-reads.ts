@@ -55,7 +55,7 @@ export class CertifiedReads {
       return read.reply(isAllowed === null ? ReadRefusal.Malformed : ReadRefusal.Forbidden);
 
     this.#waiting.add(read, source);
-    this.#arm();
+    this.#setTimerIfBusy();
   }
 
   /** Forgets a read without a reply. Drivers must treat this call as an event. */
@@ -65,7 +65,7 @@ export class CertifiedReads {
 
   onAsk(from: ReplicaId, ask: ReadAsk): void {
     this.#signer.onAsk(from, ask);
-    this.#arm();
+    this.#setTimerIfBusy();
   }
 
   onShare(from: ReplicaId, share: ReadShare): void {
@@ -77,6 +77,7 @@ export class CertifiedReads {
     this.#hasExecuted = this.#isTicking;
   }
 
+  /** Retries the waiting reads and questions, if anything has executed since the last call. */
   proceed(): void {
     if (!this.#hasExecuted) return;
     this.#hasExecuted = false;
@@ -89,10 +90,10 @@ export class CertifiedReads {
     this.#signer.tick();
     this.#collector.tick();
     this.#waiting.tick();
-    this.#arm();
+    this.#setTimerIfBusy();
   }
 
-  #arm(): void {
+  #setTimerIfBusy(): void {
     if (this.#isTicking || (this.#waiting.isIdle && this.#collector.isIdle && this.#signer.isIdle)) return;
     this.#isTicking = true;
     this.#options.port.setTimer(READ_TIMER, TICK_MICROS);

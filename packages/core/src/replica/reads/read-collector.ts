@@ -24,11 +24,13 @@ export interface ReadCollectorOptions extends Omit<ReadSignerOptions, "sources">
 /** Gets the certified answer, or null if there is none. */
 type Done = (read: CertifiedRead | null) => void;
 
+/** One read whose answer is being certified, with the signature shares collected so far. */
 interface Collection {
   readonly ask: ReadAsk;
   readonly answer: Uint8Array;
   readonly claim: ReadClaim;
   readonly shares: ShareCollection;
+  /** The peers that have not sent a share for this read. */
   readonly unheard: Set<ReplicaId>;
   readonly waiting: Done[];
   age: number;
@@ -71,7 +73,7 @@ export class ReadCollector {
       return 1;
     }
     if (answer.length > ANSWER_BYTES_MAX) done(null);
-    else this.#begin(subject, new ReadAsk({ topic: source.topic, question }), answer, done);
+    else this.#beginCollection(subject, new ReadAsk({ topic: source.topic, question }), answer, done);
     return costOf(source, question, answer);
   }
 
@@ -87,14 +89,14 @@ export class ReadCollector {
   tick(): void {
     for (const collection of this.#collections.values()) {
       collection.age += 1;
-      if (collection.age >= GIVE_UP_TICKS) this.#end(collection, null);
+      if (collection.age >= GIVE_UP_TICKS) this.#endCollection(collection, null);
       else if (collection.age % ASK_AGAIN_TICKS === 0) {
         for (const peer of collection.unheard) this.#options.port.send(peer, collection.ask);
       }
     }
   }
 
-  #begin(subject: Digest, ask: ReadAsk, answer: Uint8Array, done: Done): void {
+  #beginCollection(subject: Digest, ask: ReadAsk, answer: Uint8Array, done: Done): void {
     const { self, faults, port, jobs, hash } = this.#options;
     const claim = { type: "read", subject, answer: hash(answer) } as const;
     const [shares, unheard] = [new ShareCollection(), new Set(peersOf(self, faults.n))];
@@ -124,8 +126,8 @@ export class ReadCollector {
       if (result.aggregate === null) return this.#combine(collection);
       if (!this.#isRunning(collection)) return;
       const read = { question: ask.question, answer, certificate: result.aggregate };
-      this.#remember(claim.subject, read);
-      this.#end(collection, read);
+      this.#addToCache(claim.subject, read);
+      this.#endCollection(collection, read);
     });
   }
 
@@ -133,12 +135,12 @@ export class ReadCollector {
     return this.#collections.get(collection.claim.subject) === collection;
   }
 
-  #end({ claim, waiting }: Collection, read: CertifiedRead | null): void {
+  #endCollection({ claim, waiting }: Collection, read: CertifiedRead | null): void {
     this.#collections.delete(claim.subject);
     for (const done of waiting) done(read);
   }
 
-  #remember(subject: Digest, read: CertifiedRead): void {
+  #addToCache(subject: Digest, read: CertifiedRead): void {
     this.#cache.set(subject, read);
     this.#cacheBytes += sizeOf(read);
     for (const [oldest, evicted] of this.#cache) {

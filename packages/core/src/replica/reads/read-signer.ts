@@ -22,7 +22,9 @@ const WAITING_TICKS_MAX = 40;
 const SHARES_KEPT = 1_024;
 
 export interface ReadSignerOptions {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly hash: Hash;
   readonly sources: ReadonlyMap<number, ReadSource>;

@@ -14,7 +14,7 @@ const SUBTREE_HEIGHT: number = Math.log2(DIGESTS_MAX);
  */
 export class FlatSnapshot implements Snapshot {
   readonly #leaves: readonly Digest[];
-  readonly #shape: Uint8Array;
+  readonly #shapePage: Uint8Array;
   readonly #lengths: readonly number[];
   readonly #hash: Hash;
   /** The Merkle tree over the page digests. It is built when a peer first asks for digests. */
@@ -25,7 +25,7 @@ export class FlatSnapshot implements Snapshot {
     hash: Hash,
   ) {
     this.#leaves = leaves;
-    this.#shape = shape;
+    this.#shapePage = shape;
     this.#lengths = decodeShape(shape);
     this.#hash = hash;
   }
@@ -48,7 +48,7 @@ export class FlatSnapshot implements Snapshot {
     this.#tree ??= new MerkleTree(this.#leaves, this.#hash);
     const path = this.#tree.path(first / DIGESTS_MAX, SUBTREE_HEIGHT);
     const digests = this.#leaves.slice(first, first + DIGESTS_MAX);
-    const shape = first === 0 ? this.#shape : new Uint8Array(0);
+    const shape = first === 0 ? this.#shapePage : new Uint8Array(0);
     port.send(to, new StateDigests({ seq, ticket, first, digests, path, shape }));
     return true;
   }

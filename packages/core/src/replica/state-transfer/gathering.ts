@@ -32,7 +32,7 @@ interface LargePage {
   owner: ReplicaId | null;
 }
 
-const DONE: Taken = { culprit: null, again: [] };
+const NOTHING_TO_REPEAT: Taken = { culprit: null, again: [] };
 
 /** The pages collected so far, keyed by digest so that a download of a newer state can reuse them. */
 export class Gathering {
@@ -73,7 +73,7 @@ export class Gathering {
     }
     this.#missingCount = lacking.length;
     this.#wantedCount = lacking.length;
-    return this.#plan(lacking).filter((chunk) => !this.has(chunk));
+    return this.#planChunks(lacking).filter((chunk) => !this.has(chunk));
   }
 
   /** Discards the target and all collected pages. */
@@ -99,7 +99,7 @@ export class Gathering {
    * becomes its owner.
    */
   mayRequestFrom(chunk: Chunk, from: ReplicaId): boolean {
-    const page = this.#largeOf(chunk);
+    const page = this.#largePageOf(chunk);
     if (page === undefined || !page.exclusive) return true;
     page.owner ??= from;
     return page.owner === from;
@@ -111,10 +111,10 @@ export class Gathering {
     if (!fits || chunk.pieces.some(({ length }, at) => bytes[at]?.length !== length)) {
       return { culprit: from, again: [chunk] };
     }
-    const page = this.#largeOf(chunk);
+    const page = this.#largePageOf(chunk);
     if (page !== undefined) return this.#takePart(page, chunk, bytes[0] ?? NOTHING, from);
-    const whole = chunk.pieces.every(({ index }, at) => this.#keep(index, bytes[at] ?? NOTHING));
-    return whole ? DONE : { culprit: from, again: [chunk] };
+    const whole = chunk.pieces.every(({ index }, at) => this.#storeIfValid(index, bytes[at] ?? NOTHING));
+    return whole ? NOTHING_TO_REPEAT : { culprit: from, again: [chunk] };
   }
 
   /** Gives up on a source. Returns the chunks that were reserved for that source and must start over. */
@@ -131,8 +131,8 @@ export class Gathering {
 
   /** The whole state, page by page. Only when {@link complete}. */
   pages(): Uint8Array[] {
-    const { leaves } = present(this.#manifest, "a state that was aimed at");
-    return leaves.map((digest) => present(this.#pages.get(digest), "a page that has come"));
+    const { leaves } = present(this.#manifest, "the state transfer must have a target");
+    return leaves.map((digest) => present(this.#pages.get(digest), "the page must have been received"));
   }
 
   #localPage(
@@ -149,7 +149,7 @@ export class Gathering {
     return pageLeaf(index, bytes, this.#hash) === manifest.leaves[index] ? bytes.slice() : null;
   }
 
-  #plan(lacking: readonly Piece[]): Chunk[] {
+  #planChunks(lacking: readonly Piece[]): Chunk[] {
     const chunks: Chunk[] = [];
     let pieces: Piece[] = [];
     let bytes = 0;
@@ -187,20 +187,20 @@ export class Gathering {
     return chunks;
   }
 
-  #largeOf({ pieces }: Chunk): LargePage | undefined {
+  #largePageOf({ pieces }: Chunk): LargePage | undefined {
     return pieces.length === 1 ? this.#largePages.get(pieces[0]?.index ?? 0) : undefined;
   }
 
   #takePart(page: LargePage, chunk: Chunk, bytes: Uint8Array, from: ReplicaId): Taken {
-    const { index, offset } = present(chunk.pieces[0], "a chunk of one piece");
-    if (page.exclusive && page.owner !== from) return DONE; // Another source has taken over this page.
+    const { index, offset } = present(chunk.pieces[0], "the chunk must have a piece");
+    if (page.exclusive && page.owner !== from) return NOTHING_TO_REPEAT; // Another source has taken over this page.
     page.parts.set(offset, { bytes, from });
-    if (page.parts.size < page.chunks.length) return DONE;
+    if (page.parts.size < page.chunks.length) return NOTHING_TO_REPEAT;
     const whole = page.chunks.map(({ pieces }) => page.parts.get(pieces[0]?.offset ?? 0)?.bytes ?? NOTHING);
     const senders = new Set([...page.parts.values()].map((part) => part.from));
-    if (this.#keep(index, join(whole))) {
+    if (this.#storeIfValid(index, join(whole))) {
       this.#largePages.delete(index);
-      return DONE;
+      return NOTHING_TO_REPEAT;
     }
     page.parts.clear();
     page.exclusive = true;
@@ -209,8 +209,11 @@ export class Gathering {
   }
 
   /** Stores a page if its digest matches the manifest. Returns whether the page is now present. */
-  #keep(index: number, bytes: Uint8Array): boolean {
-    const digest = present(this.#manifest?.leaves[index], "a page of the state aimed at");
+  #storeIfValid(index: number, bytes: Uint8Array): boolean {
+    const digest = present(
+      this.#manifest?.leaves[index],
+      "the page must belong to the state that is being fetched",
+    );
     if (this.#pages.has(digest)) return true;
     if (pageLeaf(index, bytes, this.#hash) !== digest) return false;
     this.#pages.set(digest, bytes);

@@ -15,7 +15,7 @@ export class Manifest {
   readonly #hash: Hash;
   readonly #leaves: Digest[] = [];
   /** The index of the first leaf of each subtree that has been received. */
-  readonly #known = new Set<number>();
+  readonly #receivedSubtrees = new Set<number>();
   /** The length of every page; null until the first subtree has been received. */
   #lengths: readonly number[] | null = null;
 
@@ -43,18 +43,19 @@ export class Manifest {
   missing(): number[] {
     const count = this.#lengths?.length ?? 1;
     const missing: number[] = [];
-    for (let first = 0; first < count; first += DIGESTS_MAX) if (!this.#known.has(first)) missing.push(first);
+    for (let first = 0; first < count; first += DIGESTS_MAX)
+      if (!this.#receivedSubtrees.has(first)) missing.push(first);
     return missing;
   }
 
   /** Adds a subtree. Returns false if the subtree does not match the certified root. */
   add(message: StateDigests): boolean {
     const { first, digests } = message;
-    if (this.#known.has(first)) return true;
+    if (this.#receivedSubtrees.has(first)) return true;
     const lengths = first === 0 ? this.#openShape(message) : this.#lengths;
     if (lengths === null || !this.#leadsToRoot(message, lengths.length)) return false;
     this.#lengths = lengths;
-    this.#known.add(first);
+    this.#receivedSubtrees.add(first);
     for (const [at, digest] of digests.entries()) this.#leaves[first + at] = digest;
     return true;
   }

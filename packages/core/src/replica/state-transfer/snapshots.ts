@@ -50,6 +50,7 @@ interface Pin {
 }
 
 export interface SnapshotsOptions {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   /** The newest stable checkpoint known. */
   readonly newest: () => Anchor | null;

@@ -16,6 +16,7 @@ const STUCK_TICKS = 50;
 export interface StateTransferOptions {
   readonly self: ReplicaId;
   readonly n: number;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly timer: TimerId;
   /** Length of a tick, the unit of all deadlines. */
@@ -73,9 +74,9 @@ export class StateTransfer {
   #sources: Sources;
   #target: Target | null = null;
   readonly #tasks = new Set<Task>();
-  #ticket = 0;
-  #now = 0;
-  #progressAt = 0;
+  #lastTicket = 0;
+  #currentTick = 0;
+  #lastProgressTick = 0;
   #isTimerSet = false;
 
   constructor(options: StateTransferOptions) {
@@ -89,7 +90,7 @@ export class StateTransfer {
 
   /** Whether a transfer is running and has received data within the last `SLOW_TICKS` ticks. */
   get isMoving(): boolean {
-    return this.active && this.#now - this.#progressAt < SLOW_TICKS;
+    return this.active && this.#currentTick - this.#lastProgressTick < SLOW_TICKS;
   }
 
   /** The ids of the nodes that the running transfer has written to the disk. */
@@ -125,20 +126,20 @@ export class StateTransfer {
       if (culprit === null) this.#recordAnswer(sent);
       else {
         this.#exclude(source);
-        this.#queue(task);
+        this.#queueTask(task);
       }
-      for (const each of next) this.#queue(each);
+      for (const each of next) this.#queueTask(each);
     }
     this.#advance();
   }
 
   tick(): void {
     this.#isTimerSet = false;
-    this.#now += 1;
+    this.#currentTick += 1;
     for (const [ticket, sent] of this.#sentRequests) {
-      if (this.#now > sent.deadline + LATE_TICKS_MAX) this.#sentRequests.delete(ticket);
-      else if (this.#now > sent.deadline && !sent.late) {
-        this.#sources.fail(sent.source, this.#now);
+      if (this.#currentTick > sent.deadline + LATE_TICKS_MAX) this.#sentRequests.delete(ticket);
+      else if (this.#currentTick > sent.deadline && !sent.late) {
+        this.#sources.fail(sent.source, this.#currentTick);
         this.#giveUp(sent.source);
       }
     }
@@ -158,11 +159,11 @@ export class StateTransfer {
     if (this.#target === null) return;
     const { anchor, collecting } = this.#target;
     if (this.#options.executed() >= anchor.seq) {
-      this.#end(); // Replay from the peers' logs has reached the checkpoint first.
+      this.#endTransfer(); // Replay from the peers' logs has reached the checkpoint first.
       return this.#options.abandon?.(collecting);
     }
     if (collecting.complete) {
-      this.#end();
+      this.#endTransfer();
       return this.#options.install(anchor, collecting);
     }
     this.#ask(collecting);
@@ -178,7 +179,7 @@ export class StateTransfer {
     this.#sentRequests.clear();
     this.#tasks.clear();
     this.#sources.reset();
-    this.#progressAt = this.#now;
+    this.#lastProgressTick = this.#currentTick;
     return collecting;
   }
 
@@ -186,14 +187,14 @@ export class StateTransfer {
   #switchToNewerState(anchor: Anchor): void {
     const newest = this.#options.newest();
     if (newest === null || newest.seq <= anchor.seq) return;
-    if (this.#sources.anyHasState && this.#now - this.#progressAt < STUCK_TICKS) return;
+    if (this.#sources.anyHasState && this.#currentTick - this.#lastProgressTick < STUCK_TICKS) return;
     this.#ask(this.#setTarget(newest));
   }
 
   #ask(collecting: Collecting): void {
     // Each new source first gets the opening request. The answer shows whether the source has the state, and
     // the request makes the source keep that state while it is fetched.
-    for (const source of this.#sources.activate(this.#now)) this.#send(source, collecting.opening);
+    for (const source of this.#sources.activate(this.#currentTick)) this.#send(source, collecting.opening);
     if (this.#options.isBehind?.() === true) return;
     for (let ready = this.#sources.ready; ready.length > 0; ready = this.#sources.ready) {
       let asked = false;
@@ -221,18 +222,24 @@ export class StateTransfer {
   }
 
   /** Queues a task for any source. The opening task is not queued, because every new source receives it. */
-  #queue(task: Task): void {
+  #queueTask(task: Task): void {
     if (task !== this.#target?.collecting.opening) this.#tasks.add(task);
   }
 
   #send(source: Source, task: Task): void {
     if (this.#target === null) return;
-    this.#ticket = (this.#ticket + 1) % 0x1_0000_0000;
+    this.#lastTicket = (this.#lastTicket + 1) % 0x1_0000_0000;
     source.outstanding += 1;
     source.asked += 1;
-    const deadline = this.#now + source.timeoutTicks;
-    this.#sentRequests.set(this.#ticket, { source, task, asked: this.#now, deadline, late: false });
-    this.#options.port.send(source.id, this.#target.collecting.request(task, this.#ticket));
+    const deadline = this.#currentTick + source.timeoutTicks;
+    this.#sentRequests.set(this.#lastTicket, {
+      source,
+      task,
+      asked: this.#currentTick,
+      deadline,
+      late: false,
+    });
+    this.#options.port.send(source.id, this.#target.collecting.request(task, this.#lastTicket));
   }
 
   /**
@@ -248,14 +255,14 @@ export class StateTransfer {
   }
 
   #recordAnswer({ source, asked }: SentRequest): void {
-    this.#progressAt = this.#now;
-    this.#sources.recordAnswer(source, this.#now - asked);
+    this.#lastProgressTick = this.#currentTick;
+    this.#sources.recordAnswer(source, this.#currentTick - asked);
   }
 
   #onDeclined({ source, late, task }: SentRequest): void {
     if (late) return;
-    this.#sources.decline(source, this.#now);
-    this.#queue(task);
+    this.#sources.decline(source, this.#currentTick);
+    this.#queueTask(task);
     this.#giveUp(source);
   }
 
@@ -270,12 +277,12 @@ export class StateTransfer {
     for (const sent of this.#sentRequests.values()) {
       if (sent.source !== source || sent.late) continue;
       sent.late = true;
-      this.#queue(sent.task);
+      this.#queueTask(sent.task);
     }
-    for (const task of this.#target?.collecting.dropSource(source.id) ?? []) this.#queue(task);
+    for (const task of this.#target?.collecting.dropSource(source.id) ?? []) this.#queueTask(task);
   }
 
-  #end(): void {
+  #endTransfer(): void {
     this.#target = null;
     this.#sentRequests.clear();
     this.#tasks.clear();

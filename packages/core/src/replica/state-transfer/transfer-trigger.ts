@@ -21,7 +21,7 @@ export class TransferTrigger {
   #skippedTo: SequenceNumber = 0;
   #executed: SequenceNumber = 0;
   #stalledPeriods = 0;
-  #sinceTransfer: number = RECENT_PERIODS;
+  #periodsSinceTransfer: number = RECENT_PERIODS;
 
   /**
    * `window` is the largest lag behind a stable checkpoint, in slots of the global order, that is repaired
@@ -40,7 +40,7 @@ export class TransferTrigger {
   }
 
   onInstalled(): void {
-    this.#sinceTransfer = 0;
+    this.#periodsSinceTransfer = 0;
     this.#stalledPeriods = 0;
   }
 
@@ -49,7 +49,7 @@ export class TransferTrigger {
    * executed nothing.
    */
   tick(executed: SequenceNumber, newest: Anchor | null): void {
-    this.#sinceTransfer += 1;
+    this.#periodsSinceTransfer += 1;
     const isBehind = newest !== null && newest.seq > executed;
     this.#stalledPeriods = isBehind && executed === this.#executed ? this.#stalledPeriods + 1 : 0;
     this.#executed = executed;
@@ -58,7 +58,7 @@ export class TransferTrigger {
   /** Whether a state transfer should start now. */
   isUrgent(executed: SequenceNumber, newest: Anchor | null): boolean {
     if (newest === null || newest.seq <= executed) return false;
-    const stalledPeriodsMax = this.#sinceTransfer < RECENT_PERIODS ? 1 : STALLED_PERIODS;
+    const stalledPeriodsMax = this.#periodsSinceTransfer < RECENT_PERIODS ? 1 : STALLED_PERIODS;
     return (
       this.#skippedTo > executed ||
       newest.seq - executed > this.#window ||

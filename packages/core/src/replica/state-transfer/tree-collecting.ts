@@ -86,7 +86,7 @@ export class TreeCollecting implements Collecting {
   readonly #isNew: boolean;
   /** Number of pages to fetch. Starts at the root's page count and falls as reusable subtrees are found. */
   #pages = 0;
-  #done = 0;
+  #collectedCount = 0;
 
   constructor({ anchor, nodes, own, before, left }: TreeCollectingOptions) {
     this.#seq = anchor.seq;
@@ -111,7 +111,7 @@ export class TreeCollecting implements Collecting {
   }
 
   get progress(): Progress {
-    return { done: this.#done, of: this.#pages };
+    return { done: this.#collectedCount, of: this.#pages };
   }
 
   /**
@@ -142,7 +142,7 @@ export class TreeCollecting implements Collecting {
       node.isHere = true;
       if (node.node instanceof Page) this.#onPage(node, node.node, bytes);
       else
-        this.#open(
+        this.#fillBranch(
           node.node,
           decodeCertified(() => decodeBranch(bytes, node.place.depth)),
           node,
@@ -168,12 +168,12 @@ export class TreeCollecting implements Collecting {
     decodeCertified(() => checkPage(bytes));
     this.#nodes.deposit(page, bytes);
     this.written.push(page.id);
-    this.#done += 1;
+    this.#collectedCount += 1;
     this.#completeChild(parent);
   }
 
   /** Fills in the children of a branch, reusing local nodes, and adds the missing nodes to `found`. */
-  #open(
+  #fillBranch(
     branch: Branch,
     children: readonly ChildSummary[],
     missing: Pick<MissingNode, "place" | "others" | "parent">,
@@ -184,7 +184,7 @@ export class TreeCollecting implements Collecting {
     const { depth, path } = missing.place;
     const opened: IncompleteBranch = { branch, left: 1, parent: missing.parent };
     for (const child of children) {
-      const others = this.#below(missing.others, child.cell);
+      const others = this.#localNodesInCell(missing.others, child.cell);
       const same = others.find((other) => other.id > 0 && isSame(other, child));
       const node = same === undefined ? this.#stubOf(child) : atDepth(same, child.depth);
       place(cells, depth, child.cell, node);
@@ -227,7 +227,7 @@ export class TreeCollecting implements Collecting {
     const { place, node, others, parent } = fields;
     const known = others.find((other) => other.digest === digest);
     if (known instanceof Branch)
-      return this.#open(
+      return this.#fillBranch(
         fields.node as Branch,
         summariesOf(this.#nodes.cellsOf(known), known.depth),
         fields,
@@ -249,7 +249,7 @@ export class TreeCollecting implements Collecting {
   }
 
   /** The nodes that the local trees have in one cell of a branch. */
-  #below(others: readonly Node[], cell: number): readonly Node[] {
+  #localNodesInCell(others: readonly Node[], cell: number): readonly Node[] {
     if (others.length === 0) return others;
     return others
       .map((other) => (other instanceof Page ? other : (this.#nodes.cellsOf(other)[cell] as Node)))

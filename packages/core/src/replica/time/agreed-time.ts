@@ -51,7 +51,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   readonly #readings = new Map<ReplicaId, number>();
   /** The timestamp of each replica's last executed reading, of any round. */
   readonly #timestamps = new Map<ReplicaId, number>();
-  #changes = 0;
+  #changeCount = 0;
   #flushedChanges = 0;
   /**
    * Whether the current round began during the entry that is executing. If so, no correct replica has read
@@ -108,19 +108,19 @@ export class AgreedTime implements DirectPart, ScheduleSink {
    * the first scheduled command, or infinity if there is none.
    */
   get wantedFrom(): number {
-    return this.#deferred.size > 0 ? 0 : this.#due;
+    return this.#deferred.size > 0 ? 0 : this.#nextDueTime;
   }
 
   get hasDueCommand(): boolean {
-    return this.#due <= this.#now;
+    return this.#nextDueTime <= this.#now;
   }
 
   /** A number that grows with every change of this state. It is not replicated. */
   get changes(): number {
-    return this.#changes;
+    return this.#changeCount;
   }
 
-  get #due(): number {
+  get #nextDueTime(): number {
     return this.#schedule?.due ?? Number.POSITIVE_INFINITY;
   }
 
@@ -143,7 +143,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     const replica = this.#options.hostKeys.indexOf(request.client);
     const { round, clock } = readingOf(request) as ClockReading;
     this.#timestamps.set(replica, request.timestamp);
-    this.#changes += 1;
+    this.#changeCount += 1;
     if (round !== this.#round || clock < this.wantedFrom) return;
 
     this.#readings.set(replica, clock);
@@ -159,12 +159,12 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     }
     const round = this.#isRoundNew ? this.#round : this.#round + 1;
     this.#deferred.add({ request, round, results, needsTime });
-    this.#changes += 1;
+    this.#changeCount += 1;
   }
 
   /** Notes that deferred requests have run. */
   onResumed(): void {
-    this.#changes += 1;
+    this.#changeCount += 1;
   }
 
   refusal(count: number, bytes: number): string | null {
@@ -178,13 +178,13 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   add(scheduled: ScheduledCommand): void {
     const at = Math.min(Math.max(scheduled.at, this.#now + 1), COUNTER_MAX);
     this.#scheduledCount += 1;
-    present(this.#schedule, "a schedule").add({ ...scheduled, at }, this.#scheduledCount);
-    this.#changes += 1;
+    present(this.#schedule, "the schedule must exist").add({ ...scheduled, at }, this.#scheduledCount);
+    this.#changeCount += 1;
   }
 
   /** Removes and returns the first scheduled command. */
   takeDueCommand(): ReturnType<Schedule["take"]> {
-    return present(this.#schedule, "a schedule").take();
+    return present(this.#schedule, "the schedule must exist").take();
   }
 
   /** To be called after the requests of each entry. Returns whether the entry has ended a round. */
@@ -192,7 +192,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#isRoundNew = false;
     if (!this.#hasNewReading) return false;
     this.#hasNewReading = false;
-    const agreed = this.#agreement();
+    const agreed = this.#agreedReading();
     if (agreed === null) return false;
 
     // The agreed time does not advance until all commands and requests that are due at the current time have
@@ -210,7 +210,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     if (this.#timestamps.size === 0) return;
     this.#timestamps.clear();
     this.#beginRound();
-    this.#changes += 1;
+    this.#changeCount += 1;
   }
 
   open(entries: Entries): void {
@@ -230,8 +230,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     readByReplica(input, this.#timestamps);
     this.#deferred.read(input);
     input.end();
-    this.#changes += 1;
-    this.#flushedChanges = this.#changes;
+    this.#changeCount += 1;
+    this.#flushedChanges = this.#changeCount;
   }
 
   /**
@@ -239,8 +239,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
    * deferred for milliseconds only.
    */
   flush(): void {
-    if (this.#entries === null || this.#flushedChanges === this.#changes) return;
-    this.#flushedChanges = this.#changes;
+    if (this.#entries === null || this.#flushedChanges === this.#changeCount) return;
+    this.#flushedChanges = this.#changeCount;
     const out = new Writer(256)
       .u48(this.#now)
       .u48(this.#round)
@@ -263,7 +263,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   /** The lowest of `oneCorrect` readings that lie within the tolerance, from the highest such group; null if there is no such group. */
-  #agreement(): number | null {
+  #agreedReading(): number | null {
     const tolerance = (this.#options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     const descending = [...this.#readings.values()].sort((a, b) => b - a);
     for (const [index, highest] of descending.entries()) {

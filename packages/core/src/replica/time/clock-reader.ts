@@ -32,7 +32,9 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
   readonly hostKeys?: readonly Digest[] | undefined;
   readonly parameters: Pick<Parameters, "statusPeriod" | "suspicionDelay">;
   readonly hash: Hash;
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly time: AgreedTime;
   /** Whether this replica is catching up with its peers. It then submits no readings. */
@@ -60,10 +62,10 @@ export class ClockReader {
   #seenChanges = 0;
   #round = 0;
   /** The number of readings that this replica has taken in the round `#round`. */
-  #count = 0;
-  #repeatAt = 0;
+  #readingCount = 0;
+  #nextReadingAt = 0;
   #timestamp = 0;
-  #isArmed = false;
+  #isTimerSet = false;
   #disagreedRound = 0;
 
   constructor(options: ClockReaderOptions) {
@@ -88,25 +90,25 @@ export class ClockReader {
   tick(): void {
     const { time, clock, isBehind } = this.#options;
     this.#seenChanges = time.changes;
-    if (clock === undefined || !Number.isFinite(time.wantedFrom) || isBehind()) return this.#disarm();
+    if (clock === undefined || !Number.isFinite(time.wantedFrom) || isBehind()) return this.#cancelTimer();
     const now = Math.min(Math.max(Math.floor(clock()) || 0, 0), COUNTER_MAX);
-    if (now < time.wantedFrom) return this.#arm(time.wantedFrom - now);
-    if (this.#round !== time.round) [this.#round, this.#count] = [time.round, 0];
+    if (now < time.wantedFrom) return this.#setTimer(time.wantedFrom - now);
+    if (this.#round !== time.round) [this.#round, this.#readingCount] = [time.round, 0];
 
-    const wasSetBack = this.#repeatAt - now > 2 * this.#period;
-    if (this.#count === 0 || now >= this.#repeatAt || wasSetBack) {
-      if (this.#count === 0 || this.#isRepeatUseful()) this.#read(now);
+    const wasSetBack = this.#nextReadingAt - now > 2 * this.#readingInterval;
+    if (this.#readingCount === 0 || now >= this.#nextReadingAt || wasSetBack) {
+      if (this.#readingCount === 0 || this.#isRepeatUseful()) this.#submitReading(now);
       // Repeats fall on multiples of the period, so replicas that began at different moments read their clocks together.
-      this.#repeatAt = Math.ceil(now / this.#period + 0.5) * this.#period;
+      this.#nextReadingAt = Math.ceil(now / this.#readingInterval + 0.5) * this.#readingInterval;
     }
-    this.#arm(this.#repeatAt - now);
+    this.#setTimer(this.#nextReadingAt - now);
   }
 
   /** Milliseconds between two readings. Doubles with each reading of a round. */
-  get #period(): number {
+  get #readingInterval(): number {
     const periodMax = (SUSPICION_DELAYS * this.#options.parameters.suspicionDelay) / 1_000;
     let period = FIRST_PERIOD_MILLIS;
-    for (let count = 1; count < this.#count && period < periodMax; count += 1) period *= 2;
+    for (let count = 1; count < this.#readingCount && period < periodMax; count += 1) period *= 2;
     return period;
   }
 
@@ -119,12 +121,12 @@ export class ClockReader {
     return !time.readings.has(self) || time.readings.size >= time.readingsNeeded;
   }
 
-  #read(clock: number): void {
+  #submitReading(clock: number): void {
     const { self, hostKeys, time } = this.#options;
     const client = hostKeys?.[self];
     if (client === undefined) return;
-    const repeats = this.#count;
-    this.#count += 1;
+    const repeats = this.#readingCount;
+    this.#readingCount += 1;
     if (repeats > 1) this.#noteDisagreement();
     this.#timestamp = Math.min(Math.max(this.#timestamp, time.lastReading(client)) + 1, COUNTER_MAX);
     const operations = [encodeReading({ round: time.round, clock })];
@@ -146,15 +148,15 @@ export class ClockReader {
    * Sets the timer. A wait longer than a status period needs none, as {@link tick} is called in every status
    * period.
    */
-  #arm(millis: number): void {
+  #setTimer(millis: number): void {
     const { port, parameters } = this.#options;
-    if (millis * 1_000 > parameters.statusPeriod) return this.#disarm();
-    this.#isArmed = true;
+    if (millis * 1_000 > parameters.statusPeriod) return this.#cancelTimer();
+    this.#isTimerSet = true;
     port.setTimer(TIME_TIMER, millis * 1_000);
   }
 
-  #disarm(): void {
-    if (this.#isArmed) this.#options.port.cancelTimer(TIME_TIMER);
-    this.#isArmed = false;
+  #cancelTimer(): void {
+    if (this.#isTimerSet) this.#options.port.cancelTimer(TIME_TIMER);
+    this.#isTimerSet = false;
   }
 }

@@ -23,13 +23,13 @@ export interface Deferred {
   needsTime: boolean;
 }
 
-const NONE: readonly Deferred[] = [];
+const NO_REQUESTS: readonly Deferred[] = [];
 
 /** The deferred requests, in the order in which they were ordered. */
 export class DeferredRequests {
   readonly #hash: Hash;
   readonly #perClientMax: number;
-  readonly #all = new Set<Deferred>();
+  readonly #requests = new Set<Deferred>();
   readonly #byClient = new Map<Digest, Deferred[]>();
   #bytes = 0;
 
@@ -39,22 +39,22 @@ export class DeferredRequests {
   }
 
   get size(): number {
-    return this.#all.size;
+    return this.#requests.size;
   }
 
   /** Iterates over all deferred requests, oldest first. Requests may be removed during the iteration. */
   all(): IterableIterator<Deferred> {
-    return this.#all.values();
+    return this.#requests.values();
   }
 
   /** A client's requests, oldest first. */
   of(client: Digest): readonly Deferred[] {
-    return this.#all.size === 0 ? NONE : (this.#byClient.get(client) ?? NONE);
+    return this.#requests.size === 0 ? NO_REQUESTS : (this.#byClient.get(client) ?? NO_REQUESTS);
   }
 
   /** The timestamp of a client's newest deferred request; 0 if the client has none. */
   lastOf(client: Digest): number {
-    return this.#all.size === 0 ? 0 : (this.of(client).at(-1)?.request.timestamp ?? 0);
+    return this.#requests.size === 0 ? 0 : (this.of(client).at(-1)?.request.timestamp ?? 0);
   }
 
   /** Whether one more request with these results is within the limits. */
@@ -90,13 +90,13 @@ export class DeferredRequests {
     invariant(first === deferred, "a client's deferred requests end in the order of their timestamps");
     if (later.length === 0) this.#byClient.delete(client);
     else this.#byClient.set(client, later);
-    this.#all.delete(deferred);
+    this.#requests.delete(deferred);
     this.#bytes -= bytes.length + bytesOf(deferred.results);
   }
 
   write(out: Writer): void {
     out.u32(this.size);
-    for (const { request, round, needsTime, results } of this.#all) {
+    for (const { request, round, needsTime, results } of this.#requests) {
       out.bytes(request.bytes).u48(round).u8(Number(needsTime)).u32(results.length);
       for (const result of results) out.bytes(result);
     }
@@ -115,7 +115,7 @@ export class DeferredRequests {
   #insert(deferred: Deferred): void {
     const { client, bytes } = deferred.request;
     this.#byClient.set(client, [...this.of(client), deferred]);
-    this.#all.add(deferred);
+    this.#requests.add(deferred);
     this.#bytes += bytes.length + bytesOf(deferred.results);
   }
 }

@@ -10,6 +10,7 @@ import type { RequestHandler } from "../request-handler.ts";
 export interface ReadingRoutes {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
+  /** The outlet for effects: asks the driver to send messages. */
   readonly port: Pick<Port, "send" | "broadcast">;
   readonly orderer: Pick<Orderer, "routing">;
   readonly handler: Pick<RequestHandler, "onReading" | "coordinatorOf">;

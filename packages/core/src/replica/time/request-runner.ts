@@ -41,7 +41,7 @@ export interface RunningEntry {
   bytes: number;
 }
 
-const TOO_MANY = "too many requests wait for the agreed time; try again later";
+const TOO_MANY_WAITING_MESSAGE = "too many requests wait for the agreed time; try again later";
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
 /**
@@ -75,7 +75,10 @@ export class RequestRunner {
     const { time, taken } = this.#options;
     const results: Uint8Array[] = [];
     const isFirst = time === undefined || time.deferred.of(request.client).length === 0;
-    if (isFirst && this.#proceed(request, results, entry, time?.isAvailable === true ? null : NO_TIME))
+    if (
+      isFirst &&
+      this.#runRemainingOperations(request, results, entry, time?.isAvailable === true ? null : NO_TIME)
+    )
       // The results are copied to drop the array's spare capacity, because the reply keeps them for a long
       // time.
       return end(entry, { request, results: results.slice() });
@@ -84,7 +87,7 @@ export class RequestRunner {
       return taken?.(request.client, request.timestamp);
     }
     this.release(request.client, entry);
-    this.#proceed(request, results, entry, TOO_MANY);
+    this.#runRemainingOperations(request, results, entry, TOO_MANY_WAITING_MESSAGE);
     end(entry, { request, results });
   }
 
@@ -95,7 +98,8 @@ export class RequestRunner {
   release(client: Digest, entry: RunningEntry): void {
     const { time } = this.#options;
     if (time === undefined) return;
-    for (const deferred of time.deferred.of(client)) this.#resume(time, deferred, entry, TOO_MANY);
+    for (const deferred of time.deferred.of(client))
+      this.#resume(time, deferred, entry, TOO_MANY_WAITING_MESSAGE);
   }
 
   /**
@@ -129,16 +133,21 @@ export class RequestRunner {
     const { request } = deferred;
     const results = [...deferred.results];
     time.onResumed();
-    if (!this.#proceed(request, results, entry, answer)) {
+    if (!this.#runRemainingOperations(request, results, entry, answer)) {
       if (time.deferred.advance(deferred, results)) return;
-      this.#proceed(request, results, entry, TOO_MANY);
+      this.#runRemainingOperations(request, results, entry, TOO_MANY_WAITING_MESSAGE);
     }
     time.deferred.remove(deferred);
     end(entry, { request, results, wasDeferred: true });
   }
 
   /** Runs the operations that have no result yet. Returns false if one of them must wait. */
-  #proceed(request: Request, results: Uint8Array[], { delivery }: RunningEntry, time: TimeAnswer): boolean {
+  #runRemainingOperations(
+    request: Request,
+    results: Uint8Array[],
+    { delivery }: RunningEntry,
+    time: TimeAnswer,
+  ): boolean {
     const { client: caller, digest: origin, operations } = request;
     const { seq, entry } = delivery;
     return this.#operations.run(

@@ -85,7 +85,7 @@ export class Schedule {
 
   #pop(): Place {
     const heap = this.#heap;
-    const first = present(heap[0], "a scheduled command");
+    const first = present(heap[0], "a command must be scheduled");
     const last = heap.pop() as Place;
     if (heap.length === 0) return first;
     let index = 0;

@@ -13,6 +13,7 @@ export interface AccessRule {
 
 export type Right = "read" | "write";
 
+/** A right to read or to write the keys of one interval. */
 interface Grant extends Interval {
   readonly right: Right;
 }
@@ -84,21 +85,21 @@ export const ALL_RIGHTS: Rights = new Rights("", grantsOf({ clients: "anyone", r
 
 /** The access rules of a store. Access that no rule grants is denied. */
 export class AccessRules {
-  readonly #ofAnyone: readonly Grant[];
+  readonly #grantsToAnyone: readonly Grant[];
   readonly #byClient = new Map<Digest, readonly Grant[]>();
 
   constructor(rules: readonly AccessRule[]) {
-    this.#ofAnyone = rules.filter(({ clients }) => clients === "anyone").flatMap(grantsOf);
+    this.#grantsToAnyone = rules.filter(({ clients }) => clients === "anyone").flatMap(grantsOf);
     for (const rule of rules) {
       const grants = grantsOf(rule);
       for (const client of rule.clients === "anyone" ? [] : new Set(rule.clients)) {
-        this.#byClient.set(client, [...grants, ...(this.#byClient.get(client) ?? this.#ofAnyone)]);
+        this.#byClient.set(client, [...grants, ...(this.#byClient.get(client) ?? this.#grantsToAnyone)]);
       }
     }
   }
 
   of(client: Digest): Rights {
-    return new Rights(client, this.#byClient.get(client) ?? this.#ofAnyone);
+    return new Rights(client, this.#byClient.get(client) ?? this.#grantsToAnyone);
   }
 }
 

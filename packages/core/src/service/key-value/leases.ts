@@ -36,11 +36,11 @@ const LAST_ID = Uint8Array.of(1);
 export class Leases {
   readonly #writes: PendingWrites;
   /** An ordered set with one member for each attached key: the id of the key's lease, followed by the key. */
-  readonly #attached: OrderedKeys;
+  readonly #attachedKeys: OrderedKeys;
 
   constructor(writes: PendingWrites) {
     this.#writes = writes;
-    this.#attached = new OrderedKeys(writes, RecordKind.LeaseKeysNode);
+    this.#attachedKeys = new OrderedKeys(writes, RecordKind.LeaseKeysNode);
   }
 
   find(id: number): Lease | undefined {
@@ -68,11 +68,11 @@ export class Leases {
 
   create(fields: Pick<Lease, "owner" | "ttlMillis" | "grantedAt" | "expiresAt">): Lease {
     const { leasesMax, leasesPerClientMax } = STORE_LIMITS;
-    if (this.#count(fromDigest(fields.owner), 1) > leasesPerClientMax)
+    if (this.#addToCounter(fromDigest(fields.owner), 1) > leasesPerClientMax)
       throw new StoreRefusal("LIMIT_EXCEEDED", `a client may have ${leasesPerClientMax} leases: revoke some`);
-    if (this.#count(ALL_LEASES, 1) > leasesMax)
+    if (this.#addToCounter(ALL_LEASES, 1) > leasesMax)
       throw new StoreRefusal("LIMIT_EXCEEDED", `the store may have ${leasesMax} leases: revoke some`);
-    const lease = { ...fields, id: this.#count(LAST_ID, 1), keys: 0, keyBytes: 0 };
+    const lease = { ...fields, id: this.#addToCounter(LAST_ID, 1), keys: 0, keyBytes: 0 };
     this.save(lease);
     return lease;
   }
@@ -91,12 +91,12 @@ export class Leases {
   /** Removes a lease that has no keys. */
   remove({ id, owner }: Lease): void {
     this.#writes.set(recordKey(RecordKind.Lease, bytesOf(id)), undefined);
-    this.#count(fromDigest(owner), -1);
-    this.#count(ALL_LEASES, -1);
+    this.#addToCounter(fromDigest(owner), -1);
+    this.#addToCounter(ALL_LEASES, -1);
   }
 
   keysOf({ id, keys }: Lease): Uint8Array[] {
-    return this.#attached.list(intervalOfPrefix(bytesOf(id)), keys).map(({ key }) => key.slice(ID_BYTES));
+    return this.#attachedKeys.list(intervalOfPrefix(bytesOf(id)), keys).map(({ key }) => key.slice(ID_BYTES));
   }
 
   attach(id: number, key: Uint8Array): void {
@@ -108,17 +108,17 @@ export class Leases {
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, and the lease ${id} is full: take another lease`);
     }
     this.save({ ...lease, keys, keyBytes });
-    this.#attached.set(joinBytes(bytesOf(id), key), NO_BYTES);
+    this.#attachedKeys.set(joinBytes(bytesOf(id), key), NO_BYTES);
   }
 
   detach(id: number, key: Uint8Array): void {
     const lease = present(this.find(id), "the lease of a key");
     this.save({ ...lease, keys: lease.keys - 1, keyBytes: lease.keyBytes - key.length });
-    this.#attached.delete(joinBytes(bytesOf(id), key));
+    this.#attachedKeys.delete(joinBytes(bytesOf(id), key));
   }
 
   /** Adds to a counter and returns the sum. A counter of 0 has no entry. */
-  #count(name: Uint8Array, addend: number): number {
+  #addToCounter(name: Uint8Array, addend: number): number {
     const key = recordKey(RecordKind.LeaseCount, name);
     const before = this.#writes.get(key);
     const count = (before === undefined ? 0 : new Reader(before).u48()) + addend;

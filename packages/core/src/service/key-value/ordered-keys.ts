@@ -23,7 +23,8 @@ const NODE_BYTES_MAX = 3900;
 const SPLIT_ENTRIES_MIN = 4;
 const ID_BYTES = 6;
 
-interface Top {
+/** The stored record from which every search of the tree starts. */
+interface TreeHeader {
   readonly root: Uint8Array;
   /** Levels of inner nodes above the leaves. */
   readonly height: number;
@@ -45,12 +46,12 @@ interface Visit {
  */
 export class OrderedKeys {
   readonly #writes: PendingWrites;
-  readonly #record: RecordKind;
-  #knownTop: Top | undefined;
+  readonly #recordKind: RecordKind;
+  #cachedHeader: TreeHeader | undefined;
 
   constructor(writes: PendingWrites, record: RecordKind) {
     this.#writes = writes;
-    this.#record = record;
+    this.#recordKind = record;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -68,10 +69,10 @@ export class OrderedKeys {
       split = this.#store(parent.id, withEntry(parent.node, ~endOf(parent.node, parent.at), split), false);
     }
     if (split === null) return;
-    const first = withEntry(EMPTY_PAGE, ~FIRST, { key: NO_BYTES, value: this.#top.root });
+    const first = withEntry(EMPTY_PAGE, ~FIRST, { key: NO_BYTES, value: this.#header.root });
     const root = this.#newId();
     this.#write(root, withEntry(first, ~first.length, split));
-    this.#setTop({ ...this.#top, root, height: this.#top.height + 1 });
+    this.#writeHeader({ ...this.#header, root, height: this.#header.height + 1 });
   }
 
   delete(key: Uint8Array): void {
@@ -97,15 +98,15 @@ export class OrderedKeys {
         else visit(entry.value, height - 1);
       }
     };
-    if (compareBytes(interval.start, interval.end) < 0) visit(this.#top.root, this.#top.height);
+    if (compareBytes(interval.start, interval.end) < 0) visit(this.#header.root, this.#header.height);
     return found;
   }
 
   /** The nodes from the root to the leaf that has the key or would get it. */
   #descend(key: Uint8Array): Visit[] {
     const trail: Visit[] = [];
-    let id = this.#top.root;
-    for (let { height } = this.#top; height > 0; height -= 1) {
+    let id = this.#header.root;
+    for (let { height } = this.#header; height > 0; height -= 1) {
       const node = this.#read(id);
       const at = childAt(node, key);
       trail.push({ id, node, at });
@@ -133,41 +134,43 @@ export class OrderedKeys {
 
   /** Replaces a root that has one child by that child. So an inner root always has two children, and never becomes empty. */
   #shrink(): void {
-    while (this.#top.height > 0) {
-      const node = this.#read(this.#top.root);
+    while (this.#header.height > 0) {
+      const node = this.#read(this.#header.root);
       if (endOf(node, FIRST) < node.length) return;
-      this.#write(this.#top.root, undefined);
-      this.#setTop({ ...this.#top, root: valueAt(node, FIRST), height: this.#top.height - 1 });
+      this.#write(this.#header.root, undefined);
+      this.#writeHeader({ ...this.#header, root: valueAt(node, FIRST), height: this.#header.height - 1 });
     }
   }
 
   /** Reads a node. A node that is not stored is empty, which only the root can be. */
   #read(id: Uint8Array): Uint8Array {
-    return this.#writes.get(recordKey(this.#record, id)) ?? EMPTY_PAGE;
+    return this.#writes.get(recordKey(this.#recordKind, id)) ?? EMPTY_PAGE;
   }
 
   #write(id: Uint8Array, node: Uint8Array | undefined): void {
-    this.#writes.set(recordKey(this.#record, id), node);
+    this.#writes.set(recordKey(this.#recordKind, id), node);
   }
 
   #newId(): Uint8Array {
-    const ids = this.#top.ids + 1;
-    this.#setTop({ ...this.#top, ids });
+    const ids = this.#header.ids + 1;
+    this.#writeHeader({ ...this.#header, ids });
     return new Writer(ID_BYTES).u48(ids).finish();
   }
 
-  get #top(): Top {
-    if (this.#knownTop !== undefined) return this.#knownTop;
-    const input = new Reader(this.#writes.get(recordKey(this.#record)) ?? new Uint8Array(2 * ID_BYTES + 1));
-    this.#knownTop = { root: input.raw(ID_BYTES), height: input.u8(), ids: input.u48() };
-    return this.#knownTop;
+  get #header(): TreeHeader {
+    if (this.#cachedHeader !== undefined) return this.#cachedHeader;
+    const input = new Reader(
+      this.#writes.get(recordKey(this.#recordKind)) ?? new Uint8Array(2 * ID_BYTES + 1),
+    );
+    this.#cachedHeader = { root: input.raw(ID_BYTES), height: input.u8(), ids: input.u48() };
+    return this.#cachedHeader;
   }
 
-  #setTop(top: Top): void {
-    this.#knownTop = top;
+  #writeHeader(header: TreeHeader): void {
+    this.#cachedHeader = header;
     this.#writes.set(
-      recordKey(this.#record),
-      new Writer(16).raw(top.root).u8(top.height).u48(top.ids).finish(),
+      recordKey(this.#recordKind),
+      new Writer(16).raw(header.root).u8(header.height).u48(header.ids).finish(),
     );
   }
 }
@@ -202,7 +205,7 @@ function offsetsOf(node: Uint8Array): number[] {
 
 function firstEntry(node: Uint8Array): Entry {
   const [first] = entriesOf(node);
-  return present(first, "a node with an entry");
+  return present(first, "the node must have an entry");
 }
 
 function withEmptyFirstKey(node: Uint8Array): Uint8Array {

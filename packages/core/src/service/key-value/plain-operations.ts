@@ -17,19 +17,19 @@ export type PlainOperation =
  * the key has a lone surrogate.
  */
 export function encodePut(key: string, value: Uint8Array): Uint8Array {
-  return begin(PlainTag.Put, key, 4 + checkedValue(value).length)
+  return writeTagAndKey(PlainTag.Put, key, 4 + checkedValue(value).length)
     .bytes(value)
     .finish();
 }
 
 /** Asks for a key's value. */
 export function encodeGet(key: string): Uint8Array {
-  return begin(PlainTag.Get, key, 0).finish();
+  return writeTagAndKey(PlainTag.Get, key, 0).finish();
 }
 
 /** Removes a key. */
 export function encodeDelete(key: string): Uint8Array {
-  return begin(PlainTag.Delete, key, 0).finish();
+  return writeTagAndKey(PlainTag.Delete, key, 0).finish();
 }
 
 /** The result of a put or a delete: whether the key existed before. Throws {@link DecodeError}. */
@@ -70,7 +70,7 @@ export function decodePlain(bytes: Uint8Array): PlainOperation {
   return operation;
 }
 
-function begin(tag: number, key: string, more: number): Writer {
+function writeTagAndKey(tag: number, key: string, more: number): Writer {
   const bytes = encodeKey(key);
   return new Writer(5 + bytes.length + more).u8(tag).bytes(bytes);
 }

@@ -180,7 +180,10 @@ function writeOptionalKey(out: Writer, key: string | null): void {
 function readRequest(input: Reader): StoreRequest {
   const type = readChoice(input, REQUESTS, FIRST_TAG);
   if (type === "grant") {
-    return { type, ttlMillis: within(input.u48(), STORE_LIMITS.ttlMillisMin, STORE_LIMITS.ttlMillisMax) };
+    return {
+      type,
+      ttlMillis: checkDecodedRange(input.u48(), STORE_LIMITS.ttlMillisMin, STORE_LIMITS.ttlMillisMax),
+    };
   }
   if (type !== "transaction") return { type, lease: input.u48() };
   const list = <T>(read: (input: Reader) => T): T[] =>
@@ -208,9 +211,9 @@ function readStep(input: Reader): Step {
   if (type === "put") return { type, key, value: input.bytes(VALUE_BYTES_MAX), lease: input.u48() };
   const selection = { prefix: key, from: readKey(input), to: input.flag() ? readKey(input) : null };
   if (type === "deleteRange")
-    return { type, ...selection, limit: within(input.u16(), 0, STORE_LIMITS.changesMax) };
+    return { type, ...selection, limit: checkDecodedRange(input.u16(), 0, STORE_LIMITS.changesMax) };
   const after = input.flag() ? readKey(input) : null;
-  const limit = within(input.u16(), 1, STORE_LIMITS.rangeKeysMax);
+  const limit = checkDecodedRange(input.u16(), 1, STORE_LIMITS.rangeKeysMax);
   return { type, ...selection, after, limit, reverse: input.flag(), keysOnly: input.flag() };
 }
 
@@ -218,7 +221,7 @@ function readKey(input: Reader): string {
   return decodeUtf8(input.bytes(KEY_BYTES_MAX));
 }
 
-function within(value: number, min: number, max: number): number {
+function checkDecodedRange(value: number, min: number, max: number): number {
   if (value < min || value > max) throw new DecodeError("a number outside its limits");
   return value;
 }

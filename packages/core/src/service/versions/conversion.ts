@@ -19,7 +19,7 @@ const CONVERSION_LIMITS = {
   bytesMax: 16_777_216,
 };
 
-const ADVICE = "convert large data by ordinary commands of the new version";
+const LARGE_DATA_ADVICE = "convert large data by ordinary commands of the new version";
 
 /** The function `convert` of a service's definition. Only a conversion of collections gets `before`. */
 export type Convert = (state: never, before: never) => unknown;
@@ -47,7 +47,7 @@ export function convertSnapshot(
   if (convert === undefined) return bytes;
   checkSize(bytes.length, "read");
   const state = from.restore(new Uint8Array(bytes));
-  const returned = synchronous(convert(state as never, undefined as never));
+  const returned = refusePromise(convert(state as never, undefined as never));
   const converted = to.snapshot(returned === undefined ? state : (returned as object));
   checkSize(converted.length, "write");
   return converted;
@@ -65,7 +65,7 @@ export function convertCollections(
   type Named = Readonly<Record<string, Collection<unknown>>>;
   const before = new CollectionsState<Named>(from, true, undefined, entries).read((named) => named);
   new CollectionsState<Named>([...new Set([...from, ...to])], true, undefined, entries).change((state) => {
-    synchronous(convert?.(state as never, before as never));
+    refusePromise(convert?.(state as never, before as never));
     const lost = from.find((name) => !to.includes(name) && state[name]?.size !== 0);
     if (lost === undefined) return;
     throw new Error(
@@ -78,7 +78,7 @@ export function convertCollections(
 export class PendingEntries implements EntryMap {
   readonly #saved: EntryMap;
   readonly #writes = new Map<string, Uint8Array | null>();
-  readonly #touched = new Set<string>();
+  readonly #touchedEntries = new Set<string>();
   #bytesRead = 0;
   #bytesWritten = 0;
   /** The first error of an access. The user's code may have caught the error, so every later access throws it again. */
@@ -91,7 +91,7 @@ export class PendingEntries implements EntryMap {
   get(name: string): Uint8Array | undefined {
     const written = this.#writes.get(name);
     if (written !== undefined) return written ?? undefined;
-    return this.#access(() => {
+    return this.#runRecordingFailure(() => {
       const value = this.#saved.get(name);
       if (this.#touch(name)) this.#bytesRead += value?.length ?? 0;
       checkSize(this.#bytesRead, "read");
@@ -120,7 +120,7 @@ export class PendingEntries implements EntryMap {
   }
 
   #write(name: string, value: Uint8Array | null): void {
-    this.#access(() => {
+    this.#runRecordingFailure(() => {
       this.#touch(name);
       this.#bytesWritten += value?.length ?? 0;
       checkSize(this.#bytesWritten, "write");
@@ -130,13 +130,13 @@ export class PendingEntries implements EntryMap {
 
   /** Returns whether the entry is touched for the first time. */
   #touch(name: string): boolean {
-    if (this.#touched.has(name)) return false;
+    if (this.#touchedEntries.has(name)) return false;
     const { entriesMax } = CONVERSION_LIMITS;
-    if (this.#touched.add(name).size <= entriesMax) return true;
-    throw new Error(`a conversion may touch ${entriesMax} entries of collections: ${ADVICE}`);
+    if (this.#touchedEntries.add(name).size <= entriesMax) return true;
+    throw new Error(`a conversion may touch ${entriesMax} entries of collections: ${LARGE_DATA_ADVICE}`);
   }
 
-  #access<Result>(run: () => Result): Result {
+  #runRecordingFailure<Result>(run: () => Result): Result {
     this.check();
     try {
       return run();
@@ -149,10 +149,10 @@ export class PendingEntries implements EntryMap {
 
 function checkSize(bytes: number, verb: "read" | "write"): void {
   const { bytesMax } = CONVERSION_LIMITS;
-  if (bytes > bytesMax) throw new Error(`a conversion may ${verb} ${bytesMax} bytes: ${ADVICE}`);
+  if (bytes > bytesMax) throw new Error(`a conversion may ${verb} ${bytesMax} bytes: ${LARGE_DATA_ADVICE}`);
 }
 
-function synchronous(result: unknown): unknown {
+function refusePromise(result: unknown): unknown {
   if (Object.prototype.toString.call(result) !== "[object Promise]") return result;
   // The conversion fails in any case, so a rejection must not also end the process.
   (result as PromiseLike<unknown>).then(undefined, () => undefined);

@@ -39,7 +39,7 @@ export class Convertible {
   prepare(version: string, read: StoreRead = (run) => run()): () => void {
     const line = this.#versions.slice(0, this.#versions.findIndex((each) => each.version === version) + 1);
     const steps = line.map(({ succession }) => present(succession, "versions that defineService made"));
-    invariant(steps.length > 1, "a later version");
+    invariant(steps.length > 1, "a conversion needs at least two versions");
     if (this.#runningState.moveInto !== undefined)
       return prepareCollections(mapOf(this.#runningState), steps, read);
     const pages = pagesOf(this.#runningState);

@@ -79,8 +79,8 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "never tells a D-primary that a slot of its is waited for",
     source: "dqbft.md 14, T_fill without Need",
     file: FAILURE_DETECTOR,
-    find: "if (row === Row.Fill) return gapFilling.ask(instance);",
-    replace: "if (row === Row.Fill) return;",
+    find: "if (duty === Duty.Fill) return gapFilling.ask(instance);",
+    replace: "if (duty === Duty.Fill) return;",
     test: [VIEW_CHANGES, "a home that has only missed a part of the order keeps its D-instance"],
   },
   "skipped-not-reordered": {

@@ -40,7 +40,7 @@ const SIMULATED = plant("single-hybster", 3, {
     title: "accepts a change with any serial number: a cancelled change can be replayed",
     source: "E2",
     file: EPOCH_STATE,
-    find: " || change.serial !== this.#serial + 1",
+    find: " || change.serial !== this.#changeSerial + 1",
   },
   "epoch-first-ready": {
     title: "ends the epoch at the first Ready",

@@ -22,7 +22,7 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     title: "a new identity departs on a base of the configuration before its admission",
     source: "hybster.md 14, re-admission with a base in g",
     file: `${TRUSTED}/validity.ts`,
-    find: "if (viewChange.base < law.oldestBase(viewChange.sender, viewChange.to)) return false;",
+    find: "if (viewChange.base < validityRules.oldestBase(viewChange.sender, viewChange.to)) return false;",
     test: [TWO_IDENTITIES, "what the old identity decided"],
   },
   "readmission-by-order-number": {
@@ -54,9 +54,9 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     title: "certificates do not name the configuration",
     source: "hybster.md 14, re-admission without g in certificates",
     file: "packages/core/src/wire/statement.ts",
-    find: "return begin(preamble, Purpose.Independent)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view)",
+    find: "return writePreamble(preamble, Purpose.Independent)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view)",
     replace:
-      "return begin(preamble, Purpose.Independent)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view % 4_294_967_295)",
+      "return writePreamble(preamble, Purpose.Independent)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view % 4_294_967_295)",
     test: [RULES, "certificates name the configuration"],
   },
   "readmission-any-table": {

@@ -61,7 +61,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "evicts a client and does not raise the floor: the client's requests execute again",
     source: "S4; S11",
     file: CLIENT_TABLE,
-    find: "this.#floor = Math.max(this.#floor, floor);",
+    find: "this.#timestampFloor = Math.max(this.#timestampFloor, floor);",
   },
   "expired-called-superseded": {
     title: "tells an evicted client that its request never executed: the client signs the command again",

@@ -51,7 +51,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "leaves the round and the deferred requests out of checkpoints",
     source: "S13",
     file: "packages/core/src/replica/tree-form.ts",
-    find: "for (const each of this.#direct) each.flush?.();",
+    find: "for (const each of this.#directParts) each.flush?.();",
     test: [CLUSTERS, "run once across a restart"],
   },
   "reading-awaited-alone": {

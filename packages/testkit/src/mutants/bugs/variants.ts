@@ -126,13 +126,15 @@ const TIMING: readonly PlantedBug[] = plant("dqpbft", 4, {
     title: "no time passes for anything of a D-instance while its window is full",
     source: "dqbft.md 14, full D-window pausing all timers (H23)",
     file: WATCH,
-    find: "this.#row(row).paused = true;",
-    replace: "for (const each of row === Row.Proposal ? ROWS : [row]) this.#row(each).paused = true;",
+    find: "this.#stopwatchesOf(duty).paused = true;",
+    replace:
+      "for (const each of duty === Duty.Proposal ? DUTIES : [duty]) this.#stopwatchesOf(each).paused = true;",
     more: [
       {
         file: WATCH,
-        find: "this.#row(row).paused = false;",
-        replace: "for (const each of row === Row.Proposal ? ROWS : [row]) this.#row(each).paused = false;",
+        find: "this.#stopwatchesOf(duty).paused = false;",
+        replace:
+          "for (const each of duty === Duty.Proposal ? DUTIES : [duty]) this.#stopwatchesOf(each).paused = false;",
       },
     ],
     test: [VARIANTS, "dqbft.md 14, full D-window pausing all timers"],

@@ -80,8 +80,8 @@ export const VIEW_CHANGE_SAFETY_BUGS: readonly PlantedBug[] = plant("single-line
     title: "takes a departure whose checkpoint is below its base's, with an empty list",
     source: "hybster.md 14, checkpoint below the base's with an empty list",
     file: VALIDITY,
-    find: "if (low < base.low || last > low + law.window) return false;",
-    replace: "if (last > low + law.window) return false;",
+    find: "if (low < base.low || last > low + validityRules.window) return false;",
+    replace: "if (last > low + validityRules.window) return false;",
     more: [
       {
         file: VALIDITY,
@@ -132,9 +132,9 @@ export const VIEW_CHANGE_SAFETY_BUGS: readonly PlantedBug[] = plant("single-line
     title: "enters a view on its primary's certificate, whatever the NewView proposes again",
     source: "hybster.md 14, NewView taken on its V certificate",
     file: LINEAGE,
-    find: "return follows(this.#law, newView, bases) ? this.#accept(newView) : this.#refuse(view);",
+    find: "return follows(this.#validityRules, newView, bases) ? this.#accept(newView) : this.#refuse(view);",
     replace:
-      "return follows(this.#law, newView, bases) || view > 0 ? this.#accept(newView) : this.#refuse(view);",
+      "return follows(this.#validityRules, newView, bases) || view > 0 ? this.#accept(newView) : this.#refuse(view);",
     test: [FORGED_VIEW_CHANGES, "a NewView proposes again all that its departures show"],
   },
   "new-view-on-too-few": {
@@ -157,8 +157,8 @@ export const VIEW_CHANGE_SAFETY_BUGS: readonly PlantedBug[] = plant("single-line
     title: "proposes a no-op again at every slot that departures list",
     source: "hybster.md 6.4; S8",
     file: VALIDITY,
-    find: "digests.push(newest.get(seq)?.digest ?? law.noop);",
-    replace: "digests.push(newest.size > 0 ? law.noop : law.noop);",
+    find: "digests.push(newest.get(seq)?.digest ?? validityRules.noop);",
+    replace: "digests.push(newest.size > 0 ? validityRules.noop : validityRules.noop);",
     protocol: "destiny",
   },
   "commit-shortens-list": {

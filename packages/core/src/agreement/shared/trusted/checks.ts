@@ -47,7 +47,7 @@ class CheckCollector {
   readonly #address: InstanceAddress;
   readonly #prepareCheck: PrepareCheck;
   readonly #checks: Check[] = [];
-  readonly #seen = new Set<Proposal | Anchor>();
+  readonly #itemsWithChecks = new Set<Proposal | Anchor>();
 
   constructor(address: InstanceAddress, prepareCheck: PrepareCheck) {
     this.#address = address;
@@ -83,27 +83,27 @@ class CheckCollector {
     if (base === 0 && baseDigest !== FIRST_VIEW_DIGEST) return false;
     if (!this.#addAnchor(message.anchor)) return false;
     this.#addPrepares(prepares);
-    for (const link of [...chain, message.link]) this.#addLink(sender, link);
+    for (const link of [...chain, message.link]) this.#addCounterStepCheck(sender, link);
     return true;
   }
 
-  #addLink(signer: ReplicaId, link: ViewChange["link"]): void {
+  #addCounterStepCheck(signer: ReplicaId, link: ViewChange["link"]): void {
     const claim = departureClaim(this.#address.instance, link, tableOf(this.#address, link.to));
     this.#checks.push({ type: "identity", signer, claim, certificate: link.certificate });
   }
 
   #addPrepares(prepares: readonly Proposal[]): void {
     for (const prepare of prepares) {
-      if (this.#seen.has(prepare)) continue;
-      this.#seen.add(prepare);
+      if (this.#itemsWithChecks.has(prepare)) continue;
+      this.#itemsWithChecks.add(prepare);
       this.#checks.push(this.#prepareCheck(this.#address, prepare));
     }
   }
 
   #addAnchor(anchor: Anchor | null): boolean {
-    if (anchor === null || this.#seen.has(anchor)) return true;
+    if (anchor === null || this.#itemsWithChecks.has(anchor)) return true;
     if (this.#address.lowOf(anchor) === null) return false;
-    this.#seen.add(anchor);
+    this.#itemsWithChecks.add(anchor);
     this.#checks.push(anchorCheck(this.#address.faults, anchor));
     return true;
   }

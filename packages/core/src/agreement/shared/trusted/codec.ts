@@ -24,11 +24,11 @@ import {
  * subsystem can issue certificates again.
  */
 const HEADERS_MAX = 512;
-const KEPT_MAX = 1024;
+const KEPT_NEW_VIEWS_MAX = 1024;
 /** Kinds of commit certificates that establish a view. */
 const COMMITS: readonly MessageKind[] = [MessageKind.Commit, MessageKind.HybsterCertificate];
 
-const STEPS = list(COUNTER_STEP, CHAIN_MAX, 54);
+const COUNTER_STEPS = list(COUNTER_STEP, CHAIN_MAX, 54);
 
 /**
  * Deduplicates the headers or anchors of a message, because the f + 1 ViewChanges of a NewView list mostly
@@ -63,7 +63,7 @@ class PoolWriter<T> {
 
 class PoolReader<T> {
   readonly #items: T[] = [];
-  #named = 0;
+  #referencedCount = 0;
 
   constructor(count: number, read: () => { item: T; key: string }) {
     const keys = new Set<string>();
@@ -76,13 +76,14 @@ class PoolReader<T> {
   }
 
   item(index: number): T {
-    if (index > this.#named || index >= this.#items.length) throw new DecodeError("an item out of order");
-    if (index === this.#named) this.#named += 1;
+    if (index > this.#referencedCount || index >= this.#items.length)
+      throw new DecodeError("an item out of order");
+    if (index === this.#referencedCount) this.#referencedCount += 1;
     return present(this.#items[index], "an index within the pool");
   }
 
   end(): void {
-    if (this.#named !== this.#items.length) throw new DecodeError("an item that nothing names");
+    if (this.#referencedCount !== this.#items.length) throw new DecodeError("an item that nothing names");
   }
 }
 
@@ -108,6 +109,7 @@ class Packer {
   }
 }
 
+/** Reads a message whose headers and anchors are each encoded once, in a pool, and referred to by index. */
 class Unpacker {
   readonly input: Reader;
   readonly hash: Hash;
@@ -152,7 +154,7 @@ function packViewChange(viewChange: ViewChange, packer: Packer): void {
   packer.out.u16(sender).u48(to).u48(base).digest(baseDigest).u48(oLast);
   packer.anchor(viewChange.anchor);
   packer.headers(viewChange.prepares);
-  STEPS.write(viewChange.chain, packer.out);
+  COUNTER_STEPS.write(viewChange.chain, packer.out);
   packer.out.u48(old.view).u48(old.seq).bytes(certificate);
 }
 
@@ -166,7 +168,7 @@ function unpackViewChange(from: Unpacker): ViewChange {
     oLast: input.u48(),
     anchor: from.anchor(),
     prepares: from.headers(),
-    chain: STEPS.read(input, from.hash),
+    chain: COUNTER_STEPS.read(input, from.hash),
     old: { view: input.u48(), seq: input.u48() },
     certificate: input.bytes(LIMITS.certificateBytesMax).slice(),
   };
@@ -234,7 +236,7 @@ function unpackCommit(input: Reader): Certificate | null {
 function packState(state: ViewState, packer: Packer): void {
   packer.out.u48(state.view).u48(state.base).u32(state.kept.length);
   for (const each of state.kept) packKept(each, packer);
-  STEPS.write(state.chain, packer.out);
+  COUNTER_STEPS.write(state.chain, packer.out);
   packer.out.u8(state.own === null ? 0 : 1);
   if (state.own !== null) packViewChange(state.own, packer);
   packer.out.u32(state.opening.length);
@@ -246,14 +248,14 @@ function unpackState(from: Unpacker): ViewState {
   return new ViewState({
     view: input.u48(),
     base: input.u48(),
-    kept: from.list(KEPT_MAX, 80, () => unpackKept(from)),
-    chain: STEPS.read(input, from.hash),
+    kept: from.list(KEPT_NEW_VIEWS_MAX, 80, () => unpackKept(from)),
+    chain: COUNTER_STEPS.read(input, from.hash),
     own: input.flag() ? unpackViewChange(from) : null,
     opening: from.list(REPLICAS_MAX, 80, () => unpackViewChange(from)),
   });
 }
 
-function packed<T extends Message>(
+function packedCodecOf<T extends Message>(
   pack: (message: T, packer: Packer) => void,
   unpack: (from: Unpacker) => T,
 ): MessageCodec {
@@ -290,7 +292,7 @@ export const TRUSTED_MESSAGES: MessageTable = {
   },
   [MessageKind.ViewChange]: {
     name: "ViewChange",
-    ...packed(packViewChange, unpackViewChange),
+    ...packedCodecOf(packViewChange, unpackViewChange),
     roles: ["view-change"],
     leavesFor(message, from) {
       const { sender, to } = message as ViewChange;
@@ -303,7 +305,7 @@ export const TRUSTED_MESSAGES: MessageTable = {
   },
   [MessageKind.NewView]: {
     name: "NewView",
-    ...packed(packNewView, unpackNewView),
+    ...packedCodecOf(packNewView, unpackNewView),
     roles: ["new-view"],
     contains(message, instance) {
       const { viewChanges, prepares, anchor } = message as NewView;
@@ -315,5 +317,5 @@ export const TRUSTED_MESSAGES: MessageTable = {
     ...codecOf(ACK),
     roles: ["view-change"],
   },
-  [MessageKind.ViewState]: { name: "ViewState", ...packed(packState, unpackState), log: "state" },
+  [MessageKind.ViewState]: { name: "ViewState", ...packedCodecOf(packState, unpackState), log: "state" },
 };

@@ -7,8 +7,8 @@ import { noteDecision, type TrustedSlot } from "./slot.ts";
 import type { SlotWindow } from "./slot-window.ts";
 
 /**
- * Reports decided values to the superior (the layer above), and has `CatchUp` fetch what undecided slots lack. A
- * slot's commit certificate and its value may arrive in either order.
+ * Reports decided values to the superior (the layer above), and has `CatchUp` fetch the missing certificates
+ * and values. A slot's commit certificate and its value may arrive in either order.
  */
 export class Decisions<Slot extends TrustedSlot> {
   readonly #context: AgreementContext;

@@ -48,7 +48,7 @@ test("values are asked for a few at a time, the next as soon as one is here", ()
     expect(fetcher.onBodyReceived(digest(seq))).toEqual([header(seq)]);
     expect(asked()).toEqual(seq <= 16 ? ["1 1"] : []);
   }
-  expect(fetcher.any).toBe(false);
+  expect(fetcher.isFetching).toBe(false);
 });
 
 test("who serves is not given up, who does not is", () => {
@@ -62,12 +62,12 @@ test("who serves is not given up, who does not is", () => {
     fetcher.tick();
     fetcher.onBodyReceived(digest(seq));
   }
-  expect(fetcher.any).toBe(true);
+  expect(fetcher.isFetching).toBe(true);
   asked();
   for (let i = 0; i < 6; i += 1) fetcher.tick();
   expect(asked()).toEqual(["1 4", "all 4", "1 4", "all 4", "1 4", "all 4"]);
   fetcher.tick();
-  expect(fetcher.any).toBe(false);
+  expect(fetcher.isFetching).toBe(false);
 });
 
 test("what was not asked for is not wanted, and what is not wanted any more is not asked for", () => {
@@ -89,5 +89,5 @@ test("a NewView is asked for at its source, then at all, and not for ever", () =
   fetcher.onViewReceived(6);
   for (let i = 0; i < 7; i += 1) fetcher.tick();
   expect(asked()).toEqual(["2 view 5", "2 view 5", "all view 5", "all view 5", "all view 5", "all view 5"]);
-  expect(fetcher.any).toBe(false);
+  expect(fetcher.isFetching).toBe(false);
 });

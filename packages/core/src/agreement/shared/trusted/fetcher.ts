@@ -21,14 +21,15 @@ interface MissingValue extends MissingItem {
 
 /** Fetches missing NewViews and values, first from the replica that referred to them and then from all. */
 export class Fetcher {
+  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #self: ReplicaId;
   readonly #triesMax: number;
-  readonly #views = new Map<View, MissingItem>();
-  #bodies = new Map<Digest, MissingValue>();
+  readonly #missingViews = new Map<View, MissingItem>();
+  #missingValues = new Map<Digest, MissingValue>();
   /** The digests of the values that were requested since the last tick. */
   readonly #requestedDigests = new Set<Digest>();
-  /** The missing values listed so far in the current pass. `finishListing` moves them to `#bodies`. */
+  /** The missing values listed so far in the current pass. `finishListing` moves them to `#missingValues`. */
   #listedBodies = new Map<Digest, MissingValue>();
 
   constructor(port: Port, self: ReplicaId, n: number) {
@@ -37,34 +38,35 @@ export class Fetcher {
     this.#triesMax = 2 * n;
   }
 
-  get any(): boolean {
-    const [first] = this.#bodies.values();
-    return this.#views.size > 0 || (first !== undefined && first.tries <= this.#triesMax);
+  get isFetching(): boolean {
+    const [first] = this.#missingValues.values();
+    return this.#missingViews.size > 0 || (first !== undefined && first.tries <= this.#triesMax);
   }
 
   wantsView(view: View): boolean {
-    return this.#views.has(view);
+    return this.#missingViews.has(view);
   }
 
   /** Requests a NewView at the next tick, since it may still arrive unrequested. */
   view(view: View, source: ReplicaId): void {
-    if (this.#views.size < VIEWS_MAX && !this.#views.has(view)) this.#views.set(view, { source, tries: 0 });
+    if (this.#missingViews.size < VIEWS_MAX && !this.#missingViews.has(view))
+      this.#missingViews.set(view, { source, tries: 0 });
   }
 
   /** Requests a NewView immediately, unless it is already wanted. */
   requestViewNow(view: View, source: ReplicaId): void {
-    const known = this.#views.has(view);
+    const known = this.#missingViews.has(view);
     this.view(view, source);
     if (!known) this.#send(source, new FetchNewView(view));
   }
 
   onViewReceived(view: View): void {
-    this.#views.delete(view);
+    this.#missingViews.delete(view);
   }
 
   /** Drops the requests for NewViews up to `upTo`. Any that are still needed will be requested again. */
   forgetViews(upTo: View): void {
-    for (const view of this.#views.keys()) if (view <= upTo) this.#views.delete(view);
+    for (const view of this.#missingViews.keys()) if (view <= upTo) this.#missingViews.delete(view);
   }
 
   /**
@@ -75,26 +77,26 @@ export class Fetcher {
     const { digest } = header;
     const listed = this.#listedBodies.get(digest);
     if (listed !== undefined) return void listed.headers.push(header);
-    const tries = this.#bodies.get(digest)?.tries ?? 0;
+    const tries = this.#missingValues.get(digest)?.tries ?? 0;
     this.#listedBodies.set(digest, { source, tries, headers: [header] });
   }
 
   /** Ends the pass that lists missing values: requests the new ones and forgets those no longer listed. */
   finishListing(): void {
-    this.#bodies = this.#listedBodies;
+    this.#missingValues = this.#listedBodies;
     this.#listedBodies = new Map();
     for (const digest of this.#requestedDigests)
-      if (!this.#bodies.has(digest)) this.#requestedDigests.delete(digest);
+      if (!this.#missingValues.has(digest)) this.#requestedDigests.delete(digest);
     this.#requestFromSources();
   }
 
   /** Returns the headers that were waiting for a received value, and requests the next missing values. */
   onBodyReceived(digest: Digest): readonly Proposal[] {
-    const want = this.#bodies.get(digest);
+    const want = this.#missingValues.get(digest);
     if (want === undefined) return [];
-    this.#bodies.delete(digest);
+    this.#missingValues.delete(digest);
     this.#requestedDigests.delete(digest);
-    for (const other of this.#bodies.values()) other.tries = 0;
+    for (const other of this.#missingValues.values()) other.tries = 0;
     this.#requestFromSources();
     return want.headers;
   }
@@ -104,15 +106,15 @@ export class Fetcher {
    * lied, or no replica has the item any more.
    */
   tick(): void {
-    for (const [view, want] of this.#views) {
+    for (const [view, want] of this.#missingViews) {
       want.tries += 1;
-      if (want.tries > this.#triesMax) this.#views.delete(view);
+      if (want.tries > this.#triesMax) this.#missingViews.delete(view);
       else if (want.tries <= 2) this.#send(want.source, new FetchNewView(view));
       else this.#port.broadcast(new FetchNewView(view));
     }
     this.#requestedDigests.clear();
-    for (const want of this.#bodies.values()) want.tries += 1;
-    const [first] = this.#bodies.values();
+    for (const want of this.#missingValues.values()) want.tries += 1;
+    const [first] = this.#missingValues.values();
     if (first === undefined || first.tries > this.#triesMax) return;
     if (first.tries % 2 === 1) this.#requestFromSources();
     else this.#requestFromAll();
@@ -121,7 +123,7 @@ export class Fetcher {
   #requestFromSources(): void {
     const bySource = new Map<ReplicaId, Digest[]>();
     const busy = new Map<ReplicaId, number>();
-    for (const [digest, { source }] of this.#bodies) {
+    for (const [digest, { source }] of this.#missingValues) {
       const underWay = busy.get(source) ?? 0;
       if (underWay >= UNDER_WAY_MAX) continue;
       busy.set(source, underWay + 1);
@@ -142,7 +144,7 @@ export class Fetcher {
    * only in their logs.
    */
   #requestFromAll(): void {
-    const some = [...this.#bodies].slice(0, UNDER_WAY_MAX);
+    const some = [...this.#missingValues].slice(0, UNDER_WAY_MAX);
     this.#port.broadcast(new FetchBodies(some.map(([digest]) => digest)));
     for (const [, { headers }] of some) {
       for (const { seq } of headers) this.#port.broadcast(new Pull(seq, seq, true));

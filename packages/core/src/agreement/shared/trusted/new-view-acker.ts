@@ -18,7 +18,7 @@ export class NewViewAcker {
    */
   readonly #acks = new Map<View, NewViewAck>();
   /** The NewView whose ack is being certified; null if there is none. */
-  #certifying: NewView | null = null;
+  #newViewBeingAcked: NewView | null = null;
 
   constructor(views: Views) {
     this.#views = views;
@@ -26,17 +26,17 @@ export class NewViewAcker {
 
   /** Starts certifying an ack of a valid NewView, unless the ack exists or another one is being certified. */
   proceed(newView: NewView | null = this.#views.position.base.newView): void {
-    if (this.#certifying !== null || newView === null || this.#acks.has(newView.view)) return;
+    if (this.#newViewBeingAcked !== null || newView === null || this.#acks.has(newView.view)) return;
     if (!this.#views.position.counts) return; // Peers could not verify the ack.
-    this.#certifying = newView;
+    this.#newViewBeingAcked = newView;
     const { port, instance } = this.#views.context;
     port.certify(ACK_TICKET, ackClaim(instance, newView));
   }
 
   /** Returns the certified ack for broadcast, or null if the subsystem refused. */
   complete(result: JobResult): NewViewAck | null {
-    const { view, digest } = present(this.#certifying, "a certified ack must have been requested");
-    this.#certifying = null;
+    const { view, digest } = present(this.#newViewBeingAcked, "a certified ack must have been requested");
+    this.#newViewBeingAcked = null;
     if (result.type !== "certified") return null;
     const { context, position } = this.#views;
     const ack = new NewViewAck({ view, digest, sender: context.self, certificate: result.certificate });

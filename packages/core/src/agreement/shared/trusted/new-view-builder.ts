@@ -29,17 +29,17 @@ export class NewViewBuilder {
 
   /** Starts the NewView if this replica is the target view's primary and has f + 1 usable ViewChanges. */
   proceed(): void {
-    const { position, ordering, departures, newViews, context } = this.#views;
+    const { position, ordering, viewChangeStore, newViews, context } = this.#views;
     const own = this.#viewChangeBuilder.current;
     if (position.active || own === null || position.primary(position.view) !== context.self) return;
-    const others = departures.current.filter(({ sender }) => sender !== context.self);
+    const others = viewChangeStore.current.filter(({ sender }) => sender !== context.self);
     const usable = [own, ...others].filter((each) => this.#isUsable(each));
     if (usable[0] !== own || usable.length < context.faults.oneCorrect) return;
     // If a checkpoint has made this replica's ViewChange outdated, certify a new one. This is done as late as
     // possible, because each new ViewChange adds a counter step, and their number is limited.
-    if (lowIn(position.law, own.anchor) < ordering.low) return this.#viewChangeBuilder.renew();
+    if (lowIn(position.validityRules, own.anchor) < ordering.low) return this.#viewChangeBuilder.renew();
     const chosen = usable.slice(0, context.faults.oneCorrect);
-    if (newViews.hasFewDependencies(chosen)) this.#begin(chosen);
+    if (newViews.hasFewDependencies(chosen)) this.#beginNewView(chosen);
   }
 
   /**
@@ -67,7 +67,7 @@ export class NewViewBuilder {
   }
 
   /** Persists the chosen ViewChanges and all values before the first slot is certified. */
-  #begin(chosen: readonly ViewChange[]): void {
+  #beginNewView(chosen: readonly ViewChange[]): void {
     const opening = this.#openingWith(chosen);
     this.#opening = opening;
     this.#views.adopt(opening.outcome.anchor);
@@ -80,8 +80,8 @@ export class NewViewBuilder {
 
   #openingWith(chosen: readonly ViewChange[]): Opening {
     const { newViews, ordering } = this.#views;
-    const { law, view } = this.#views.position;
-    const outcome = outcomeOf(law, view, chosen, newViews.basesOf(chosen));
+    const { validityRules, view } = this.#views.position;
+    const outcome = outcomeOf(validityRules, view, chosen, newViews.basesOf(chosen));
     return new Opening(chosen, outcome, {
       lookUp: (seq, digest) => ordering.held.lookUp(seq, digest),
       certified: (draft, result) => ordering.phase.certified(draft, result),

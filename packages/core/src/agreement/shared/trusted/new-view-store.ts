@@ -44,9 +44,11 @@ export type Judgement =
  * have acknowledged it or a slot was decided in its view.
  */
 export class NewViewStore {
-  readonly #law: ValidityRules;
+  readonly #validityRules: ValidityRules;
+  /** The number f + 1: so many replicas include at least one correct replica. */
   readonly #oneCorrect: number;
   readonly #validNewViews = new Map<View, ValidNewView>();
+  /** The received NewViews that are not validated yet, by view, each with the peer that sent it. */
   readonly #candidates = new Map<View, { readonly newView: NewView; readonly from: ReplicaId }>();
   readonly #acks = new Map<ReplicaId, NewViewAck[]>();
   /** Cache of ViewChanges found valid. The verdict is final, because their bases do not change. */
@@ -54,8 +56,8 @@ export class NewViewStore {
   /** The commit certificate with the highest view seen so far. */
   #highestCommit: Certificate | null = null;
 
-  constructor(law: ValidityRules, oneCorrect: number) {
-    this.#law = law;
+  constructor(validityRules: ValidityRules, oneCorrect: number) {
+    this.#validityRules = validityRules;
     this.#oneCorrect = oneCorrect;
   }
 
@@ -131,16 +133,18 @@ export class NewViewStore {
       if (!("valid" in judgement && judgement.valid)) return this.#refuse(view);
     }
     if (this.hasFewDependencies(newView.viewChanges)) {
-      return follows(this.#law, newView, bases) ? this.#accept(newView) : this.#refuse(view);
+      return follows(this.#validityRules, newView, bases) ? this.#accept(newView) : this.#refuse(view);
     }
-    return follows(this.#law, newView, bases) ? { valid: true, unestablished: newView } : this.#refuse(view);
+    return follows(this.#validityRules, newView, bases)
+      ? { valid: true, unestablished: newView }
+      : this.#refuse(view);
   }
 
   judgeViewChange(viewChange: ViewChange): Judgement {
     const base = this.base(viewChange.base);
     if (base === null) return { missing: viewChange.base };
     if (this.#validViewChanges.has(viewChange)) return { valid: true };
-    const valid = isValidViewChange(this.#law, viewChange, base);
+    const valid = isValidViewChange(this.#validityRules, viewChange, base);
     if (valid) this.#validViewChanges.add(viewChange);
     return { valid };
   }
@@ -162,7 +166,7 @@ export class NewViewStore {
   /** Adds a NewView that is known to be valid, such as this replica's own or one from its log. */
   restore({ newView, acks, commit }: KeptNewView): void {
     this.#candidates.delete(newView.view);
-    const base = baseOf(this.#law, newView);
+    const base = baseOf(this.#validityRules, newView);
     this.#validNewViews.set(newView.view, { base, newView, commit });
     for (const ack of acks) this.onAck(ack);
   }

@@ -29,35 +29,37 @@ export class Opening {
    */
   readonly proposals: Proposal[];
   readonly #source: OpeningSource;
-  #certified = 0;
-  #answers = 0;
+  #certifiedCount = 0;
+  #signerAnswerCount = 0;
 
   constructor(viewChanges: readonly ViewChange[], outcome: ViewStart, source: OpeningSource) {
     this.viewChanges = viewChanges;
     this.outcome = outcome;
     this.#source = source;
-    this.proposals = outcome.digests.map((digest, index) => this.#draft(digest, outcome.low + 1 + index));
+    this.proposals = outcome.digests.map((digest, index) =>
+      this.#draftProposal(digest, outcome.low + 1 + index),
+    );
   }
 
   /** Whether all re-proposals are certified. */
   get ready(): boolean {
-    return this.#certified === this.proposals.length;
+    return this.#certifiedCount === this.proposals.length;
   }
 
   /** Whether the subsystem has answered for all re-proposals and refused at least one. */
   get failed(): boolean {
-    return this.#answers === this.proposals.length && !this.ready;
+    return this.#signerAnswerCount === this.proposals.length && !this.ready;
   }
 
   /** Records the trusted subsystem's answer for the next re-proposal. The answers arrive in slot order. */
   onAnswer(result: JobResult): void {
-    const draft = this.proposals[this.#answers];
+    const draft = this.proposals[this.#signerAnswerCount];
     invariant(draft !== undefined, "the signer must answer once for each proposal");
     if (result.type === "certified") {
-      this.proposals[this.#answers] = this.#source.certified(draft, result);
-      this.#certified += 1;
+      this.proposals[this.#signerAnswerCount] = this.#source.certified(draft, result);
+      this.#certifiedCount += 1;
     }
-    this.#answers += 1;
+    this.#signerAnswerCount += 1;
   }
 
   /** The NewView, not yet certified. */
@@ -69,7 +71,7 @@ export class Opening {
     return NewView.of({ view, viewChanges, anchor, prepares, count, certificate: NOTHING }, hash);
   }
 
-  #draft(digest: Digest, seq: SequenceNumber): Proposal {
+  #draftProposal(digest: Digest, seq: SequenceNumber): Proposal {
     const { view, extension } = this.outcome.standing;
     return new Proposal({
       kind: MessageKind.Prepare,

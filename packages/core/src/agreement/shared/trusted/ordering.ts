@@ -53,7 +53,7 @@ export class Ordering<Slot extends TrustedSlot> {
   readonly held: HeldProposals;
   readonly #events: OrderingEvents;
   /** The last slot that this replica proposed as primary. */
-  #proposed: SequenceNumber = 0;
+  #lastProposedSlot: SequenceNumber = 0;
 
   constructor(context: AgreementContext, position: ViewPosition, phase: Phase<Slot>, events: OrderingEvents) {
     this.context = context;
@@ -82,7 +82,7 @@ export class Ordering<Slot extends TrustedSlot> {
    * learn of a checkpoint beyond its own last proposal.
    */
   get nextSlot(): SequenceNumber {
-    return Math.max(this.#proposed, this.position.stable) + 1;
+    return Math.max(this.#lastProposedSlot, this.position.stable) + 1;
   }
 
   get mayPropose(): boolean {
@@ -101,7 +101,7 @@ export class Ordering<Slot extends TrustedSlot> {
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
     invariant(this.mayPropose, "only the primary proposes, inside its window");
     const seq = this.nextSlot;
-    this.#proposed = seq;
+    this.#lastProposedSlot = seq;
     const slot = this.slots.obtain(seq);
     const { extension } = this.position.base.standing;
     const draft = { kind: MessageKind.Prepare, view: this.view, seq, digest: value.digest, extension };
@@ -114,7 +114,7 @@ export class Ordering<Slot extends TrustedSlot> {
   complete(ticket: Ticket, result: JobResult): void {
     const slot = this.slots.find(slotOf(ticket));
     if (result.type === "combined") {
-      if (slot !== undefined) this.#adopt(this.phase.onCombined?.(slot, result) ?? null);
+      if (slot !== undefined) this.#adoptCommit(this.phase.onCombined?.(slot, result) ?? null);
       return;
     }
     const signed = this.voting.complete(slot, result);
@@ -126,7 +126,7 @@ export class Ordering<Slot extends TrustedSlot> {
   /** Raises the low watermark. Slots up to `low` were executed here or are covered by a transferred state. */
   advanceTo(low: SequenceNumber): void {
     if (low <= this.slots.low) return;
-    this.#proposed = Math.max(this.#proposed, low);
+    this.#lastProposedSlot = Math.max(this.#lastProposedSlot, low);
     this.decisions.advance(low);
     this.voting.advance();
   }
@@ -175,7 +175,7 @@ export class Ordering<Slot extends TrustedSlot> {
     if (this.position.active) this.context.superior.proposed(proposal);
     this.voting.advance();
     this.decisions.deliver(slot);
-    this.#conclude(slot);
+    this.#tryToCommit(slot);
   }
 
   /**
@@ -192,7 +192,7 @@ export class Ordering<Slot extends TrustedSlot> {
     if (relayed && this.context.superior.judge(proposal) === Verdict.Fault) return;
     if (wanted || proposal.view >= (slot.later?.view ?? 0)) slot.later = proposal;
     this.decisions.deliver(slot);
-    this.#conclude(slot);
+    this.#tryToCommit(slot);
   }
 
   /** Keeps a Prepare of an earlier view only for its value, in case that value was decided. */
@@ -202,7 +202,7 @@ export class Ordering<Slot extends TrustedSlot> {
     if (slot.delivered || needless) return;
     slot.earlier = proposal;
     this.decisions.deliver(slot);
-    this.#conclude(slot);
+    this.#tryToCommit(slot);
   }
 
   #onKnownProposal(from: ReplicaId, slot: Slot, known: Proposal, proposal: Proposal): void {
@@ -210,7 +210,7 @@ export class Ordering<Slot extends TrustedSlot> {
     if (known.value === null) slot.proposal = proposal;
     this.phase.onProposal(from, slot, proposal);
     this.decisions.deliver(slot);
-    this.#conclude(slot);
+    this.#tryToCommit(slot);
   }
 
   /**
@@ -229,12 +229,12 @@ export class Ordering<Slot extends TrustedSlot> {
     const { proposal } = slot;
     invariant(proposal !== null, "a certified slot must have a proposal");
     this.phase.onSigned(slot, result);
-    if (this.#isPrimary) this.#publish(slot, proposal, result);
+    if (this.#isPrimary) this.#publishProposal(slot, proposal, result);
     else this.phase.sendVote(slot);
-    this.#conclude(slot);
+    this.#tryToCommit(slot);
   }
 
-  #publish(slot: Slot, draft: Proposal, result: Certified): void {
+  #publishProposal(slot: Slot, draft: Proposal, result: Certified): void {
     const fresh = draft.certificate.length === 0;
     const evidence = this.context.superior.evidence?.(draft) ?? draft.evidence;
     const proposal = this.phase.certified(new Proposal({ ...draft, evidence }), result);
@@ -261,15 +261,15 @@ export class Ordering<Slot extends TrustedSlot> {
     phase.onVote(from, slot, vote);
     // The voter has a Prepare that this replica lacks. The vote may be the only sign that the Prepare was lost.
     if (phase.lacksPrepare(slot, view)) this.catchUp.pursue(seq);
-    this.#conclude(slot);
+    this.#tryToCommit(slot);
   }
 
-  #conclude(slot: Slot): void {
-    this.#adopt(this.phase.conclude(slot));
+  #tryToCommit(slot: Slot): void {
+    this.#adoptCommit(this.phase.conclude(slot));
   }
 
   /** Handles a commit certificate that the phase has built, if any, like one from a peer. */
-  #adopt(commit: Certificate | null): void {
+  #adoptCommit(commit: Certificate | null): void {
     if (commit !== null) this.onCommit(this.context.self, commit);
   }
 
@@ -301,7 +301,7 @@ export class Ordering<Slot extends TrustedSlot> {
     const { base, stable } = this.position;
     const headers = base.newView?.prepares ?? [];
     this.voting.rebase(own.at(-1)?.seq ?? 0);
-    this.#proposed = Math.max(base.standing.maximum, this.low, stable);
+    this.#lastProposedSlot = Math.max(base.standing.maximum, this.low, stable);
     this.window.known = Math.max(this.window.decided, Math.min(base.standing.maximum, this.slots.high));
     for (let seq = this.low + 1; seq <= this.slots.high; seq += 1) {
       const index = seq - base.low - 1;
@@ -337,7 +337,7 @@ export class Ordering<Slot extends TrustedSlot> {
 
   startFrom(low: SequenceNumber, executed: SequenceNumber): void {
     this.window.startFrom(low, executed);
-    this.#proposed = low;
+    this.#lastProposedSlot = low;
   }
 
   /**
@@ -346,11 +346,11 @@ export class Ordering<Slot extends TrustedSlot> {
    */
   resume(): void {
     const { stable, base } = this.position;
-    this.#proposed = Math.max(this.#proposed, base.standing.maximum, stable, this.low);
+    this.#lastProposedSlot = Math.max(this.#lastProposedSlot, base.standing.maximum, stable, this.low);
     for (let seq = this.low + 1; seq <= this.window.last; seq += 1) {
       const slot = this.slots.find(seq);
       if (slot === undefined) continue;
-      if (slot.proposal !== null) this.#proposed = Math.max(this.#proposed, seq);
+      if (slot.proposal !== null) this.#lastProposedSlot = Math.max(this.#lastProposedSlot, seq);
       this.decisions.deliver(slot);
     }
     this.voting.resume();

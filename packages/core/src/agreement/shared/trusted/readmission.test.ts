@@ -34,7 +34,7 @@ function addressOf(members: Partial<Members> = {}): InstanceAddress {
   return { instance: 0, home: 0, faults, members: all, lowOf: () => 0, probation: () => 0, hash };
 }
 
-const law: ValidityRules = {
+const validityRules: ValidityRules = {
   ...{ lowOf: () => 0, probation: () => 0, window: 16, noop: hash(none) },
   oldestBase: (sender, to) => (sender === ADMITTED && to >= first ? first : 0),
 };
@@ -49,21 +49,21 @@ function opening(view: View, ...viewChanges: readonly ViewChange[]): NewView {
 }
 
 test("a subsystem may not vote before it is admitted, nor then in what was before", () => {
-  const stranger = new ViewPosition(addressOf({ ownSince: Number.POSITIVE_INFINITY }), law);
+  const stranger = new ViewPosition(addressOf({ ownSince: Number.POSITIVE_INFINITY }), validityRules);
   expect([stranger.counts, stranger.cannotSign]).toEqual([false, true]);
-  const position = new ViewPosition(addressOf({ ownSince: 1 }), law);
+  const position = new ViewPosition(addressOf({ ownSince: 1 }), validityRules);
   expect([position.counts, position.cannotSign]).toEqual([false, true]);
-  position.base = baseOf(law, opening(first));
+  position.base = baseOf(validityRules, opening(first));
   expect([position.counts, position.cannotSign]).toEqual([true, false]);
 });
 
 test("an identity departs on no base that is older than its admission", () => {
-  expect(isValidViewChange(law, leaving(1, first), FIRST_BASE)).toBe(true);
-  expect(isValidViewChange(law, leaving(ADMITTED, first), FIRST_BASE)).toBe(false);
-  expect(isValidViewChange(law, leaving(ADMITTED, 1), FIRST_BASE)).toBe(true);
+  expect(isValidViewChange(validityRules, leaving(1, first), FIRST_BASE)).toBe(true);
+  expect(isValidViewChange(validityRules, leaving(ADMITTED, first), FIRST_BASE)).toBe(false);
+  expect(isValidViewChange(validityRules, leaving(ADMITTED, 1), FIRST_BASE)).toBe(true);
   const newView = opening(first, leaving(0, first), leaving(1, first));
   const later = leaving(ADMITTED, first + 1, first, newView.digest);
-  expect(isValidViewChange(law, later, baseOf(law, newView))).toBe(true);
+  expect(isValidViewChange(validityRules, later, baseOf(validityRules, newView))).toBe(true);
 });
 
 test("a configuration is opened by f + 1 that have left the one before, no fewer", () => {

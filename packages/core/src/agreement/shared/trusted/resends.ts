@@ -18,7 +18,7 @@ export class Resends {
   }
 
   /** Returns true if `timer` is the retransmission timer. The caller must then retransmit. */
-  expire(timer: TimerId): boolean {
+  onTimer(timer: TimerId): boolean {
     if (timer !== RESEND_TIMER) return false;
     this.#isTimerSet = false;
     this.#attempts += 1;

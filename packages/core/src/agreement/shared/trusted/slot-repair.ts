@@ -14,6 +14,7 @@ export class SlotRepair<Slot extends TrustedSlot> implements CatchUpRules<Slot> 
     this.#phase = phase;
   }
 
+  /** Answers a peer's Pull for one slot, as the protocol's phase does. */
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
     return this.#phase.answer(to, slot, values);
   }

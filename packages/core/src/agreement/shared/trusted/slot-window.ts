@@ -4,7 +4,10 @@ import { type Certificate, Proposal } from "../../../wire/messages.ts";
 import type { Progress } from "../catch-up.ts";
 import type { TrustedSlot } from "./slot.ts";
 
-/** The slots between an instance's watermarks, and how far the slots are known and decided. Has no effects. */
+/**
+ * The slots between an instance's watermarks, and how far the slots are known and decided. Sends and logs
+ * nothing.
+ */
 export class SlotWindow<Slot extends TrustedSlot> implements Progress<Slot> {
   readonly slots: SlotRing<Slot>;
   /** Every slot up to this one is decided and delivered here. */

@@ -46,8 +46,14 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     this.#context = context;
     const oldestBase = (sender: ReplicaId, to: View): View =>
       firstViewOf(members.since(sender, configurationOf(to, faults.n)), faults.n);
-    const law = { lowOf, probation, oldestBase, window: parameters.window, noop: noop(hash).digest };
-    this.#position = new ViewPosition(context, law);
+    const validityRules = {
+      lowOf,
+      probation,
+      oldestBase,
+      window: parameters.window,
+      noop: noop(hash).digest,
+    };
+    this.#position = new ViewPosition(context, validityRules);
     this.#ordering = new Ordering(context, this.#position, phaseOf(context, this.#position), this);
     this.#bodies = new Bodies(context.port, this.#ordering.slots);
   }
@@ -159,11 +165,13 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     this.#changer?.pump();
   }
 
+  /** Called when one of the instance's timers has expired. */
   expire(timer: TimerId): void {
-    this.#ordering.catchUp.expire(timer);
-    this.#changer?.expire(timer);
+    this.#ordering.catchUp.onTimer(timer);
+    this.#changer?.onTimer(timer);
   }
 
+  /** Called with the result of a signing job of this instance. */
   complete(ticket: Ticket, result: JobResult): void {
     if (this.#changer?.takes(ticket, result) === true) this.#changer.complete(ticket, result);
     else this.#ordering.complete(ticket, result);

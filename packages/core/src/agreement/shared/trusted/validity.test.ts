@@ -23,7 +23,7 @@ const hash: Hash = (bytes) => createHash("sha256").update(bytes).digest("binary"
 const digest = (name: string): string => hash(new TextEncoder().encode(name));
 const NOTHING = new Uint8Array(0);
 const WINDOW = 16;
-const law: ValidityRules = {
+const validityRules: ValidityRules = {
   oldestBase: () => 0,
   lowOf: (anchor) => anchor.seq,
   probation: (count) => 4 * count,
@@ -80,7 +80,7 @@ const opened = NewView.of(
   },
   hash,
 );
-const base = baseOf(law, opened);
+const base = baseOf(validityRules, opened);
 /** What a correct replica sends that certified up to slot 6 in view 2 and leaves for view 3, changed. */
 const leavingTwo = (changed: Partial<Fields>): ViewChange =>
   leaving({
@@ -128,7 +128,7 @@ describe("a ViewChange from view 0 (hybster.md 6.2)", () => {
     ["has a step to its own base", false, { chain: [link(0, 0, 0)], old: { view: 0, seq: 0 } }],
   ];
   test.each(cases)("that %s: %s", (_says, valid, changed) => {
-    expect(isValidViewChange(law, leaving(changed), FIRST_BASE)).toBe(valid);
+    expect(isValidViewChange(validityRules, leaving(changed), FIRST_BASE)).toBe(valid);
   });
 });
 
@@ -172,13 +172,13 @@ describe("a ViewChange from a later view", () => {
     ["hides acts behind the first step", false, before({ old: { view: 2, seq: 6 } })],
   ];
   test.each(cases)("that %s: %s", (_says, valid, changed) => {
-    expect(isValidViewChange(law, leavingTwo(changed), base)).toBe(valid);
+    expect(isValidViewChange(validityRules, leavingTwo(changed), base)).toBe(valid);
   });
 
   test("is judged by the base that it names alone", () => {
-    expect(isValidViewChange(law, leavingTwo({}), FIRST_BASE)).toBe(false);
+    expect(isValidViewChange(validityRules, leavingTwo({}), FIRST_BASE)).toBe(false);
     const stale = NewView.of({ ...opened, prepares: prepares(2, 3, 4) }, hash);
-    expect(isValidViewChange(law, leavingTwo({}), baseOf(law, stale))).toBe(false);
+    expect(isValidViewChange(validityRules, leavingTwo({}), baseOf(validityRules, stale))).toBe(false);
   });
 });
 
@@ -229,7 +229,7 @@ describe("a replica that does as it should, and one that hides something", () =>
   test("is valid, always", () => {
     fc.assert(
       fc.property(history, (past) => {
-        expect(isValidViewChange(law, honest(past).viewChange, FIRST_BASE)).toBe(true);
+        expect(isValidViewChange(validityRules, honest(past).viewChange, FIRST_BASE)).toBe(true);
       }),
     );
   });
@@ -253,7 +253,7 @@ describe("a replica that does as it should, and one that hides something", () =>
           hash,
         );
         // Dropping the only step that shows an act of view 0 is seen by the next one, which starts above it.
-        expect(isValidViewChange(law, lying, FIRST_BASE)).toBe(false);
+        expect(isValidViewChange(validityRules, lying, FIRST_BASE)).toBe(false);
       }),
     );
   });
@@ -266,11 +266,11 @@ describe("what a new primary must open its view with (hybster.md 6.4)", () => {
   ]);
 
   test("of every slot the Prepare of the highest view, the newest checkpoint, no-ops in holes", () => {
-    const outcome = outcomeOf(law, 4, [leaving({ to: 4 }), leavingTwo({ to: 4 })], bases);
+    const outcome = outcomeOf(validityRules, 4, [leaving({ to: 4 }), leavingTwo({ to: 4 })], bases);
     expect(outcome.low).toBe(2);
     expect(outcome.digests).toEqual([3, 4, 5, 6].map((seq) => digest(`2/${seq}`)));
     const high = leaving({ to: 4, anchor: anchorAt(1), oLast: 9, prepares: prepares(0, 8, 9) });
-    expect(outcomeOf(law, 4, [leavingTwo({ to: 4 }), high], bases).digests.slice(4)).toEqual([
+    expect(outcomeOf(validityRules, 4, [leavingTwo({ to: 4 }), high], bases).digests.slice(4)).toEqual([
       digest("noop"),
       digest("0/8"),
       digest("0/9"),
@@ -279,7 +279,7 @@ describe("what a new primary must open its view with (hybster.md 6.4)", () => {
 
   test("a checkpoint above all leaves nothing to propose", () => {
     const outcome = outcomeOf(
-      law,
+      validityRules,
       4,
       [leaving({ to: 4 }), leaving({ anchor: anchorAt(9), prepares: [] })],
       bases,
@@ -293,22 +293,22 @@ describe("what a new primary must open its view with (hybster.md 6.4)", () => {
 
   test("view changes add up along the bases, and fade with the slots after probation (dqbft.md 4.2)", () => {
     const counted = (maximum: number, count: number, reached: number): number => {
-      const standing = { view: 2, maximum, count, extension: maximum + law.probation(count) };
+      const standing = { view: 2, maximum, count, extension: maximum + validityRules.probation(count) };
       const known = new Map<View, Base>([[2, { newView: opened, standing, low: 0 }]]);
       const seen = leavingTwo({ to: 4, anchor: anchorAt(reached), prepares: [] });
-      return outcomeOf(law, 4, [seen], known).standing.count;
+      return outcomeOf(validityRules, 4, [seen], known).standing.count;
     };
     expect(counted(10, 2, 10)).toBe(3); // Nothing done since.
     expect(counted(10, 2, 18)).toBe(3); // Only its probation of 8.
     expect(counted(10, 2, 26)).toBe(2); // As much again.
     expect(counted(10, 2, 34)).toBe(1);
     expect(counted(10, 2, 500)).toBe(1);
-    const whole = outcomeOf(law, 4, [leaving({ to: 4 }), leavingTwo({ to: 4 })], bases);
+    const whole = outcomeOf(validityRules, 4, [leaving({ to: 4 }), leavingTwo({ to: 4 })], bases);
     expect(whole.standing.count).toBe(2); // The highest base counts, not what one of them says.
   });
 
   test("without probation view changes are counted all the same", () => {
-    const none = { ...law, probation: () => 0 };
+    const none = { ...validityRules, probation: () => 0 };
     const known = new Map<View, Base>([[2, baseOf(none, opened)]]);
     expect(outcomeOf(none, 4, [leavingTwo({ to: 4 })], known).standing).toEqual({
       view: 4,
@@ -319,7 +319,7 @@ describe("what a new primary must open its view with (hybster.md 6.4)", () => {
   });
 
   const viewChanges = [leaving({ to: 4 }), leavingTwo({ to: 4 })];
-  const outcome = outcomeOf(law, 4, viewChanges, bases);
+  const outcome = outcomeOf(validityRules, 4, viewChanges, bases);
   const again = outcome.digests.map((_, i) => prepare(4, 3 + i, `2/${3 + i}`, outcome.standing.extension));
   const right = {
     view: 4,
@@ -344,6 +344,6 @@ describe("what a new primary must open its view with (hybster.md 6.4)", () => {
     ["shortens probation", false, { prepares: again.map(({ seq }) => prepare(4, seq, `2/${seq}`, 0)) }],
   ];
   test.each(cases)("a NewView that %s: %s", (_says, valid, changed) => {
-    expect(follows(law, NewView.of({ ...right, ...changed }, hash), bases)).toBe(valid);
+    expect(follows(validityRules, NewView.of({ ...right, ...changed }, hash), bases)).toBe(valid);
   });
 });

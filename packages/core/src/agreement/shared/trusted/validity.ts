@@ -44,16 +44,18 @@ export interface ViewStart {
 /**
  * The last slot that an anchor covers, or 0 without one. The message checks have already verified the anchor.
  */
-export function lowIn(law: Pick<ValidityRules, "lowOf">, anchor: Anchor | null): SequenceNumber {
-  return anchor === null ? 0 : present(law.lowOf(anchor), "a verified anchor must have a valid page");
+export function lowIn(validityRules: Pick<ValidityRules, "lowOf">, anchor: Anchor | null): SequenceNumber {
+  return anchor === null
+    ? 0
+    : present(validityRules.lowOf(anchor), "a verified anchor must have a valid page");
 }
 
 /** Reads a base from a NewView without validating it. {@link follows} does the validation. */
-export function baseOf(law: ValidityRules, newView: NewView): Base {
-  const low = lowIn(law, newView.anchor);
+export function baseOf(validityRules: ValidityRules, newView: NewView): Base {
+  const low = lowIn(validityRules, newView.anchor);
   const { view, count } = newView;
   const maximum = Math.max(low, newView.prepares.at(-1)?.seq ?? 0);
-  const standing = { view, maximum, count, extension: maximum + law.probation(count) };
+  const standing = { view, maximum, count, extension: maximum + validityRules.probation(count) };
   return { newView, standing, low };
 }
 
@@ -62,17 +64,17 @@ export function baseOf(law: ValidityRules, newView: NewView): Base {
  * on `base`, the valid NewView that the message names, so all correct replicas agree. A faulty replica cannot
  * produce a valid ViewChange if it skipped values of its trusted counter or omits a Prepare that it signed.
  */
-export function isValidViewChange(law: ValidityRules, viewChange: ViewChange, base: Base): boolean {
+export function isValidViewChange(validityRules: ValidityRules, viewChange: ViewChange, base: Base): boolean {
   const { oLast, prepares } = viewChange;
   if (viewChange.base !== base.standing.view) return false;
   // The sender cannot show what its former identity signed before the admission (hybster.md 10.1).
-  if (viewChange.base < law.oldestBase(viewChange.sender, viewChange.to)) return false;
+  if (viewChange.base < validityRules.oldestBase(viewChange.sender, viewChange.to)) return false;
   if (viewChange.baseDigest !== (base.newView?.digest ?? FIRST_VIEW_DIGEST)) return false;
   if (!isContiguous([...viewChange.chain, viewChange.link], viewChange)) return false;
-  const low = lowIn(law, viewChange.anchor);
+  const low = lowIn(validityRules, viewChange.anchor);
   const last = Math.max(oLast, base.standing.maximum);
   // A checkpoint older than the base's would hide slots that the base's checkpoint covers (hybster.md 6.2).
-  if (low < base.low || last > low + law.window) return false;
+  if (low < base.low || last > low + validityRules.window) return false;
   if (prepares.length !== Math.max(0, last - low)) return false;
   if (prepares.length > 0 && prepares[0]?.seq !== low + 1) return false;
   return prepares.every((prepare) => prepare.seq > base.standing.maximum || isFromBase(prepare, base));
@@ -105,21 +107,22 @@ function equal(a: CounterValue, b: CounterValue): boolean {
 
 /** Computes the content of the NewView for `view` from valid ViewChanges and their bases (hybster.md 6.4). */
 export function outcomeOf(
-  law: ValidityRules,
+  validityRules: ValidityRules,
   view: View,
   viewChanges: readonly ViewChange[],
   bases: ReadonlyMap<View, Base>,
 ): ViewStart {
   const anchor = newestAnchor(viewChanges);
-  const low = lowIn(law, anchor);
+  const low = lowIn(validityRules, anchor);
   const newest = newestPrepares(viewChanges);
   const highest = Math.max(low, ...newest.keys());
   const digests: Digest[] = [];
-  for (let seq = low + 1; seq <= highest; seq += 1) digests.push(newest.get(seq)?.digest ?? law.noop);
+  for (let seq = low + 1; seq <= highest; seq += 1)
+    digests.push(newest.get(seq)?.digest ?? validityRules.noop);
   const highestBase = Math.max(...viewChanges.map(({ base }) => base));
   const { standing } = present(bases.get(highestBase), "a valid ViewChange must have a known base");
   const count = 1 + faded(standing, highest);
-  const extension = highest + law.probation(count);
+  const extension = highest + validityRules.probation(count);
   return { anchor, low, digests, standing: { view, maximum: highest, count, extension } };
 }
 
@@ -133,8 +136,12 @@ function newestPrepares(viewChanges: readonly ViewChange[]): ReadonlyMap<Sequenc
 }
 
 /** Whether a NewView matches the result recomputed from its ViewChanges, which must all be valid. */
-export function follows(law: ValidityRules, newView: NewView, bases: ReadonlyMap<View, Base>): boolean {
-  const outcome = outcomeOf(law, newView.view, newView.viewChanges, bases);
+export function follows(
+  validityRules: ValidityRules,
+  newView: NewView,
+  bases: ReadonlyMap<View, Base>,
+): boolean {
+  const outcome = outcomeOf(validityRules, newView.view, newView.viewChanges, bases);
   const { anchor, prepares, count } = newView;
   const sameAnchor = anchor?.seq === outcome.anchor?.seq && anchor?.proof.root === outcome.anchor?.proof.root;
   if (!sameAnchor || count !== outcome.standing.count) return false;

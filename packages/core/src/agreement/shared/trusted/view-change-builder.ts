@@ -24,7 +24,7 @@ export class ViewChangeBuilder {
   #isOutdated = false;
   /** The view for which the trusted subsystem refused to certify a ViewChange; 0 if there is none. */
   #refusedView: View = 0;
-  #certifying = false;
+  #isCertifying = false;
 
   constructor(views: Views) {
     this.#views = views;
@@ -41,7 +41,7 @@ export class ViewChangeBuilder {
 
   /** Whether a ViewChange is being certified. */
   get busy(): boolean {
-    return this.#certifying;
+    return this.#isCertifying;
   }
 
   /** The certified ViewChange for the target view and the present base, or null if there is none yet. */
@@ -65,7 +65,7 @@ export class ViewChangeBuilder {
       position.active ||
       !position.counts ||
       ordering.voting.busy ||
-      this.#certifying ||
+      this.#isCertifying ||
       this.current !== null
     )
       return;
@@ -73,11 +73,11 @@ export class ViewChangeBuilder {
     // A draft recovered from the log may already be certified, so it is reused unchanged (hybster.md 10.2).
     const isDraft = this.#ownChange !== null && this.#ownChange.certificate.length === 0;
     if (!isDraft) {
-      this.#ownChange = this.#draft();
+      this.#ownChange = this.#draftViewChange();
       this.#isOutdated = false;
       this.#views.save();
     }
-    this.#certifying = true;
+    this.#isCertifying = true;
     const { to, digest } = present(this.#ownChange, "a ViewChange must be drafted before it is certified");
     const { context } = this.#views;
     const claim = departureClaim(context.instance, { to, digest, old: null }, tableOf(context, to));
@@ -85,7 +85,7 @@ export class ViewChangeBuilder {
   }
 
   /** Drafts a ViewChange that lists the base view's Prepares above the stable checkpoint. */
-  #draft(): ViewChange {
+  #draftViewChange(): ViewChange {
     const { context, ordering } = this.#views;
     const { base, anchor, stable, view } = this.#views.position;
     const oLast = this.#lastInBase();
@@ -119,7 +119,7 @@ export class ViewChangeBuilder {
    * this view and the replica has lost data.
    */
   complete(result: JobResult): boolean {
-    this.#certifying = false;
+    this.#isCertifying = false;
     const draft = present(this.#ownChange, "a certified ViewChange must have a draft");
     if (result.type !== "certified") {
       this.#refusedView = draft.to;
@@ -131,13 +131,13 @@ export class ViewChangeBuilder {
       result.certificate,
     );
     this.#chain.push(own.link);
-    const { position, departures, context } = this.#views;
+    const { position, viewChangeStore, context } = this.#views;
     // The ViewChange is void if the counter had certified later slots in the base view than its `oLast` (last
     // certified slot) says. The next ViewChange will carry the correct slot (hybster.md 10.2).
     const isVoid = own.base === position.baseView && own.oLast !== this.#lastInBase();
     this.#ownChange = isVoid ? null : own;
     if (isVoid) return true;
-    departures.add(own);
+    viewChangeStore.add(own);
     if (own.to === position.view) context.port.broadcast(own);
     return true;
   }
@@ -152,6 +152,6 @@ export class ViewChangeBuilder {
   recover({ own, chain }: ViewState): void {
     this.#ownChange = own;
     this.#chain = [...chain];
-    if (own !== null && own.certificate.length > 0) this.#views.departures.add(own);
+    if (own !== null && own.certificate.length > 0) this.#views.viewChangeStore.add(own);
   }
 }

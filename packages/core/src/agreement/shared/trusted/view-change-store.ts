@@ -6,10 +6,11 @@ import type { ViewChange } from "./messages.ts";
  * is changing (dqbft.md 5).
  */
 export class ViewChangeStore {
+  /** The number f + 1: so many replicas include at least one correct replica. */
   readonly #oneCorrect: number;
-  readonly #newest = new Map<ReplicaId, ViewChange>();
-  readonly #current = new Map<ReplicaId, ViewChange>();
-  #target: View = 0;
+  readonly #newestBySender = new Map<ReplicaId, ViewChange>();
+  readonly #forTargetBySender = new Map<ReplicaId, ViewChange>();
+  #targetView: View = 0;
 
   constructor(oneCorrect: number) {
     this.#oneCorrect = oneCorrect;
@@ -21,33 +22,34 @@ export class ViewChangeStore {
    */
   add(viewChange: ViewChange): void {
     const { sender, to, base } = viewChange;
-    const newest = this.#newest.get(sender);
+    const newest = this.#newestBySender.get(sender);
     if (newest === undefined || to > newest.to || (to === newest.to && base >= newest.base)) {
-      this.#newest.set(sender, viewChange);
+      this.#newestBySender.set(sender, viewChange);
     }
-    const current = this.#current.get(sender);
-    if (to === this.#target && base >= (current?.base ?? 0)) this.#current.set(sender, viewChange);
+    const current = this.#forTargetBySender.get(sender);
+    if (to === this.#targetView && base >= (current?.base ?? 0))
+      this.#forTargetBySender.set(sender, viewChange);
   }
 
   /** Sets the view to which this replica is changing. */
   target(view: View): void {
-    this.#target = view;
-    this.#current.clear();
-    for (const viewChange of this.#newest.values()) this.add(viewChange);
+    this.#targetView = view;
+    this.#forTargetBySender.clear();
+    for (const viewChange of this.#newestBySender.values()) this.add(viewChange);
   }
 
   /** The ViewChanges for the target view, sorted by sender. */
   get current(): readonly ViewChange[] {
-    return [...this.#current.values()].sort((a, b) => a.sender - b.sender);
+    return [...this.#forTargetBySender.values()].sort((a, b) => a.sender - b.sender);
   }
 
   /** The newest ViewChange of each replica that asks for `view` or a higher one, lowest view first. */
   atLeast(view: View): readonly ViewChange[] {
-    return [...this.#newest.values()].filter(({ to }) => to >= view).sort((a, b) => a.to - b.to);
+    return [...this.#newestBySender.values()].filter(({ to }) => to >= view).sort((a, b) => a.to - b.to);
   }
 
   /** Whether f + 1 replicas, and so at least one correct replica, ask for this view or a higher one. */
-  supports(view: View): boolean {
+  isBackedByCorrectReplica(view: View): boolean {
     return this.atLeast(view).length >= this.#oneCorrect;
   }
 

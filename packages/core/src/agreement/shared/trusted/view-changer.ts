@@ -54,7 +54,7 @@ export class ViewChanger {
     this.#position = position;
     this.#ordering = ordering;
     this.#views = new Views(context, position, ordering, () =>
-      context.port.persist(STATE_SEQ, this.#state()),
+      context.port.persist(STATE_SEQ, this.#viewState()),
     );
     this.#viewChangeBuilder = new ViewChangeBuilder(this.#views);
     this.#newViewBuilder = new NewViewBuilder(this.#views, this.#viewChangeBuilder);
@@ -88,7 +88,7 @@ export class ViewChanger {
   #beginViewChange(to: View): void {
     this.#position.view = to;
     this.#position.active = false;
-    this.#views.departures.target(to);
+    this.#views.viewChangeStore.target(to);
     this.#timer.stop();
     this.#resends.restart();
     this.#context.superior.left();
@@ -96,7 +96,7 @@ export class ViewChanger {
 
   onViewChange(from: ReplicaId, viewChange: ViewChange): void {
     if (viewChange.to <= this.#position.baseView) return this.#acker.sendBaseAck(from);
-    this.#views.departures.add(viewChange);
+    this.#views.viewChangeStore.add(viewChange);
     if (viewChange.base < this.#position.baseView) this.#acker.sendBaseAck(from);
     this.onAhead(viewChange.base, from);
     this.pump();
@@ -156,9 +156,10 @@ export class ViewChanger {
     this.#acker.sendBaseAck(from);
   }
 
-  expire(timer: TimerId): void {
-    if (this.#resends.expire(timer)) this.#resend();
-    else if (this.#timer.expire(timer)) this.#onTimeout();
+  /** Handles the retransmission timer and the view change timer. Ignores other timers. */
+  onTimer(timer: TimerId): void {
+    if (this.#resends.onTimer(timer)) this.#resend();
+    else if (this.#timer.onTimer(timer)) this.#onTimeout();
   }
 
   /**
@@ -192,15 +193,15 @@ export class ViewChanger {
       this.#views.fetcher.finishListing();
     }
     const { active, view } = this.#position;
-    if (!active && this.#views.departures.supports(view)) this.#timer.start();
-    this.#resends.await(!this.#position.active || this.#lacksBaseValues || this.#views.fetcher.any);
+    if (!active && this.#views.viewChangeStore.isBackedByCorrectReplica(view)) this.#timer.start();
+    this.#resends.await(!this.#position.active || this.#lacksBaseValues || this.#views.fetcher.isFetching);
   }
 
   /** The steps that move the base or need the trusted counter. No `certify` job at the counter may be pending. */
   #proceed(): void {
     const base = findNextBase(this.#views);
     if (base !== null) this.#enter(base, []);
-    this.#join();
+    this.#joinHigherView();
     this.#viewChangeBuilder.proceed();
     if (!this.#viewChangeBuilder.busy) this.#newViewBuilder.proceed();
   }
@@ -223,7 +224,7 @@ export class ViewChanger {
       position.view = view;
       position.active = true;
       position.entered = base.standing;
-      this.#views.departures.target(view);
+      this.#views.viewChangeStore.target(view);
       this.#timer.entered();
       this.#resends.restart();
     }
@@ -256,19 +257,19 @@ export class ViewChanger {
     if (before || !newViews.isEstablished(baseView)) return;
     // The NewView that this replica is building may depend on the older NewViews.
     if (this.#newViewBuilder.opening === null) newViews.forget(baseView);
-    this.#context.port.note(STATE_SEQ, this.#state());
+    this.#context.port.note(STATE_SEQ, this.#viewState());
   }
 
   /** Joins a view change once f + 1 replicas, and so at least one correct one, ask for a higher view. */
-  #join(): void {
-    const to = this.#views.departures.toJoin(this.#position.view);
+  #joinHigherView(): void {
+    const to = this.#views.viewChangeStore.toJoin(this.#position.view);
     if (to === null) return;
     this.#beginViewChange(to);
-    this.#join();
+    this.#joinHigherView();
   }
 
   #onViewChangeCertified(result: JobResult): void {
-    if (this.#viewChangeBuilder.complete(result)) this.#context.port.note(STATE_SEQ, this.#state());
+    if (this.#viewChangeBuilder.complete(result)) this.#context.port.note(STATE_SEQ, this.#viewState());
     else this.#ordering.refused();
   }
 
@@ -302,14 +303,14 @@ export class ViewChanger {
     const { view, active, counts } = this.#position;
     if (active || !counts) return; // A replica without a vote only follows the others.
     const { self, faults, port } = this.#context;
-    for (const each of this.#views.departures.atLeast(view).slice(0, faults.oneCorrect)) {
+    for (const each of this.#views.viewChangeStore.atLeast(view).slice(0, faults.oneCorrect)) {
       if (each.sender !== self) port.broadcast(each);
     }
     this.#timer.failed();
     this.leave(view + 1);
   }
 
-  #state(): ViewState {
+  #viewState(): ViewState {
     const { baseView } = this.#position;
     const opening = this.#newViewBuilder.opening?.viewChanges ?? [];
     return new ViewState({
@@ -335,7 +336,7 @@ export class ViewChanger {
     position.entered = position.base.standing;
     position.adopt(position.base.newView?.anchor ?? null);
     position.adopt(state.own?.anchor ?? null);
-    this.#views.departures.target(state.view);
+    this.#views.viewChangeStore.target(state.view);
     // A new identity cannot use ViewChanges or NewViews that its predecessor signed.
     if (!position.counts) return;
     this.#viewChangeBuilder.recover(state);

@@ -7,7 +7,7 @@ import { type Base, FIRST_BASE, lowIn, type ValidityRules } from "./validity.ts"
 /** The current view, base view and stable checkpoint of an instance, shared by all its parts. */
 export class ViewPosition {
   readonly address: InstanceAddress;
-  readonly law: ValidityRules;
+  readonly validityRules: ValidityRules;
   /** The current view, or the target view during a view change: `view` of hybster.md 3. */
   view: View = 0;
   active = true;
@@ -28,9 +28,9 @@ export class ViewPosition {
    */
   signerRefused = false;
 
-  constructor(address: InstanceAddress, law: ValidityRules) {
+  constructor(address: InstanceAddress, validityRules: ValidityRules) {
     this.address = address;
-    this.law = law;
+    this.validityRules = validityRules;
   }
 
   get baseView(): View {
@@ -59,7 +59,7 @@ export class ViewPosition {
   adopt(anchor: Anchor | null): boolean {
     if (anchor === null || anchor.seq <= (this.anchor?.seq ?? -1)) return false;
     this.anchor = anchor;
-    this.stable = Math.max(this.stable, lowIn(this.law, anchor));
+    this.stable = Math.max(this.stable, lowIn(this.validityRules, anchor));
     return true;
   }
 }

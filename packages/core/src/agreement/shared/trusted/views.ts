@@ -15,7 +15,7 @@ export class Views {
   readonly position: ViewPosition;
   readonly ordering: Ordering<TrustedSlot>;
   readonly newViews: NewViewStore;
-  readonly departures: ViewChangeStore;
+  readonly viewChangeStore: ViewChangeStore;
   readonly fetcher: Fetcher;
   /** Persists the view state. Later effects wait until it is durable. */
   readonly save: () => void;
@@ -33,8 +33,8 @@ export class Views {
     this.position = position;
     this.ordering = ordering;
     this.save = save;
-    this.newViews = new NewViewStore(position.law, faults.oneCorrect);
-    this.departures = new ViewChangeStore(faults.oneCorrect);
+    this.newViews = new NewViewStore(position.validityRules, faults.oneCorrect);
+    this.viewChangeStore = new ViewChangeStore(faults.oneCorrect);
     this.fetcher = new Fetcher(port, self, faults.n);
   }
 
@@ -49,7 +49,7 @@ export class Views {
   /** Asks the layer above to fetch the checkpoint's state if it is ahead of the slots decided here. */
   outrun(anchor: Anchor | null): void {
     if (anchor === null || anchor.seq <= this.#reportedCheckpoint) return;
-    if (lowIn(this.position.law, anchor) <= this.ordering.window.decided) return;
+    if (lowIn(this.position.validityRules, anchor) <= this.ordering.window.decided) return;
     this.#reportedCheckpoint = anchor.seq;
     this.context.superior.outrun(anchor);
   }

@@ -8,6 +8,7 @@ export interface ChangeWithDigest<C extends Change> {
   readonly digest: Digest;
 }
 
+/** A peer's confirmation that it received the view change with this digest, for this view. */
 interface Acknowledgement {
   readonly view: View;
   readonly digest: Digest;

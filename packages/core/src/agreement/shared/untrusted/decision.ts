@@ -5,10 +5,11 @@ import type { AgreementContext } from "../../agreement.ts";
 import type { PbftNewView } from "./messages.ts";
 
 /** The inputs of the new-view decision procedure other than the view changes. */
-export interface Ground {
+export interface DecisionInputs {
   readonly faults: FaultModel;
   /** The last slot that a stable checkpoint (an anchor) covers. Anchors are verified when they arrive. */
   readonly lowOf: (anchor: Anchor) => SequenceNumber | null;
+  /** The number of probation slots with which a view begins after `count` view changes (dqbft.md 4.2). */
   readonly probation: (count: number) => number;
   /** The number of slots above a checkpoint that may be in use. */
   readonly window: number;
@@ -46,7 +47,7 @@ export interface Decision {
  */
 export function decideSlots<C extends ViewChangeFields>(
   changes: readonly C[],
-  { faults, lowOf, probation, window }: Ground,
+  { faults, lowOf, probation, window }: DecisionInputs,
   lastOf: (change: C) => SequenceNumber,
   admit: (seq: SequenceNumber) => readonly Digest[],
 ): Decision | null {

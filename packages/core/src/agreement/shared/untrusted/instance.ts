@@ -15,6 +15,7 @@ import type { UntrustedSlot } from "./slot.ts";
 export class Instance<Slot extends UntrustedSlot> {
   readonly context: AgreementContext;
   readonly slots: SlotRing<Slot>;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   view: View = 0;
   active = true;

@@ -18,29 +18,32 @@ export interface Offer {
  */
 export class NewViews {
   readonly #context: AgreementContext;
-  readonly #offers = new Map<ReplicaId, { readonly newView: PbftNewView; readonly digest: Digest }>();
+  readonly #newViewBySender = new Map<
+    ReplicaId,
+    { readonly newView: PbftNewView; readonly digest: Digest }
+  >();
 
-  readonly #size: { readonly needed: number; readonly allowed: number };
+  readonly #viewChangeCountLimits: { readonly needed: number; readonly allowed: number };
 
   /** `size` bounds the number of view changes that a NewView may name. */
   constructor(context: AgreementContext, size: { readonly needed: number; readonly allowed: number }) {
     this.#context = context;
-    this.#size = size;
+    this.#viewChangeCountLimits = size;
   }
 
   /** Stores a peer's NewView. Returns false if it is malformed. */
   offer(from: ReplicaId, newView: PbftNewView): boolean {
-    if (!isWellFormedNewView(newView, this.#context, this.#size)) return false;
-    const before = this.#offers.get(from);
+    if (!isWellFormedNewView(newView, this.#context, this.#viewChangeCountLimits)) return false;
+    const before = this.#newViewBySender.get(from);
     if (before !== undefined && before.newView.view > newView.view) return true;
-    this.#offers.set(from, { newView, digest: this.#context.hash(newViewContent(newView)) });
+    this.#newViewBySender.set(from, { newView, digest: this.#context.hash(newViewContent(newView)) });
     return true;
   }
 
   /** The distinct NewViews, highest view first. */
   offers(): readonly Offer[] {
     const found = new Map<Digest, { newView: PbftNewView; digest: Digest; copies: number }>();
-    for (const { newView, digest } of this.#offers.values()) {
+    for (const { newView, digest } of this.#newViewBySender.values()) {
       const offer = found.get(digest) ?? { newView, digest, copies: 0 };
       offer.copies += 1;
       found.set(digest, offer);
@@ -51,13 +54,14 @@ export class NewViews {
   /** Whether a stored NewView of `view` names this view change. */
   names(sender: ReplicaId, digest: Digest, view: View): boolean {
     const isNamed = (name: ViewChangeName): boolean => name.sender === sender && name.digest === digest;
-    return [...this.#offers.values()].some(
+    return [...this.#newViewBySender.values()].some(
       ({ newView }) => newView.view === view && newView.changes.some(isNamed),
     );
   }
 
   /** Drops the NewViews up to `view`, which has been entered. */
   forget(view: View): void {
-    for (const [from, { newView }] of this.#offers) if (newView.view <= view) this.#offers.delete(from);
+    for (const [from, { newView }] of this.#newViewBySender)
+      if (newView.view <= view) this.#newViewBySender.delete(from);
   }
 }

@@ -10,6 +10,7 @@ import type { Instance } from "./instance.ts";
 import { PbftNewView, type Selection } from "./messages.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
+/** A NewView under construction, with the view changes on which it is built. */
 interface Draft<C extends Change> {
   readonly changes: readonly ChangeWithDigest<C>[];
   readonly newView: PbftNewView;

@@ -72,14 +72,14 @@ export class ReportingChanges<Slot extends UntrustedSlot, Report> {
   /** The view change's messages, plus the proposal and NewView messages of every `UntrustedInstance`. */
   readonly messages: MessageTable;
   readonly #rules: ReportRules<Slot, Report>;
-  readonly #content: field.Fields<Content<Report>>;
+  readonly #contentFields: field.Fields<Content<Report>>;
 
   constructor(rules: ReportRules<Slot, Report>) {
     const { u16, u48, list, nullable, record } = field;
     const slots = list(record({ seq: u48, report: rules.report }), VIEW_CHANGE_SLOTS_MAX, REPORT_BYTES_MIN);
     this.#rules = rules;
-    this.#content = { view: u48, sender: u16, count: u48, anchor: nullable(ANCHOR), slots };
-    this.messages = mergeTables(UNTRUSTED_MESSAGES, this.#table());
+    this.#contentFields = { view: u48, sender: u16, count: u48, anchor: nullable(ANCHOR), slots };
+    this.messages = mergeTables(UNTRUSTED_MESSAGES, this.#messageTable());
   }
 
   /**
@@ -106,7 +106,7 @@ export class ReportingChanges<Slot extends UntrustedSlot, Report> {
       asksAll: true,
       needed: available,
       allowed: available,
-      make: (view) => this.#make(instance, view),
+      make: (view) => this.#makeViewChange(instance, view),
       isValid: (change) => isValid(instance, change),
       digest: ({ digest }) => digest,
       claim: ({ digest }) => claimOf(instance.context.instance, digest),
@@ -117,7 +117,7 @@ export class ReportingChanges<Slot extends UntrustedSlot, Report> {
     };
   }
 
-  #make(instance: Instance<Slot>, view: View): ReportingChange<Report> {
+  #makeViewChange(instance: Instance<Slot>, view: View): ReportingChange<Report> {
     const { covered, anchor, self: sender, standing, decided, context } = instance;
     const slots = [...instance.live(covered)].flatMap((slot) => {
       const report = this.#rules.reportOf(slot);
@@ -154,13 +154,16 @@ export class ReportingChanges<Slot extends UntrustedSlot, Report> {
   }
 
   #withDigest(fields: Omit<ReportingChange<Report>, "kind" | "digest">, hash: Hash): ReportingChange<Report> {
-    const digest = hash(field.encoded(field.record(this.#content), fields));
+    const digest = hash(field.encoded(field.record(this.#contentFields), fields));
     return { kind: this.#rules.kinds.change, ...fields, digest };
   }
 
-  #table(): MessageTable {
+  #messageTable(): MessageTable {
     const { name, kinds } = this.#rules;
-    const viewChange = field.made({ ...this.#content, signature: field.share }, this.#withDigest.bind(this));
+    const viewChange = field.made(
+      { ...this.#contentFields, signature: field.share },
+      this.#withDigest.bind(this),
+    );
     return {
       [kinds.change]: {
         name: `${name}ViewChange`,

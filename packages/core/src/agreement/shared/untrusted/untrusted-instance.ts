@@ -130,12 +130,14 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
     }
   }
 
+  /** Called when one of the instance's timers has expired. */
   expire(timer: TimerId): void {
-    if (this.#hub.catchUp.expire(timer)) return;
+    if (this.#hub.catchUp.onTimer(timer)) return;
     this.#hub.phase.expire?.(timer);
-    this.#hub.changer?.expire(timer);
+    this.#hub.changer?.onTimer(timer);
   }
 
+  /** Called with the result of a signing job of this instance. */
   complete(ticket: Ticket, result: JobResult): void {
     this.#instance.jobs.complete(ticket, result);
   }

@@ -45,7 +45,7 @@ export class ViewChanger<C extends Change> {
   #ownChange: C | null = null;
   readonly #help: ViewHelp<C>;
   readonly #timer: ViewChangeTimer;
-  #resends = 0;
+  #resendCount = 0;
   /**
    * The NewView that this replica made as primary, until the replicas agree that it is the only one of its
    * view.
@@ -117,10 +117,11 @@ export class ViewChanger<C extends Change> {
     this.#timer.decided();
   }
 
-  expire(timer: TimerId): void {
+  /** Handles the retransmission timer and the view change timer. Ignores other timers. */
+  onTimer(timer: TimerId): void {
     const { active, view } = this.#instance;
     if (active) return;
-    if (this.#timer.expire(timer)) {
+    if (this.#timer.onTimer(timer)) {
       this.#timer.failed();
       this.start(view + 1);
     } else if (timer === RESEND_TIMER) this.#resend();
@@ -252,7 +253,7 @@ export class ViewChanger<C extends Change> {
     this.#ownNewView = null;
     this.#store.moveTo(view);
     this.#timer.stop();
-    this.#resends = 0;
+    this.#resendCount = 0;
     context.port.persist(0, this.#rules.state(this.#ownChange, this.#help.newView));
     this.#installer.left();
     context.superior.left();
@@ -292,11 +293,11 @@ export class ViewChanger<C extends Change> {
 
   #setResendTimer(): void {
     const { context } = this.#instance;
-    context.port.setTimer(RESEND_TIMER, pullPause(context, this.#resends));
+    context.port.setTimer(RESEND_TIMER, pullPause(context, this.#resendCount));
   }
 
   #resend(): void {
-    this.#resends += 1;
+    this.#resendCount += 1;
     this.#setResendTimer();
     // Acknowledgements are not resent here, but whenever their view change arrives again (pbft.md 7).
     if (this.#ownChange !== null && !this.#isDraft) this.#instance.context.port.broadcast(this.#ownChange);
@@ -322,7 +323,8 @@ export class ViewChanger<C extends Change> {
     const authenticated = [...this.#store.current.values()].filter((held) => this.#isAuthenticated(held));
     const all = [own, ...authenticated].sort((a, b) => a.message.sender - b.message.sender);
     const { leadership, faults } = context;
-    const chosen = leadership === undefined ? all : chooseLeaders(all, leadership, faults.n, this.#resends);
+    const chosen =
+      leadership === undefined ? all : chooseLeaders(all, leadership, faults.n, this.#resendCount);
     this.#opening.consider(chosen.slice(0, this.#rules.allowed));
   }
 
