@@ -75,7 +75,7 @@ test("short-lived clients make room for each other, and the state does not grow"
   const stage = new Stage(128);
   for (let client = 0; client < 3_000; client += 1) {
     expect(stage.run(client, NOW + client)).toBe(true);
-    if (client % 50 === 0) stage.part.tell(false);
+    if (client % 50 === 0) stage.part.copyToTree(false);
     expect(Math.max(stage.table.size, stage.stored.size - 1)).toBeLessThanOrEqual(128);
   }
   for (let client = 0; client < 3_000; client += 7) expect(stage.run(client, NOW + client)).toBe(false);
@@ -129,7 +129,7 @@ test.each(["pages", "tree"])("a table loaded from %s has the floor, and evicts t
   const [original, loaded] = [new Stage(8), new Stage(8)];
   for (let client = 0; client < 20; client += 1) {
     original.run(client, NOW + Math.floor(client / 4) + Number(client > 8));
-    original.part.tell(false);
+    original.part.copyToTree(false);
     loaded.run(100 + client, 2 * NOW + client);
   }
   if (form === "pages") loaded.table.load(pagesOf(original.table));
