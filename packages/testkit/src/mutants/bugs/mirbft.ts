@@ -74,8 +74,8 @@ export const MIRBFT_BUGS: readonly PlantedBug[] = plant("mirbft", 4, {
     title: "begins an epoch by the first NewView that it sees: others may have other leaders",
     source: "mirbft.md 5 and 9",
     file: `${FOLDER}/new-view-broadcast.ts`,
-    find: "return broadcast.certified === digest;",
-    replace: "return broadcast.certified === null || broadcast.certified === digest;",
+    find: "return broadcast.certified(NEW_VIEW) === digest;",
+    replace: "return broadcast.certified(NEW_VIEW) === null || broadcast.certified(NEW_VIEW) === digest;",
     test: [`${FOLDER}/new-view-broadcast.test.ts`, "5: an epoch begins when a quorum"],
   },
   "mirbft-doubted-leads": {
