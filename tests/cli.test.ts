@@ -196,6 +196,8 @@ test("init says what the cluster survives, and warns if a cluster for several ma
   });
   expect(hybrid.stdout).toMatch(/^A cluster of 4 .*but no intruder.*has seen the keys of all replicas/s);
   expect(byzantine).toMatchObject({ code: 0, stderr: "" });
+  expect(byzantine.stdout).toContain("replica-0, to its machine.");
+  expect(byzantine.stdout).not.toContain("destiny up");
   expect(byzantine.stdout).toMatch(
     /any behaviour of 1 of its 4 replicas.*has seen the keys of all replicas/s,
   );

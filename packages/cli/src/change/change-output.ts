@@ -6,7 +6,8 @@ import { printable } from "../output/user-text.ts";
 const PATIENCE_MILLIS = 3_000;
 
 const ADVICE: Partial<Record<Obstacle["kind"], (member: number) => string>> = {
-  silent: (member) => `start it, or draft the change again with --without ${member}`,
+  silent: (member) =>
+    `start it and wait. If it is to stay down, draft the change again with --without ${member}`,
   readmitted: () => "draft the change again",
 };
 

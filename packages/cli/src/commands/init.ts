@@ -135,7 +135,7 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   if (hostTemplate !== undefined) warnOfIntruders(genesis);
   const survives = survivalOf(genesis);
   if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });
-  printCluster(genesis, directory, dir);
+  printCluster(genesis, directory, dir, hostTemplate !== undefined);
 }
 
 /** A cluster on several machines is meant for real use, where a compromised machine matters. */
@@ -147,12 +147,20 @@ function warnOfIntruders(genesis: Genesis): void {
   );
 }
 
-function printCluster(genesis: Genesis, directory: string, typed: string): void {
+function printCluster(genesis: Genesis, directory: string, typed: string, hasHosts: boolean): void {
   printLine(
     `A cluster of ${genesis.replicas.length} replicas running ${genesis.protocol} is in ${directory}.`,
   );
-  printLine(`Run all on this machine:  destiny up --dir ${shellWord(typed)}`);
-  printLine(`Run one:                  destiny start --config ${shellWord(join(typed, "replica-0"))}`);
+  const first = shellWord(join(typed, "replica-0"));
+  if (hasHosts) {
+    printLine(`Move each replica's folder, such as ${first}, to its machine.`);
+    printLine(
+      "Run it there:  destiny start --config replica-0   (with --program FILE for a service of your own)",
+    );
+  } else {
+    printLine(`Run all on this machine:  destiny up --dir ${shellWord(typed)}`);
+    printLine(`Run one:                  destiny start --config ${first}`);
+  }
   const lines = [survivalOf(genesis), intruderAdviceOf(genesis), DEALER];
   printLine(`\n${lines.filter((line) => line !== null).join("\n")}`);
 }

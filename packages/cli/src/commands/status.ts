@@ -103,7 +103,7 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
   }
   if (answering === 0) {
     throw new Failure(
-      `no replica answers: start all on this machine with destiny up --dir ${shellWord(dir)}, or each on its own with destiny start. If they run, read their logs`,
+      `no replica answers: start each on its machine with destiny start, or a cluster on one machine with destiny up --dir ${shellWord(dir)}. If they have just been started, try again; otherwise read their logs`,
     );
   }
   if (failures.length > 0) throw new Failure(failures.join(" "));
