@@ -6,9 +6,21 @@ import type { Driven } from "@destiny/core/replica/driven";
 import { MessageKind, Vote } from "@destiny/core/wire/messages";
 import type { Shipment, VoteCounter } from "./shipment.ts";
 
-/** Equal votes of several replicas in one object, which the core's `Votes` counts in one step. */
+/** Votes of several replicas for one digest in one object, which the core's `Votes` counts in one step. */
 class EqualVotes extends Vote {
   readonly voters = new ReplicaSet();
+  /** By sender; undefined if the votes are not signed. */
+  readonly signed: (Vote | undefined)[] | undefined;
+
+  constructor(n: number, vote: Vote) {
+    super(vote);
+    this.signed = vote.share.length === 0 ? undefined : new Array<Vote | undefined>(n).fill(undefined);
+  }
+
+  add(from: ReplicaId, vote: Vote): void {
+    this.voters.add(from);
+    if (this.signed !== undefined) this.signed[from] = vote;
+  }
 }
 
 /** The kinds of vote that the core counts with `Votes`, and that are equal for all voters unless they are signed. */
@@ -29,7 +41,7 @@ export class Ballot implements VoteCounter {
   /** By receiver, or in time slices by group. */
   readonly #arrived: Uint16Array;
   #isCountedInGroups = false;
-  /** The first `#threshold` votes in one object, if they are equal. */
+  /** The first `#threshold` votes in one object, if the protocol can count them in one step. */
   readonly #equal: EqualVotes | null;
 
   constructor(n: number, vote: Vote, threshold: number) {
@@ -38,13 +50,14 @@ export class Ballot implements VoteCounter {
     this.#threshold = threshold;
     this.#arrived = new Uint16Array(n);
     const areEqual = vote.share.length === 0 && COUNTED_IN_ONE_STEP.includes(vote.kind);
-    this.#equal = areEqual ? new EqualVotes(vote) : null;
+    const isOneStep = areEqual || vote.kind === MessageKind.HybsterCommit;
+    this.#equal = isOneStep ? new EqualVotes(n, vote) : null;
   }
 
   /** Adds a replica's vote. Returns false for a retransmission, which must be delivered like any other message. */
   cast(from: ReplicaId, vote: Vote): boolean {
     if (!this.#voted.add(from)) return false;
-    if (this.#voters.length < this.#threshold) this.#equal?.voters.add(from);
+    if (this.#voters.length < this.#threshold) this.#equal?.add(from, vote);
     // A receiver skips its own vote, and needs no more than the threshold.
     if (this.#voters.length > this.#threshold) return true;
     this.#voters.push(from);

@@ -52,3 +52,21 @@ test("equal votes in one object count like the same votes one by one", () => {
     }
   }
 });
+
+test.each([
+  ["one digest", "a"],
+  ["two digests", "b"],
+])("signed votes in one object are stored under their own senders, among votes for %s", (_, earlier) => {
+  const signedBy = (signer: number, digest = "a"): Vote & { signer: number } => ({ view: 0, digest, signer });
+  const votes = new Votes<Vote>();
+  votes.add(2, signedBy(2, earlier));
+  const voters = new ReplicaSet();
+  for (const sender of [1, 2, 4]) voters.add(sender);
+  const signed = [0, 1, 2, 3, 4].map((sender) => (voters.has(sender) ? signedBy(sender) : undefined));
+  const equalVotes = { ...signedBy(1), voters, signed };
+
+  expect(votes.add(1, equalVotes)).toBe("counted");
+  const senders = earlier === "a" ? [1, 2, 4] : [1, 4];
+  expect(votes.supporting("a", 0)).toEqual(senders.map((sender) => [sender, signedBy(sender)]));
+  expect([votes.size, votes.supporting("a", 1), votes.supporting("c", null)]).toEqual([3, [], []]);
+});

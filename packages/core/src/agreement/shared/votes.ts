@@ -11,6 +11,8 @@ interface Ballot {
    * collects votes, because a large cluster has too many to deliver one by one.
    */
   readonly voters?: ReplicaSet;
+  /** By sender: the vote of each of the `voters`, if the votes differ in their signatures. */
+  readonly signed?: readonly (Ballot | undefined)[];
 }
 
 /** The replicas that vote for one digest in one view. */
@@ -68,13 +70,23 @@ export class Votes<Vote extends Ballot> {
   #addAll(voters: ReplicaSet, vote: Vote): Counted {
     const before = this.count(vote.view, vote.digest);
     const first = this.#first ?? this.#append(vote);
-    if (this.#votes === null && first.next === null && first.isOf(vote.view, vote.digest)) {
+    const signed = vote.signed as readonly (Vote | undefined)[] | undefined;
+    const isOneStep = this.#votes === null || signed !== undefined;
+    if (isOneStep && first.next === null && first.isOf(vote.view, vote.digest)) {
+      if (signed !== undefined) this.#keepAll(signed);
       first.addAll(voters);
       this.#size = first.size;
     } else {
-      for (const voter of voters) this.#addOne(voter, vote);
+      for (const voter of voters) this.#addOne(voter, signed?.[voter] ?? vote);
     }
     return this.count(vote.view, vote.digest) > before ? "counted" : "known";
+  }
+
+  /** Stores the votes of the senders of which none is stored yet. */
+  #keepAll(signed: readonly (Vote | undefined)[]): void {
+    const votes = this.#votes;
+    if (votes === null) return;
+    for (let sender = 0; sender < signed.length; sender += 1) votes[sender] ??= signed[sender];
   }
 
   #addOne(from: ReplicaId, vote: Vote): Counted {
@@ -107,9 +119,13 @@ export class Votes<Vote extends Ballot> {
   supporting(digest: Digest, view: View | null): readonly (readonly [ReplicaId, Vote])[] {
     invariant(this.#votes !== null, "the individual votes must have been kept");
     const found: (readonly [ReplicaId, Vote])[] = [];
+    // With one tally all stored votes are for its view and digest, so no vote needs to be read.
+    const areAllFor = this.#first?.next === null && this.#first.isOf(view ?? this.#first.view, digest);
     for (let sender = 0; sender < this.#votes.length; sender += 1) {
       const vote = this.#votes[sender];
-      if (vote?.digest === digest && (view === null || vote.view === view)) found.push([sender, vote]);
+      if (vote === undefined) continue;
+      if (areAllFor || (vote.digest === digest && (view === null || vote.view === view)))
+        found.push([sender, vote]);
     }
     return found;
   }
