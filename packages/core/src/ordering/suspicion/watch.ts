@@ -160,6 +160,8 @@ export class Watch {
   }
 
   resume(duty: Duty): void {
+    // Orderers call this after most events, and arming an idle timer examines the watches of all instances.
+    if (!this.#stopwatchesOf(duty).paused) return;
     this.#stopwatchesOf(duty).paused = false;
     this.#context.arm();
   }
