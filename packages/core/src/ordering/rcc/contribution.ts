@@ -44,7 +44,7 @@ export function encodeFiller(rounds: number, moves: readonly AssignRequest[], ha
 export function fillerOf(value: Value): Filler | null {
   if (value.meaning instanceof Filler) return value.meaning;
   const { bytes } = value;
-  if (bytes.length < 4 || bytes.subarray(0, 4).some((byte) => byte !== 0xff)) return null;
+  if (bytes[0] !== 0xff || bytes[1] !== 0xff || bytes[2] !== 0xff || bytes[3] !== 0xff) return null;
   const filler = parse(bytes);
   value.meaning = filler;
   return filler;

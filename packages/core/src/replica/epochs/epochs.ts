@@ -42,6 +42,8 @@ export interface EpochStatus {
  */
 export class Epochs {
   readonly #options: EpochsOptions;
+  /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
+  readonly #epoch: EpochsOptions["epoch"];
   readonly #end: EpochEnd;
   /** The digest of the pending change that was last reported to the driver. */
   #reportedChange: Digest | null = null;
@@ -49,6 +51,7 @@ export class Epochs {
 
   constructor(options: EpochsOptions) {
     this.#options = options;
+    this.#epoch = options.epoch;
     this.#end = new EpochEnd({ ...options, finalState: () => options.checkpointer.finalState });
   }
 
@@ -83,13 +86,13 @@ export class Epochs {
    * Called after events. Reports a new pending change to the driver, and signs the handover when that is due.
    */
   poll(): void {
-    const { epoch, tell } = this.#options;
+    const epoch = this.#epoch;
     const pending = epoch.pending?.digest ?? null;
     if (pending !== this.#reportedChange) {
       this.#reportedChange = pending;
-      tell({ type: "change", pending: epoch.pending });
+      this.#options.tell({ type: "change", pending: epoch.pending });
     }
-    this.#end.poll();
+    if (epoch.finalSlot !== null) this.#end.poll();
   }
 
   /** Called when the timer for missing proofs expires. The handover then no longer waits for those proofs. */

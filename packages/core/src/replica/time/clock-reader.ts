@@ -59,6 +59,8 @@ export interface TimeStatus {
  */
 export class ClockReader {
   readonly #options: ClockReaderOptions;
+  /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
+  readonly #time: AgreedTime;
   #seenChanges = 0;
   #round = 0;
   /** The number of readings that this replica has taken in the round `#round`. */
@@ -70,6 +72,7 @@ export class ClockReader {
 
   constructor(options: ClockReaderOptions) {
     this.#options = options;
+    this.#time = options.time;
   }
 
   get status(): TimeStatus {
@@ -80,7 +83,7 @@ export class ClockReader {
 
   /** To be called after events. Does nothing unless the replicated time has changed. */
   poll(): void {
-    if (this.#seenChanges !== this.#options.time.changes) this.tick();
+    if (this.#seenChanges !== this.#time.changes) this.tick();
   }
 
   /**
