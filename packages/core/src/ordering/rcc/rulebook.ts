@@ -10,7 +10,7 @@ import type { RulebookContext } from "../orderer.ts";
  * The content of one slot: a batch, which covers one round, or a filler, which has no commands, covers
  * `rounds` rounds and may move clients to other coordinators (rcc.md 2).
  */
-interface Held {
+interface SlotValue {
   readonly rounds: number;
   readonly isBatch: boolean;
   readonly moves: readonly (Expected & { readonly type: "assign" })[];
@@ -48,30 +48,30 @@ export class RoundRules extends ListedRules {
   protected override open(replica: ReplicaId): string | null {
     this.#seq += 1;
     const round = Math.min(...this.#nextSlots.map((next) => next.round));
-    const slots: { coordinator: ReplicaId; digest: Digest; held: Held }[] = [];
+    const slots: { coordinator: ReplicaId; digest: Digest; value: SlotValue }[] = [];
     for (const [instance, next] of this.#nextSlots.entries()) {
       if (next.round !== round) continue;
       const digest = this.#context.certified(instance, next.seq, replica);
       if (digest === null) {
         return `round ${this.#seq} is executed, and no quorum stands behind slot ${next.seq} of instance ${instance}`;
       }
-      const held = parseSlotValue(this.#values.get(digest) ?? new Uint8Array(0));
+      const value = parseSlotValue(this.#values.get(digest) ?? new Uint8Array(0));
       next.seq += 1;
-      next.round += held.rounds;
-      slots.push({ coordinator: instance, digest, held });
+      next.round += value.rounds;
+      slots.push({ coordinator: instance, digest, value });
     }
-    const filled = slots.filter(({ held }) => held.isBatch || held.moves.length > 0);
+    const filled = slots.filter(({ value }) => value.isBatch || value.moves.length > 0);
     const digests = slots.map(({ digest }) => digest);
     for (const [entry, slot] of shuffle(filled, digests, this.#context.hash).entries()) {
-      const { coordinator, digest, held } = slot;
-      if (held.isBatch) this.expected.push({ type: "batch", seq: this.#seq, entry, coordinator, digest });
-      else this.expected.push(...held.moves);
+      const { coordinator, digest, value } = slot;
+      if (value.isBatch) this.expected.push({ type: "batch", seq: this.#seq, entry, coordinator, digest });
+      else this.expected.push(...value.moves);
     }
     return null;
   }
 }
 
-function parseSlotValue(bytes: Uint8Array): Held {
+function parseSlotValue(bytes: Uint8Array): SlotValue {
   const nothing = { rounds: 1, isBatch: false, moves: [] };
   if (bytes.length === 0) return nothing;
   const input = new Reader(bytes);
