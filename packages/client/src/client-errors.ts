@@ -75,12 +75,12 @@ export class ReadRefusedError extends Error {
   readonly code: ReadRefusal;
 
   constructor(code: ReadRefusal) {
-    super(READ_REFUSALS.get(code));
+    super(READ_REFUSAL_MESSAGES.get(code));
     this.code = code;
   }
 }
 
-const READ_REFUSALS: ReadonlyMap<number, string> = new Map([
+const READ_REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [
     ReadRefusal.Unsupported,
     "this cluster serves no such reads: they need a cluster with proven replies that version 0.3.0 or later has created",
@@ -114,10 +114,10 @@ export class OtherServiceError extends Error {
 
 /** Returns the text for a `RefusalCode`, also for a code that this version does not know. */
 export function describeRefusal(code: number): string {
-  return REFUSALS.get(code) ?? `refused for reason ${code}, which this client does not know`;
+  return REFUSAL_MESSAGES.get(code) ?? `refused for reason ${code}, which this client does not know`;
 }
 
-const REFUSALS: ReadonlyMap<number, string> = new Map([
+const REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [RefusalCode.BadSignature, "the request's signature is bad"],
   [RefusalCode.NotAdmitted, "this client may not submit: its key is not in the genesis"],
   [RefusalCode.NotCoordinator, "another replica coordinates this client"],

@@ -73,7 +73,7 @@ export class ClusterDescriptionError extends Error {
 
 const PORT_MAX = 65_535;
 const PIPELINE_MAX = 4096;
-const CONFIGURATION_MAX = 0xffff_ffff;
+const CONFIGURATION_NUMBER_MAX = 0xffff_ffff;
 const SLOT_MAX = 2 ** 48 - 1;
 
 /** Reads a description from parsed JSON. Throws {@link ClusterDescriptionError}. */
@@ -117,7 +117,7 @@ function readDescription(shape: Shape): ClusterDescription {
   const faults = readFaults(shape.field("faults"), replicas.length);
   return {
     cluster: toDigest(fromHex(shape.hex("cluster", DIGEST_BYTES))),
-    configuration: shape.integer("configuration", 0, CONFIGURATION_MAX),
+    configuration: shape.integer("configuration", 0, CONFIGURATION_NUMBER_MAX),
     replicas,
     ...readProofKeys(shape, faults),
     pipeline: shape.integer("pipeline", 1, PIPELINE_MAX),
@@ -136,7 +136,7 @@ function readProofKeys(shape: Shape, faults: FaultModel): Omit<EarlierEpoch, "sl
 }
 
 function readEpoch(shape: Shape, faults: FaultModel): Partial<ClusterDescription> {
-  const epoch = shape.integer("epoch", 0, CONFIGURATION_MAX);
+  const epoch = shape.integer("epoch", 0, CONFIGURATION_NUMBER_MAX);
   return {
     epoch,
     ...(shape.has("slotsBefore") && { slotsBefore: shape.integer("slotsBefore", 0, SLOT_MAX) }),

@@ -17,10 +17,10 @@ import { openScheme } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
-import { isCertificate } from "./epochs/chain-cryptography.ts";
+import { isValidCertificate } from "./epochs/chain-cryptography.ts";
 
 /** Maximum number of cached proven statements, about 200 bytes each. The oldest is evicted first. */
-const PROVEN_MAX = 4096;
+const PROVEN_STATEMENTS_MAX = 4096;
 
 /**
  * Verifies execution certificates and caches the proven statements. All requests of an entry share one
@@ -29,7 +29,7 @@ const PROVEN_MAX = 4096;
 export class ProofVerifier {
   readonly #scheme: CertificateScheme;
   readonly #preamble: Preamble;
-  readonly #provenStatements = new BoundedMap<string, Uint8Array>(PROVEN_MAX);
+  readonly #provenStatements = new BoundedMap<string, Uint8Array>(PROVEN_STATEMENTS_MAX);
   readonly #runningChecks = new Map<string, Promise<boolean>>();
 
   constructor(scheme: CertificateScheme, preamble: Preamble) {
@@ -139,7 +139,7 @@ export async function isQuorumCheckpoint(
   if (cluster.checkpointScheme === undefined) return false;
   const preamble = { cluster: cluster.cluster, configuration: cluster.epoch ?? 0 };
   const statement = statementOf(checkpointClaim(cluster.faults, checkpoint), preamble, digestOf);
-  return isCertificate(cluster.checkpointScheme, { statement, certificate: checkpoint.aggregate });
+  return isValidCertificate(cluster.checkpointScheme, { statement, certificate: checkpoint.aggregate });
 }
 
 /**

@@ -87,7 +87,7 @@ export async function fetchEntry(
     const { message } = error.cause instanceof Error ? error.cause : error;
     throw new ConnectError(`no gateway answers at ${address}: ${message}`);
   });
-  if (!response.ok) throw new UnprovenError(`${address} gives no proof: ${await reasonOf(response)}`);
+  if (!response.ok) throw new UnprovenError(`${address} gives no proof: ${await readErrorMessage(response)}`);
   const proof = new Uint8Array(await response.arrayBuffer());
   const proven = await verifyEntry(key, proof, cluster, verifier);
   if (proven !== null) return proven;
@@ -106,7 +106,7 @@ export async function fetchEntry(
 }
 
 /** Returns the gateway's error message, or else the HTTP status. */
-async function reasonOf(response: Response): Promise<string> {
+async function readErrorMessage(response: Response): Promise<string> {
   const text = await response.text();
   try {
     return (JSON.parse(text) as { error: { message: string } }).error.message;

@@ -7,12 +7,17 @@ import { present } from "@destiny/core/kernel/invariant";
 import { readChange } from "@destiny/core/wire/change";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { agreeing, askMachine, extendChain, type Machine } from "@destiny/node/epochs/changes/ask-machine";
+import {
+  agreeingReports,
+  askMachine,
+  extendChain,
+  type Machine,
+} from "@destiny/node/epochs/changes/ask-machine";
 import { ChangeError } from "@destiny/node/epochs/changes/change-error";
 import { describeDifference } from "@destiny/node/epochs/changes/difference";
 import type { Obstacle } from "@destiny/node/epochs/changes/progress";
 import { proposalOf } from "@destiny/node/epochs/changes/proposal";
-import { askBoth, judge } from "@destiny/node/epochs/changes/watch";
+import { askPresentAndNextMembers, judgeRound } from "@destiny/node/epochs/changes/watch";
 import { readHandovers } from "@destiny/node/epochs/folder/chain-files";
 import { machineFolders } from "@destiny/node/epochs/folder/machine-folders";
 import { outsidersOf } from "@destiny/node/epochs/guests";
@@ -101,17 +106,19 @@ function laterMachines(directory: string, genesis: Genesis): readonly Machine[] 
 async function pendingOf(
   genesis: Genesis,
 ): Promise<{ readonly change: PendingStatus; readonly joiners: readonly GuestStatus[] } | null> {
-  const reports = (await askBoth(genesis, null, undefined)).present.filter((report) => report !== null);
-  const pending = agreeing(reports, 1, (report) => report.pending?.change)[0]?.pending;
+  const reports = (await askPresentAndNextMembers(genesis, null, undefined)).present.filter(
+    (report) => report !== null,
+  );
+  const pending = agreeingReports(reports, 1, (report) => report.pending?.change)[0]?.pending;
   if (!pending) return null;
   try {
     const approved = readChange(new Reader(Buffer.from(pending.change, "base64").subarray(1)));
     const proposal = proposalOf(Buffer.from(clusterOf(genesis), "latin1").toString("hex"), approved);
     const [round, joiners] = await Promise.all([
-      askBoth(genesis, proposal.next, undefined),
+      askPresentAndNextMembers(genesis, proposal.next, undefined),
       guestsAmong(outsidersOf(genesis, proposal.next ?? undefined)),
     ]);
-    const judged = judge(genesis, { ...proposal, digest: pending.digest }, round);
+    const judged = judgeRound(genesis, { ...proposal, digest: pending.digest }, round);
     if (typeof judged === "string" || judged.type !== "waiting") return null;
     const { ready, required, obstacles } = judged;
     return {

@@ -1,7 +1,7 @@
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { administratorsOf, memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { intruderAdviceOf, survivalOf } from "@destiny/node/genesis/survival";
+import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { epochNumberOf, isGuest } from "@destiny/node/live/epoch-of-status";
 import { powerWarningOf } from "@destiny/node/live/volatile-signers";
 import type { StatusReport } from "@destiny/node/observability/status-report";
@@ -51,7 +51,7 @@ export function trustFactsOf(genesis: Genesis, statuses: readonly (StatusReport 
   const { keys, threshold } = administratorsOf(genesis);
   const approvals = { needed: threshold, administrators: keys.length };
   return {
-    survives: survivalOf(genesis),
+    survives: describeSurvival(genesis),
     advice: intruderAdviceOf(genesis),
     powerWarning: powerWarningOf(present, faultsOfGenesis(genesis).f),
     signerApprovals: signers.some(({ external }) => external) ? approvals : null,

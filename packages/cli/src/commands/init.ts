@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import { initCluster } from "@destiny/node/configuration/init-cluster";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { intruderAdviceOf, survivalOf } from "@destiny/node/genesis/survival";
+import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { initFrom } from "../export/init-from.ts";
@@ -133,7 +133,7 @@ async function init(options: InitOptions, command: Command): Promise<void> {
       ? await initCluster(complete, note, interruption())
       : await initFrom(complete, { ...options, from });
   if (hostTemplate !== undefined) warnOfIntruders(genesis);
-  const survives = survivalOf(genesis);
+  const survives = describeSurvival(genesis);
   if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });
   printCluster(genesis, directory, dir, hostTemplate !== undefined);
 }
@@ -161,6 +161,6 @@ function printCluster(genesis: Genesis, directory: string, typed: string, hasHos
     printLine(`Run all on this machine:  destiny up --dir ${shellWord(typed)}`);
     printLine(`Run one:                  destiny start --config ${first}`);
   }
-  const lines = [survivalOf(genesis), intruderAdviceOf(genesis), DEALER];
+  const lines = [describeSurvival(genesis), intruderAdviceOf(genesis), DEALER];
   printLine(`\n${lines.filter((line) => line !== null).join("\n")}`);
 }

@@ -16,7 +16,7 @@ import { initCluster } from "@destiny/node/configuration/init-cluster";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { survivalOf } from "@destiny/node/genesis/survival";
+import { describeSurvival } from "@destiny/node/genesis/survival";
 import { failuresOf } from "@destiny/node/live/cluster-view";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command, type Option } from "commander";
@@ -314,7 +314,7 @@ function describe(
     protocol: genesis.protocol,
     f: description.faults.f,
     replicas,
-    survives: survivalOf(genesis),
+    survives: describeSurvival(genesis),
   };
 }
 
@@ -338,7 +338,7 @@ function membersOf(
   const { n, f } = description.faults;
   const heading = `${whatRuns(genesis)}: ${n} replicas of which ${f} may fail, in ${directory}`;
   const table = formatTable(["id", "clients", "HTTP", "pid", ...(regions ? ["region"] : [])], rows);
-  return `${heading}\n\n${table}\n\n${survivalOf(genesis)}\n${localAdviceOf(genesis)}`;
+  return `${heading}\n\n${table}\n\n${describeSurvival(genesis)}\n${localAdviceOf(genesis)}`;
 }
 
 function tableOf(cluster: LocalCluster, page: string, placement?: Placement): string {

@@ -9,7 +9,7 @@ import { fingerprintOfFounder } from "@destiny/node/founding/founding-cards";
 import { warningsOf } from "@destiny/node/founding/warnings";
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
 import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
-import { intruderAdviceOf, survivalOf } from "@destiny/node/genesis/survival";
+import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { describeService, isSameService } from "@destiny/node/service/program";
 import { fingerprintOfSigner } from "@destiny/signer/card";
 import { factsOfExport, rowsOfExport } from "../export/describe-export.ts";
@@ -46,7 +46,7 @@ export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): 
     foundingDigest: genesis.founding === undefined ? null : digestOf(genesis.founding),
     parameters: unusualParameters(genesis),
     export: from === undefined ? null : factsOfExport(from),
-    survives: survivalOf(genesis),
+    survives: describeSurvival(genesis),
     warnings: allWarnings(genesis, from),
   };
 }
@@ -81,7 +81,7 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
     ["identity", toHex(clusterOf(genesis))],
   ];
   printLine(`\n${formatPairs(rows.map(([label, text]) => [label, printable(text)]))}`);
-  const sentences = [survivalOf(genesis), intruderAdviceOf(genesis)];
+  const sentences = [describeSurvival(genesis), intruderAdviceOf(genesis)];
   printLine(`\n${sentences.filter((sentence) => sentence !== null).join("\n")}`);
 }
 

@@ -1,7 +1,7 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { replaceJsonFile } from "@destiny/node/epochs/changes/change-file";
-import { spell } from "@destiny/node/epochs/changes/difference";
+import { formatAddress } from "@destiny/node/epochs/changes/difference";
 import type { Seat } from "@destiny/node/epochs/changes/seats";
 import { administratorsOf } from "@destiny/node/genesis/epoch";
 import { type ApprovalFile, NO_EVIDENCE, readApprovalFile } from "@destiny/node/signers/approval-file";
@@ -108,10 +108,10 @@ function rowsOf(approval: ApprovalFile, seat: Seat, card: SignerCard, epoch: num
   const proof = evidence === NO_EVIDENCE ? "by its own word" : `and the report ${evidence} meets the policy`;
   return [
     ["Cluster:", cluster],
-    ["Replica:", `${seat.member} of epoch ${epoch}, at ${printable(spell(seat.mesh))}`],
+    ["Replica:", `${seat.member} of epoch ${epoch}, at ${printable(formatAddress(seat.mesh))}`],
     ["Replaces:", `${predecessor}boot epoch ${replaces}`],
     ["New signer:", `${fingerprintOfSigner(card)}, boot epoch ${card.bootEpoch}`],
-    ["Its address:", printable(spell(card.address))],
+    ["Its address:", printable(formatAddress(card.address))],
     ["Its tier:", `${card.tier}, ${proof}`],
   ];
 }

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { spell } from "@destiny/node/epochs/changes/difference";
+import { formatAddress } from "@destiny/node/epochs/changes/difference";
 import { fingerprintOfCard, readMemberCard } from "@destiny/node/epochs/folder/member-card";
 import {
   bindArguments,
@@ -85,7 +85,7 @@ async function bind(options: BindOptions): Promise<void> {
   printLine(
     formatPairs([
       ["Cluster:", cluster],
-      ["Replica:", `${who}, at ${printable(spell(host))}`],
+      ["Replica:", `${who}, at ${printable(formatAddress(host))}`],
       ["Host's certificate:", hostCertificate],
       ...nextSteps(options.dir, card, binding),
     ]),

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { spell } from "@destiny/node/epochs/changes/difference";
+import { formatAddress } from "@destiny/node/epochs/changes/difference";
 import { runSignerProgram } from "@destiny/node/signers/signer-program";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { Command } from "commander";
@@ -46,7 +46,9 @@ async function draw({ dir, address, listen, certificates, json }: NewOptions): P
   const [card, path] = [cardIn(dir), join(dir, SIGNER_CARD_FILE)];
   const fingerprint = fingerprintOfSigner(card);
   if (json) return printJson({ card: path, fingerprint, bootEpoch: card.bootEpoch, address: card.address });
-  printLine(`A new signer is in ${dir}, for the address ${spell(card.address)}. Its public card is ${path}.`);
+  printLine(
+    `A new signer is in ${dir}, for the address ${formatAddress(card.address)}. Its public card is ${path}.`,
+  );
   printLine(
     formatPairs([
       ["Fingerprint:", fingerprint],

@@ -1,5 +1,5 @@
 import { join, resolve } from "node:path";
-import { spell } from "@destiny/node/epochs/changes/difference";
+import { formatAddress } from "@destiny/node/epochs/changes/difference";
 import { readSignerCard } from "@destiny/node/signers/signer-card";
 import { SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { isThere } from "@destiny/system/files/read-text";
@@ -16,7 +16,7 @@ export function addressOption(remark = ""): Option {
     `${remark}where the replica reaches the signer (default port: ${DEFAULT_PORT})`,
   ).argParser((text) => {
     const { host, port = DEFAULT_PORT } = parseAddress(text);
-    return spell({ host, port });
+    return formatAddress({ host, port });
   });
 }
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { ChangeError } from "@destiny/node/epochs/changes/change-error";
-import { spell } from "@destiny/node/epochs/changes/difference";
+import { formatAddress } from "@destiny/node/epochs/changes/difference";
 import { surveyCluster } from "@destiny/node/epochs/changes/survey";
 import { readEpochs } from "@destiny/node/epochs/folder/chain-files";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
@@ -59,7 +59,7 @@ async function use(path: string, { config, approval = [], json }: UseOptions): P
     });
   const who = member === null ? "The keys that are not in force yet have" : `Replica ${member} has`;
   printLine(
-    `${who} the signer ${fingerprint} at ${printable(spell(card.address))}. Its card is ${cardPath}.`,
+    `${who} the signer ${fingerprint} at ${printable(formatAddress(card.address))}. Its card is ${cardPath}.`,
   );
   printLine(
     approvals === null

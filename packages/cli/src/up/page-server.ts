@@ -10,7 +10,7 @@ import { HttpError, httpErrorOf } from "@destiny/node/gateway/http-error";
 import { pageFile } from "@destiny/node/gateway/page-files";
 import { readBody } from "@destiny/node/gateway/read-body";
 import { memberOf } from "@destiny/node/genesis/epoch";
-import { survivalOf } from "@destiny/node/genesis/survival";
+import { describeSurvival } from "@destiny/node/genesis/survival";
 import type { LiveReport, ProcessReport } from "@destiny/node/live/live-report";
 import { regionsOf } from "../wan/regions.ts";
 import { forward, isForGateway } from "./forward.ts";
@@ -166,7 +166,7 @@ export class PageServer {
         f,
         quorum,
         keyValue,
-        survives: survivalOf(genesis),
+        survives: describeSurvival(genesis),
         advice: localAdviceOf(genesis),
       },
       replicas,

@@ -18,10 +18,10 @@ const RESULT_OVERHEAD_BYTES = 64;
  * arrive first. The client reports only at the latest deadline of a bundle, so operations with earlier
  * deadlines need the bundler's timeout.
  */
-const GRACE_MILLIS = 50;
+const DEADLINE_GRACE_MILLIS = 50;
 /** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
 const BUNDLES_MAX = 8;
-const REPLY_LOST = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
+const REPLY_LOST_MESSAGE = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
 
 /** Options of one operation. */
 export interface ExecuteOptions {
@@ -94,7 +94,7 @@ export class Bundler {
       const each = { operation, resultBytes: resultBytesMax + RESULT_OVERHEAD_BYTES, since, deadline };
       const expire = (): void => settle(() => reject(this.#deadlineError(waiting)));
       const abort = (): void => settle(() => reject(signal?.reason));
-      const late = new Countdown(deadlineMillis + GRACE_MILLIS, expire);
+      const late = new Countdown(deadlineMillis + DEADLINE_GRACE_MILLIS, expire);
       const settle = (how: () => void): void => {
         waiting.settled = true;
         late.stop();
@@ -228,7 +228,9 @@ export class Bundler {
       return;
     }
     for (const each of bundle) {
-      each.reject(isQuery(each) ? new OverloadedError(REPLY_LOST) : new DeadlineError(REPLY_LOST, true));
+      each.reject(
+        isQuery(each) ? new OverloadedError(REPLY_LOST_MESSAGE) : new DeadlineError(REPLY_LOST_MESSAGE, true),
+      );
     }
   }
 }

@@ -5,7 +5,7 @@ import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { ConnectError, describeRefusal, UnlistedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { EpochProofs } from "../epochs/epoch-proofs.ts";
+import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
@@ -25,10 +25,10 @@ import { checkMillis, type FullOptions, type SubmitOptions } from "./connect-opt
 import { keepNearest } from "./nearest.ts";
 import { positionIn, sessionOptionsOf } from "./session-options.ts";
 
-const SUBMIT_OPTIONS: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
+const SUBMIT_OPTION_NAMES: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
 
 /** The functions that settle a submission's promise, and that remove its abort listener. */
-interface Pending {
+interface PendingSubmission {
   readonly resolve: (reply: VerifiedReply) => void;
   readonly reject: (error: unknown) => void;
   readonly release: () => void;
@@ -61,7 +61,7 @@ export class Client {
   readonly id: Digest;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
-  readonly #proofs: EpochProofs;
+  readonly #proofs: EpochVerifiers;
   readonly #stopFollowing: (() => void) | undefined;
   #cluster: ClusterDescription;
   #session: Session;
@@ -70,9 +70,10 @@ export class Client {
    * names no replica.
    */
   #chosenCoordinator: ReplicaId | undefined;
+  /** The encoded first message that this client sends on each link. */
   readonly #hello: Uint8Array;
   readonly #links = new Map<ReplicaId, Link>();
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, PendingSubmission>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
   /** For each replica whose link is down, the reason. */
   readonly #linkErrors = new Map<ReplicaId, string>();
@@ -83,6 +84,7 @@ export class Client {
   #ticketCount = 0;
   #timer: NodeJS.Timeout | undefined;
   #timerAt: Micros = Number.POSITIVE_INFINITY;
+  /** Settles the promise that {@link reached} has returned. */
   #onReached: ((error?: Error) => void) | undefined;
   #closing: Promise<void> | undefined;
   readonly #lifetime = new AbortController();
@@ -96,11 +98,11 @@ export class Client {
     this.#pool = new SharedLinks(pool);
     this.#hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client: signer.client });
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
-    this.#proofs = new EpochProofs(cluster, parts.proofs);
+    this.#proofs = new EpochVerifiers(cluster, parts.proofs);
     this.#proofs.enter(this.#cluster);
     this.#chosenCoordinator = positionIn(this.#cluster, cluster, options.coordinator);
     const session = sessionOptionsOf(this.#cluster, options, this.#chosenCoordinator ?? this.id);
-    this.#session = new Session(session, signer, this.#port());
+    this.#session = new Session(session, signer, this.#createSessionPort());
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => this.#leaveEpoch(),
       enter: (next) => this.#enterEpoch(next),
@@ -148,7 +150,7 @@ export class Client {
   ): Promise<VerifiedReply> {
     const { signal, deadlineMillis = this.#parts.options.deadlineMillis } = options;
     return new Promise((resolve, reject) => {
-      checkOptionNames(options, SUBMIT_OPTIONS);
+      checkOptionNames(options, SUBMIT_OPTION_NAMES);
       const deadline = now() + checkMillis("deadlineMillis", deadlineMillis) * 1000;
       signal?.throwIfAborted();
       this.#ticketCount += 1;
@@ -252,20 +254,20 @@ export class Client {
     await Promise.all([this.#parts.release(), this.#proofs.close()]);
   }
 
-  #port(): SessionPort {
+  #createSessionPort(): SessionPort {
     return {
       dial: (replica) => this.#dial(replica),
       hangUp: this.#parts.sharesLinks ? undefined : (replica) => this.#hangUp(replica),
       send: (replica, message) => this.#links.get(replica)?.send(message),
       verify: (job) => void this.#verify(job),
       settle: (ticket, settlement) => this.#settle(ticket, settlement),
-      wake: (at) => this.#wake(at),
+      wake: (at) => this.#setSessionTimer(at),
       report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
     };
   }
 
   #dial(replica: ReplicaId): void {
-    const user = { client: this.id, hello: this.#hello, events: this.#events() };
+    const user = { client: this.id, hello: this.#hello, events: this.#createLinkEvents() };
     const link = this.#pool.open(replica, user);
     if (link !== null) this.#links.set(replica, link);
   }
@@ -275,7 +277,7 @@ export class Client {
     this.#links.delete(replica);
   }
 
-  #events(): LinkEvents {
+  #createLinkEvents(): LinkEvents {
     return {
       up: (replica, coordinator) => {
         this.#linkErrors.delete(replica);
@@ -344,7 +346,7 @@ export class Client {
   }
 
   /** Sets the session's timer. A timer that is due earlier is kept, because early ticks are harmless. */
-  #wake(at: Micros): void {
+  #setSessionTimer(at: Micros): void {
     if (this.#timerAt <= at) return;
     clearTimeout(this.#timer);
     this.#timerAt = at;

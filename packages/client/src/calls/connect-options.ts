@@ -80,30 +80,30 @@ const DEFAULTS = {
 } as const;
 
 /** Maximum delay that `setTimeout` supports. */
-const MILLIS_MAX = 2 ** 31 - 1;
+const TIMEOUT_MILLIS_MAX = 2 ** 31 - 1;
 
 /** Fills in the defaults. Throws `RangeError` for an option that is out of range. */
 export function withDefaults(options: ConnectOptions): FullOptions {
   if (options.onEpoch !== undefined && typeof options.onEpoch !== "function")
     throw new RangeError("onEpoch must be a function, which is given the content of the new client.json");
-  const pipeline = Math.min(whole(options, "pipeline"), options.cluster.pipeline);
+  const pipeline = Math.min(wholeNumberOption(options, "pipeline"), options.cluster.pipeline);
   const { coordinator = options.links === undefined ? "nearest" : "assigned" } = options;
   return {
     leavesSlow: options.coordinator !== "assigned",
     coordinator: checkCoordinator(coordinator, options.cluster.replicas.length),
-    deadlineMillis: whole(options, "deadlineMillis"),
-    connectMillis: whole(options, "connectMillis"),
+    deadlineMillis: wholeNumberOption(options, "deadlineMillis"),
+    connectMillis: wholeNumberOption(options, "connectMillis"),
     pipeline,
-    queueMax: whole(options, "queueMax"),
-    retryMillis: whole(options, "retryMillis"),
-    retryMaxMillis: whole(options, "retryMaxMillis"),
+    queueMax: wholeNumberOption(options, "queueMax"),
+    retryMillis: wholeNumberOption(options, "retryMillis"),
+    retryMaxMillis: wholeNumberOption(options, "retryMaxMillis"),
   };
 }
 
 /** Returns `millis`. Throws `RangeError` unless the value is positive and within the range of a timer. */
 export function checkMillis(name: string, millis: number): number {
-  if (!(millis > 0 && millis <= MILLIS_MAX)) {
-    throw new RangeError(`${name} must be above 0 and at most ${MILLIS_MAX}, not ${millis}`);
+  if (!(millis > 0 && millis <= TIMEOUT_MILLIS_MAX)) {
+    throw new RangeError(`${name} must be above 0 and at most ${TIMEOUT_MILLIS_MAX}, not ${millis}`);
   }
   return millis;
 }
@@ -118,7 +118,7 @@ function checkCoordinator(
   throw new RangeError(`coordinator must be ${choice}, not ${coordinator}`);
 }
 
-function whole(options: ConnectOptions, name: keyof typeof DEFAULTS): number {
+function wholeNumberOption(options: ConnectOptions, name: keyof typeof DEFAULTS): number {
   const value = checkMillis(name, options[name] ?? DEFAULTS[name]);
   if (!Number.isInteger(value)) throw new RangeError(`${name} must be a whole number, not ${value}`);
   return value;

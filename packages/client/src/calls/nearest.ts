@@ -11,7 +11,7 @@ import type { FullOptions } from "./connect-options.ts";
 
 const SEED_BYTES = 32;
 /** Maximum number of replicas that are probed. A larger cluster is sampled at evenly spaced ids. */
-const PROBED_MAX = 32;
+const PROBED_REPLICAS_MAX = 32;
 /**
  * Round-trip times that differ by at most this much count as equal. Users do not notice such a difference,
  * and a busy machine causes similar delays.
@@ -22,7 +22,7 @@ const EQUAL_TRIP_MICROS: Micros = 20_000;
  */
 const GRACE_MILLIS = 50;
 /** Number of measurements in which a replica must be nearer than the coordinator. */
-const MEASUREMENTS = 3;
+const MEASUREMENTS_BEFORE_MOVE = 3;
 const MEASUREMENT_MILLIS = 5_000;
 /** Delay after connecting before a client with a given seed first looks for the nearest replica. */
 const SEEK_MILLIS = 3_000;
@@ -91,7 +91,9 @@ export async function drawNearest(
 ): Promise<ReplicaId | undefined> {
   const client = toDigest(randomBytes(DIGEST_BYTES));
   const replicas = sampleReplicas(cluster);
-  return chooseFrom(await ask({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS }));
+  return chooseFrom(
+    await measureRoundTrips({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS }),
+  );
 }
 
 /**
@@ -120,9 +122,9 @@ export async function findNearer(
   const replicas = [...new Set([coordinator, ...sampleReplicas(cluster)])];
   const least = new Map<ReplicaId, Micros>();
   let nearest: ReplicaId | undefined;
-  for (let i = 0; i < MEASUREMENTS && !signal.aborted; i += 1) {
+  for (let i = 0; i < MEASUREMENTS_BEFORE_MOVE && !signal.aborted; i += 1) {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(MEASUREMENT_MILLIS)]);
-    const { trips } = await ask({ cluster, client, replicas, signal: limit });
+    const { trips } = await measureRoundTrips({ cluster, client, replicas, signal: limit });
     for (const [replica, trip] of trips) {
       least.set(replica, Math.min(trip, least.get(replica) ?? trip));
     }
@@ -136,14 +138,14 @@ export async function findNearer(
 }
 
 function sampleReplicas({ replicas }: ClusterDescription): ReplicaId[] {
-  const asked = Math.min(replicas.length, PROBED_MAX);
+  const asked = Math.min(replicas.length, PROBED_REPLICAS_MAX);
   const first = randomInt(Math.max(replicas.length, 1));
   return Array.from({ length: asked }, (_, i) => {
     return (first + Math.floor((i * replicas.length) / asked)) % replicas.length;
   });
 }
 
-interface Survey {
+interface RoundTripSurvey {
   readonly cluster: ClusterDescription;
   readonly client: Digest;
   readonly replicas: readonly ReplicaId[];
@@ -162,7 +164,7 @@ export interface Answers {
 }
 
 /** Sends a hello to each replica over a new connection, and measures the round-trip times. */
-async function ask(survey: Survey): Promise<Answers> {
+async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
   const { cluster, client, replicas, signal, graceMillis } = survey;
   const hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client });
   const pool = new LinkPool(cluster);

@@ -9,7 +9,7 @@ export class OperationFailedError extends Error {
   constructor(code: OutcomeCode, text?: string) {
     super(
       text ??
-        FAILURES.get(code) ??
+        FAILURE_MESSAGES.get(code) ??
         `the operation failed for reason ${code}, which this client does not know`,
     );
     this.code = code;
@@ -23,7 +23,7 @@ export function resultOf(outcome: Outcome | undefined): Uint8Array {
   return outcome.result;
 }
 
-const FAILURES: ReadonlyMap<number, string> = new Map([
+const FAILURE_MESSAGES: ReadonlyMap<number, string> = new Map([
   [OutcomeCode.ServiceFailed, "the service threw"],
   [OutcomeCode.Malformed, "the service does not know such an operation"],
   [OutcomeCode.ResultTooLarge, "the result is above its limit"],

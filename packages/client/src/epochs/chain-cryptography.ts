@@ -28,7 +28,7 @@ export const REAL_CRYPTOGRAPHY: ChainCryptography = {
   async verify(checks, ended) {
     const verdicts: boolean[] = [];
     for (const check of checks) {
-      const holds = check.type === "client" ? isApproval(check, ended) : await isCertified(check, ended);
+      const holds = check.type === "client" ? isValidApproval(check, ended) : await isCertified(check, ended);
       if (!holds && check.type !== "client") return checks.map(() => false);
       verdicts.push(holds);
     }
@@ -40,17 +40,17 @@ async function isCertified(check: Check, ended: ClusterDescription): Promise<boo
   const keys = ended.replyScheme.kind === "plain" ? ended.handoverScheme : ended.replyScheme;
   if (check.type !== "certificate" || keys === undefined) return false;
   const statement = statementOf(check.claim, ended, digestOf);
-  return isCertificate(keys, { statement, certificate: check.aggregate });
+  return isValidCertificate(keys, { statement, certificate: check.aggregate });
 }
 
-function isApproval({ client, statement, signature }: ClientCheck, preamble: Preamble): boolean {
+function isValidApproval({ client, statement, signature }: ClientCheck, preamble: Preamble): boolean {
   if (statement.type !== "approval") return false;
   const message = approvalStatement(preamble, statement.change);
   return openEd25519().verify({ publicKey: fromDigest(client), message, signature });
 }
 
 /** Verifies one certificate with a temporary BLS backend. Throws `ConfigurationError` for invalid keys. */
-export async function isCertificate(keys: SchemeKeys, claim: CertifiedStatement): Promise<boolean> {
+export async function isValidCertificate(keys: SchemeKeys, claim: CertifiedStatement): Promise<boolean> {
   const backend = openBls(() => undefined);
   try {
     const scheme = await openScheme(backend, new CheckQueue(backend), keys);

@@ -123,7 +123,7 @@ export class EpochChain {
       throw new HandoverError(
         `the administrators of epoch ${epoch} have not approved the handover that ends it`,
       );
-    const next = readNext(handover);
+    const next = readNextDescription(handover);
     if (next.cluster !== current.cluster || next.epoch !== epoch + 1)
       throw new HandoverError(`the handover that ends epoch ${epoch} describes another cluster or epoch`);
     const { earlier: _, ...ended } = current;
@@ -161,7 +161,7 @@ function epochOf({ epoch = 0, slotsBefore = 0, administrators }: ClusterDescript
   return { number: epoch, slotsBefore, administrators: { keys, threshold: administrators.threshold } };
 }
 
-function readNext({ approved: { change } }: Handover): ClusterDescription {
+function readNextDescription({ approved: { change } }: Handover): ClusterDescription {
   const json = unlessMalformed(() => decodeJson(change.description)) as { readonly client?: unknown } | null;
   try {
     return parseClusterDescription(json?.client);

@@ -5,7 +5,7 @@ import type { EpochPage } from "./epoch-page.ts";
 import { HandoverError } from "./errors.ts";
 
 /** Timeout for fetching one page of handovers from one machine. */
-const PAGE_MILLIS = 10_000;
+const PAGE_TIMEOUT_MILLIS = 10_000;
 
 /** Asks one machine, which need not be trusted, for the handovers after an epoch. */
 export type PageSource = (after: number, signal: AbortSignal) => Promise<EpochPage>;
@@ -163,14 +163,18 @@ export async function extendFrom(
 ): Promise<void> {
   for (;;) {
     const after = chain.epoch;
-    const page = await pageInTime(source, after, abort);
+    const page = await fetchPageWithTimeout(source, after, abort);
     await inTurn(() => chain.extend(page));
     if (chain.epoch === after || chain.epoch >= page.epoch) return;
   }
 }
 
 /** Fetches one page of handovers, and aborts `abort` if the machine takes too long. */
-export function pageInTime(source: PageSource, after: number, abort: AbortController): Promise<EpochPage> {
-  const late = setTimeout(() => abort.abort(), PAGE_MILLIS);
+export function fetchPageWithTimeout(
+  source: PageSource,
+  after: number,
+  abort: AbortController,
+): Promise<EpochPage> {
+  const late = setTimeout(() => abort.abort(), PAGE_TIMEOUT_MILLIS);
   return source(after, abort.signal).finally(() => clearTimeout(late));
 }

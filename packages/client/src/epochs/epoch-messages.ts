@@ -45,7 +45,10 @@ export interface MachineReport {
   readonly failure: string | null;
   /** The fraction of the state that has been fetched, from 0 to 1; null if none is being fetched. */
   readonly fetched: number | null;
-  /** Whether this epoch has a stable checkpoint. */
+  /**
+   * Whether the machine knows a stable checkpoint of its epoch, which is a checkpoint that a quorum of the
+   * members has confirmed.
+   */
   readonly isStable: boolean;
   /** The version of Destiny, and the highest feature level that it has. */
   readonly engine: { readonly version: string; readonly featureLevel: number };

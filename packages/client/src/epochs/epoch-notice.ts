@@ -8,7 +8,7 @@ export const FOLLOWING_PROTOCOL = "destiny-client/4";
  * The byte that identifies an epoch notice. The value differs from all frame kinds in `client-protocol.ts`,
  * `client-link.ts`, `client-reads.ts` and `relayed.ts` of `core/wire`.
  */
-const KIND = 32;
+const EPOCH_NOTICE_KIND = 32;
 
 /** A longer handover is left out of a notice, because a replica writes the notice to all its connections at once. */
 const HANDOVER_BYTES_MAX = 32_768;
@@ -27,13 +27,13 @@ export interface EpochNotice {
 }
 
 export function encodeEpochNotice(epoch: number, handover: Uint8Array = new Uint8Array(0)): Uint8Array {
-  const out = new Writer(6).u8(PROTOCOL_VERSION).u8(KIND).u32(epoch);
+  const out = new Writer(6).u8(PROTOCOL_VERSION).u8(EPOCH_NOTICE_KIND).u32(epoch);
   return (handover.length > HANDOVER_BYTES_MAX ? out : out.raw(handover)).finish();
 }
 
 /** Decodes an epoch notice. Returns null for a frame of another kind. Throws `DecodeError`. */
 export function decodeEpochNotice(frame: Uint8Array): EpochNotice | null {
-  if (frame[0] !== PROTOCOL_VERSION || frame[1] !== KIND) return null;
+  if (frame[0] !== PROTOCOL_VERSION || frame[1] !== EPOCH_NOTICE_KIND) return null;
   const input = new Reader(frame.subarray(2));
   return { epoch: input.u32(), handover: new Uint8Array(input.raw(input.remaining)) };
 }

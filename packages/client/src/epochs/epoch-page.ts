@@ -41,7 +41,7 @@ export function writeEpochPage(source: EpochSource, after: number): string {
 
 /** Decodes the output of {@link writeEpochPage}. Throws `DecodeError`. */
 export function readEpochPage(text: string): EpochPage {
-  const { epoch, report, handovers, identity } = parse(text) ?? {};
+  const { epoch, report, handovers, identity } = parseJson(text) ?? {};
   const isList = Array.isArray(handovers) && handovers.every((each) => typeof each === "string");
   if (!isList || typeof identity !== "string" || !Number.isSafeInteger(epoch) || !isMachineReport(report))
     throw new DecodeError("the answer is no list of epochs");
@@ -53,7 +53,7 @@ export function readEpochPage(text: string): EpochPage {
   };
 }
 
-function parse(text: string): Record<string, unknown> | null {
+function parseJson(text: string): Record<string, unknown> | null {
   try {
     return JSON.parse(text);
   } catch {

@@ -13,11 +13,11 @@ interface SharedVerifier {
  * The open verifiers of this process, by cluster and keys. Clients share them, because thousands of clients
  * may enter an epoch at once and opening a verifier is expensive.
  */
-const shared = new Map<string, SharedVerifier>();
+const sharedVerifiers = new Map<string, SharedVerifier>();
 
 /** One client's proof verifiers, one for the keys of each epoch. Each verifier is opened on first use. */
-export class EpochProofs {
-  readonly #byEpoch = new Map<number, Promise<ProofVerifier | null>>();
+export class EpochVerifiers {
+  readonly #verifiersByEpoch = new Map<number, Promise<ProofVerifier | null>>();
   readonly #sharedKeys: string[] = [];
   #cluster: ClusterDescription;
   #vouchers: readonly Voucher[];
@@ -27,7 +27,8 @@ export class EpochProofs {
   constructor(first: ClusterDescription, given?: ProofVerifier | null) {
     this.#cluster = first;
     this.#vouchers = vouchersOf(first);
-    if (given !== undefined && given !== null) this.#byEpoch.set(first.epoch ?? 0, Promise.resolve(given));
+    if (given !== undefined && given !== null)
+      this.#verifiersByEpoch.set(first.epoch ?? 0, Promise.resolve(given));
   }
 
   /** Records the description of the newest epoch, which also says at which slot each earlier epoch ended. */
@@ -38,8 +39,8 @@ export class EpochProofs {
 
   /** The verifier of an epoch; null if its replies are plain or the epoch is unknown. */
   of(epoch: number): Promise<ProofVerifier | null> {
-    const verifier = this.#byEpoch.get(epoch) ?? this.#open(epoch);
-    this.#byEpoch.set(epoch, verifier);
+    const verifier = this.#verifiersByEpoch.get(epoch) ?? this.#open(epoch);
+    this.#verifiersByEpoch.set(epoch, verifier);
     return verifier;
   }
 
@@ -67,7 +68,7 @@ export class EpochProofs {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all(this.#sharedKeys.splice(0).map(release));
+    await Promise.all(this.#sharedKeys.splice(0).map(releaseSharedVerifier));
   }
 
   #voucherOf(epoch: number): Voucher | undefined {
@@ -78,23 +79,23 @@ export class EpochProofs {
     const replyScheme = this.#voucherOf(epoch)?.replyScheme;
     if (replyScheme === undefined || this.#isClosed) return null;
     const name = `${this.#cluster.cluster}${JSON.stringify(replyScheme)}`;
-    const entry = shared.get(name) ?? {
+    const entry = sharedVerifiers.get(name) ?? {
       opened: openProofVerifier({ ...this.#cluster, replyScheme }),
       users: 0,
     };
     entry.users += 1;
-    shared.set(name, entry);
+    sharedVerifiers.set(name, entry);
     this.#sharedKeys.push(name);
     return (await entry.opened).proofs;
   }
 }
 
-async function release(name: string): Promise<void> {
-  const entry = shared.get(name);
+async function releaseSharedVerifier(name: string): Promise<void> {
+  const entry = sharedVerifiers.get(name);
   if (entry === undefined) return;
   entry.users -= 1;
   if (entry.users > 0) return;
-  shared.delete(name);
+  sharedVerifiers.delete(name);
   const opened = await entry.opened.catch(() => undefined);
   await opened?.close();
 }

@@ -61,12 +61,12 @@ export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Pr
   return new Promise<string>((resolve, reject) => {
     openTls(address, tls, options, {
       failed: reject,
-      secured: (socket) => void ask(socket, options).then(resolve, reject),
+      secured: (socket) => void requestPage(socket, options).then(resolve, reject),
     });
   }).then(readEpochPage);
 }
 
-function ask(socket: TLSSocket, { after, fingerprint, signal }: FetchEpochsOptions): Promise<string> {
+function requestPage(socket: TLSSocket, { after, fingerprint, signal }: FetchEpochsOptions): Promise<string> {
   const abort = (): void => void socket.destroy(signal.reason);
   signal.addEventListener("abort", abort, { once: true });
   return new Promise<string>((resolve, reject) => {

@@ -2,7 +2,7 @@ import { decodeJson } from "@destiny/core/service/canonical-json";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type ClusterDescription, withGenesis } from "../cluster-description.ts";
 import { EpochChain } from "./epoch-chain.ts";
-import { extendFrom, type PageSource, pageInTime } from "./epoch-follower.ts";
+import { extendFrom, fetchPageWithTimeout, type PageSource } from "./epoch-follower.ts";
 import { toBase64 } from "./epoch-page.ts";
 import { HandoverError } from "./errors.ts";
 import type { Lineage } from "./lineage.ts";
@@ -76,7 +76,7 @@ async function fetchChain(
   source: PageSource,
   abort: AbortController,
 ): Promise<EpochChain> {
-  const page = await pageInTime(source, 0, abort);
+  const page = await fetchPageWithTimeout(source, 0, abort);
   if (digestOf(page.identity) !== origin.cluster) throw new HandoverError("the machine has another genesis");
   const chain = new EpochChain(withGenesis(origin, decodeJson(page.identity)));
   await chain.extend(page);

@@ -1,44 +1,46 @@
 import type { MachineReport } from "./epoch-messages.ts";
 
-type Test = (value: unknown) => boolean;
+type ValueCheck = (value: unknown) => boolean;
 
-const text: Test = (value) => typeof value === "string";
-const number: Test = (value) => typeof value === "number";
+const isText: ValueCheck = (value) => typeof value === "string";
+const isNumber: ValueCheck = (value) => typeof value === "number";
 const orNull =
-  (test: Test): Test =>
+  (test: ValueCheck): ValueCheck =>
   (value) =>
     value === null || test(value);
 const listOf =
-  (test: Test): Test =>
+  (test: ValueCheck): ValueCheck =>
   (value) =>
     Array.isArray(value) && value.every(test);
 const objectOf =
-  (tests: Record<string, Test>): Test =>
+  (tests: Record<string, ValueCheck>): ValueCheck =>
   (value) =>
     typeof value === "object" &&
     value !== null &&
     Object.entries(tests).every(([name, test]) => test(Reflect.get(value, name)));
 
-const address = objectOf({ host: text, port: number });
+const isAddress = objectOf({ host: isText, port: isNumber });
 
-const REPORT = objectOf({
-  hostKey: text,
-  role: text,
-  epoch: number,
-  serial: number,
-  pending: orNull(objectOf({ change: text, digest: text, ready: listOf(text), readmitted: listOf(text) })),
-  unready: orNull(text),
-  failure: orNull(text),
-  fetched: orNull(number),
-  isStable: (value) => typeof value === "boolean",
-  engine: objectOf({ version: text, featureLevel: number }),
-  services: listOf(objectOf({ name: text, version: text })),
-  signers: listOf(
-    orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
+const hasReportFields = objectOf({
+  hostKey: isText,
+  role: isText,
+  epoch: isNumber,
+  serial: isNumber,
+  pending: orNull(
+    objectOf({ change: isText, digest: isText, ready: listOf(isText), readmitted: listOf(isText) }),
   ),
-  standbyKey: orNull(objectOf({ publicKey: text, proof: text })),
+  unready: orNull(isText),
+  failure: orNull(isText),
+  fetched: orNull(isNumber),
+  isStable: (value) => typeof value === "boolean",
+  engine: objectOf({ version: isText, featureLevel: isNumber }),
+  services: listOf(objectOf({ name: isText, version: isText })),
+  signers: listOf(
+    orNull(objectOf({ bootEpoch: isNumber, identityKey: isText, shareKey: isText, shareProof: isText })),
+  ),
+  standbyKey: orNull(objectOf({ publicKey: isText, proof: isText })),
   addresses: listOf(
-    objectOf({ mesh: address, client: address, http: orNull(address), status: orNull(address) }),
+    objectOf({ mesh: isAddress, client: isAddress, http: orNull(isAddress), status: orNull(isAddress) }),
   ),
 });
 
@@ -47,5 +49,5 @@ const REPORT = objectOf({
  * not checked.
  */
 export function isMachineReport(value: unknown): value is MachineReport {
-  return REPORT(value);
+  return hasReportFields(value);
 }

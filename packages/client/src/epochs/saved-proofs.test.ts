@@ -20,7 +20,7 @@ import { verifyRead } from "../reads/certified-reader.ts";
 import { verifyReply } from "../verify-reply.ts";
 import { EpochChain } from "./epoch-chain.ts";
 import type { PageSource } from "./epoch-follower.ts";
-import { EpochProofs } from "./epoch-proofs.ts";
+import { EpochVerifiers } from "./epoch-proofs.ts";
 import { fetchLineage, lineageOf } from "./own-lineage.ts";
 
 const second = new EpochKeys("second");
@@ -74,7 +74,7 @@ test("retired keys vouch up to the end of their epoch, and for no later slot", a
 });
 
 test("a client takes an ended epoch's proof only up to its end, and only for a request that it sent before it knew of the end", async () => {
-  const proofs = new EpochProofs(first);
+  const proofs = new EpochVerifiers(first);
   const counts = async (keys: EpochKeys, seq: number, since: number): Promise<boolean> => {
     const reply = keys.proven(asked, seq);
     return (await proofs.prove(reply, rootOfReply(reply, digestOf) ?? "", since)) !== null;

@@ -33,7 +33,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
    */
   #maySkipExpired: boolean;
   #events: readonly NumberedEvent[] = [];
-  #index = 0;
+  #nextEventIndex = 0;
   /**
    * Defined while a call of `next` waits for a page, and settles with that call. Later calls wait for this
    * promise.
@@ -69,9 +69,9 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
 
   next(): Promise<IteratorResult<T, undefined>> {
     if (this.#pendingNext !== undefined) return this.#pendingNext.then(() => this.next());
-    if (this.#hasEnded || this.#index < this.#events.length) return this.#take();
+    if (this.#hasEnded || this.#nextEventIndex < this.#events.length) return this.#takeNextEvent();
     const result = this.#awaitEvents().then(
-      () => this.#take(),
+      () => this.#takeNextEvent(),
       (error: unknown) => this.#fail(error),
     );
     const pass = (): void => {
@@ -86,10 +86,10 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     return Promise.resolve(DONE);
   }
 
-  #take(): Promise<IteratorResult<T, undefined>> {
-    const event = this.#events[this.#index];
+  #takeNextEvent(): Promise<IteratorResult<T, undefined>> {
+    const event = this.#events[this.#nextEventIndex];
     if (event === undefined) return Promise.resolve(DONE);
-    this.#index += 1;
+    this.#nextEventIndex += 1;
     try {
       return Promise.resolve({ done: false, value: this.#options.present(event) });
     } catch (error) {
@@ -113,8 +113,8 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   /** Resolves when there is an event to take, or the stream has ended. */
   async #awaitEvents(): Promise<void> {
     if (this.#pages === undefined) await this.#begin();
-    while (this.#pages !== undefined && this.#index >= this.#events.length) {
-      const page = this.#pages.find(this.#filter, this.#position) ?? (await this.#fetch(this.#pages));
+    while (this.#pages !== undefined && this.#nextEventIndex >= this.#events.length) {
+      const page = this.#pages.find(this.#filter, this.#position) ?? (await this.#fetchPage(this.#pages));
       if (page !== undefined && !this.#hasEnded) this.#usePage(page);
     }
   }
@@ -147,7 +147,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   }
 
   /** Resolves with undefined if the stream has ended, or if the page was being fetched by another reader that has closed. */
-  async #fetch(pages: SharedPages): Promise<EventPage | undefined> {
+  async #fetchPage(pages: SharedPages): Promise<EventPage | undefined> {
     try {
       return await this.#wait<EventPage>((waiter) =>
         pages.awaitPage(this.#reader, this.#filter, this.#position, waiter),
@@ -175,6 +175,6 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     if (events === null) return;
     this.#maySkipExpired = false;
     this.#events = after === position ? events : events.filter(({ number }) => number > position);
-    this.#index = 0;
+    this.#nextEventIndex = 0;
   }
 }

@@ -7,7 +7,7 @@ import { SharedWork, type Waiter } from "./shared-work.ts";
 /** Least time between the requests for two consecutive pages. Every page costs the replicas a certificate. */
 const PACE_MILLIS = 50;
 /** After a page of so many events or bytes the stream is probably behind, and asks for the next page at once. */
-const LARGE_PAGE = { events: 1_024, bytes: 131_072 } as const;
+const LARGE_PAGE_THRESHOLD = { events: 1_024, bytes: 131_072 } as const;
 const KEPT_PAGES_MAX = 64;
 const KEPT_BYTES_MAX = 4_194_304;
 
@@ -22,14 +22,15 @@ interface CachedPage {
   readonly askedAt: number;
 }
 
-type Facts = Awaited<ReturnType<typeof readLogFacts>>;
+/** The service's name, whether its events are public, and the number of the newest event. */
+type EventLogFacts = Awaited<ReturnType<typeof readLogFacts>>;
 
-const byReader = new WeakMap<CertifiedReader, SharedPages>();
-const byCluster = new Map<string, WeakRef<SharedPages>>();
+const cachesByReader = new WeakMap<CertifiedReader, SharedPages>();
+const cachesByCluster = new Map<string, WeakRef<SharedPages>>();
 
 /** Fetches and verifies each page once for all streams that need it, and keeps the newest pages for streams that are a little behind. */
 export class SharedPages {
-  readonly #facts = new SharedWork<Facts>();
+  readonly #logFactReads = new SharedWork<EventLogFacts>();
   readonly #fetches = new SharedWork<EventPage>();
   /** The cached pages, newest first. */
   readonly #cache: CachedPage[] = [];
@@ -37,8 +38,8 @@ export class SharedPages {
 
   /** Returns the cache for the streams that use this reader, and therefore the same client key. */
   static ofReader(reader: CertifiedReader): SharedPages {
-    const pages = byReader.get(reader) ?? new SharedPages();
-    byReader.set(reader, pages);
+    const pages = cachesByReader.get(reader) ?? new SharedPages();
+    cachesByReader.set(reader, pages);
     return pages;
   }
 
@@ -48,20 +49,22 @@ export class SharedPages {
    */
   static ofCluster({ cluster }: CertifiedReader): SharedPages {
     const name = JSON.stringify(clusterDescriptionToJson(cluster));
-    const known = byCluster.get(name)?.deref();
+    const known = cachesByCluster.get(name)?.deref();
     if (known !== undefined) return known;
-    for (const [other, pages] of byCluster) if (pages.deref() === undefined) byCluster.delete(other);
+    for (const [other, pages] of cachesByCluster)
+      if (pages.deref() === undefined) cachesByCluster.delete(other);
     const pages = new SharedPages();
-    byCluster.set(name, new WeakRef(pages));
+    cachesByCluster.set(name, new WeakRef(pages));
     return pages;
   }
 
   /**
-   * Reads the facts about the event log (see `readLogFacts`) once for all concurrent waiters. Returns the
-   * function that cancels this waiter's wait.
+   * Asks the cluster for the service's name, whether its events are public, and the number of the newest
+   * event. Concurrent waiters with the same filter share one request. Returns the function that cancels this
+   * waiter's wait.
    */
-  awaitFacts(reader: CertifiedReader, filter: NamedFilter, waiter: Waiter<Facts>): () => void {
-    return this.#facts.join(filter.name, (signal) => readLogFacts(reader, filter, signal), waiter);
+  awaitFacts(reader: CertifiedReader, filter: NamedFilter, waiter: Waiter<EventLogFacts>): () => void {
+    return this.#logFactReads.join(filter.name, (signal) => readLogFacts(reader, filter, signal), waiter);
   }
 
   /** Returns a cached page that covers the event numbered `after` + 1, if there is one. */
@@ -104,5 +107,5 @@ export class SharedPages {
 }
 
 function isLarge({ after, last, bytes }: EventPage): boolean {
-  return last - after >= LARGE_PAGE.events || bytes >= LARGE_PAGE.bytes;
+  return last - after >= LARGE_PAGE_THRESHOLD.events || bytes >= LARGE_PAGE_THRESHOLD.bytes;
 }

@@ -4,7 +4,7 @@ export interface Waiter<T> {
   readonly reject: (error: unknown) => void;
 }
 
-interface Work<T> {
+interface RunningTask<T> {
   readonly waiters: Set<Waiter<T>>;
   readonly controller: AbortController;
 }
@@ -14,28 +14,28 @@ interface Work<T> {
  * last caller stops waiting.
  */
 export class SharedWork<T> {
-  readonly #running = new Map<string, Work<T>>();
+  readonly #runningTasks = new Map<string, RunningTask<T>>();
 
   /**
    * Adds a waiter to the task with this name, and calls `start` if no such task is running. Returns the
    * function that removes the waiter.
    */
   join(name: string, start: (signal: AbortSignal) => Promise<T>, waiter: Waiter<T>): () => void {
-    const work = this.#running.get(name) ?? this.#start(name, start);
+    const work = this.#runningTasks.get(name) ?? this.#start(name, start);
     work.waiters.add(waiter);
     return () => {
       work.waiters.delete(waiter);
-      if (work.waiters.size > 0 || this.#running.get(name) !== work) return;
-      this.#running.delete(name);
+      if (work.waiters.size > 0 || this.#runningTasks.get(name) !== work) return;
+      this.#runningTasks.delete(name);
       work.controller.abort();
     };
   }
 
-  #start(name: string, start: (signal: AbortSignal) => Promise<T>): Work<T> {
-    const work: Work<T> = { waiters: new Set(), controller: new AbortController() };
-    this.#running.set(name, work);
+  #start(name: string, start: (signal: AbortSignal) => Promise<T>): RunningTask<T> {
+    const work: RunningTask<T> = { waiters: new Set(), controller: new AbortController() };
+    this.#runningTasks.set(name, work);
     const end = (tell: (waiter: Waiter<T>) => void): void => {
-      if (this.#running.get(name) === work) this.#running.delete(name);
+      if (this.#runningTasks.get(name) === work) this.#runningTasks.delete(name);
       for (const waiter of work.waiters) tell(waiter);
     };
     start(work.controller.signal).then(

@@ -9,27 +9,27 @@ const HANDSHAKES_MAX = 32;
  * would share the processor, so all of them would miss their deadline and start again.
  */
 export class HandshakeQueue {
-  readonly #waiting = new Set<() => void>();
-  #running = 0;
+  readonly #waitingStarts = new Set<() => void>();
+  #runningCount = 0;
 
   /** Calls `start` when a place is free. The returned function frees the place or leaves the queue; further calls do nothing. */
   enter(start: () => void): () => void {
     let holdsPlace = false;
     const begin = (): void => {
       holdsPlace = true;
-      this.#running += 1;
+      this.#runningCount += 1;
       start();
     };
-    if (this.#running < HANDSHAKES_MAX) begin();
-    else this.#waiting.add(begin);
+    if (this.#runningCount < HANDSHAKES_MAX) begin();
+    else this.#waitingStarts.add(begin);
     return () => {
-      this.#waiting.delete(begin);
+      this.#waitingStarts.delete(begin);
       if (!holdsPlace) return;
       holdsPlace = false;
-      this.#running -= 1;
-      const [next] = this.#waiting;
+      this.#runningCount -= 1;
+      const [next] = this.#waitingStarts;
       if (next === undefined) return;
-      this.#waiting.delete(next);
+      this.#waitingStarts.delete(next);
       next();
     };
   }

@@ -65,7 +65,8 @@ export class LinkPool implements LinkSource {
   #hurriesUntil: number;
   /** For each replica with an unexpected certificate, the earliest time of the next request for handovers. */
   readonly #nextFetchAt = new Map<ReplicaId, number>();
-  #silentSince: number | undefined;
+  /** When all links were first seen down, or handovers were last fetched for that reason. */
+  #silencePeriodStart: number | undefined;
   #silentFetchCount = 0;
 
   constructor(cluster: ClusterDescription, { epochs, locate, openSocket }: LinkPoolOptions = {}) {
@@ -92,7 +93,7 @@ export class LinkPool implements LinkSource {
         return link.isUp(user.client);
       },
       send: (message) => link.send(user.client, message),
-      close: () => detach(links, link, user.client),
+      close: () => detachClient(links, link, user.client),
     };
   }
 
@@ -142,9 +143,9 @@ export class LinkPool implements LinkSource {
    */
   #fetchIfSilent(now: number): void {
     const isAnyLinkUp = [...this.#links.values()].some((links) => [...links].some((link) => link.isWelcomed));
-    this.#silentSince = isAnyLinkUp ? undefined : (this.#silentSince ?? now);
-    if (this.#silentSince === undefined || now < this.#silentSince + SILENCE_MILLIS) return;
-    this.#silentSince = now;
+    this.#silencePeriodStart = isAnyLinkUp ? undefined : (this.#silencePeriodStart ?? now);
+    if (this.#silencePeriodStart === undefined || now < this.#silencePeriodStart + SILENCE_MILLIS) return;
+    this.#silencePeriodStart = now;
     const undialled = this.epochs.cluster.replicas.filter(({ id }) => !this.#links.get(id)?.size);
     this.#silentFetchCount += 1;
     const address = undialled[this.#silentFetchCount % undialled.length];
@@ -167,7 +168,7 @@ function pagesAt(
   return (after, signal) => fetchEpochPage({ host, port }, { after, signal, openSocket });
 }
 
-function detach(links: Set<ReplicaLink>, link: ReplicaLink, client: Digest): void {
+function detachClient(links: Set<ReplicaLink>, link: ReplicaLink, client: Digest): void {
   link.detach(client);
   if (link.idle) links.delete(link);
 }

@@ -81,10 +81,10 @@ export class NameLookup {
   }
 }
 
-const names = new NameLookup({
+const processLookup = new NameLookup({
   system: async (host) => (await lookup(host, { all: true })).map(({ address }) => address),
   direct: async (host) => {
-    const written = addressesInHosts(await readFile(hostsFile(), "utf8").catch(() => ""), host);
+    const written = addressesInHosts(await readFile(readHostsFile(), "utf8").catch(() => ""), host);
     return written.length > 0 ? written : askNameServers(host);
   },
   patienceMillis: PATIENCE_MILLIS,
@@ -92,7 +92,7 @@ const names = new NameLookup({
 
 /** Resolves a DNS name, with one cache for the whole process. An IP address is returned unchanged. */
 export async function findAddresses(host: string): Promise<readonly string[]> {
-  return isIP(host) === 0 ? names.find(host) : [host];
+  return isIP(host) === 0 ? processLookup.find(host) : [host];
 }
 
 /** Returns the addresses that the text of a hosts file lists for a name. */
@@ -104,7 +104,7 @@ export function addressesInHosts(text: string, host: string): string[] {
   });
 }
 
-function hostsFile(): string {
+function readHostsFile(): string {
   if (process.platform !== "win32") return "/etc/hosts";
   return join(process.env["SystemRoot"] ?? "C:\\Windows", "System32", "drivers", "etc", "hosts");
 }

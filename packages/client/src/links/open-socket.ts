@@ -37,7 +37,7 @@ export async function openSocket(
 ): Promise<Socket> {
   const addresses = await unlessAborted(signal, functions.find(target.host));
   return new Promise((resolve, reject) => {
-    const attempts = new Attempts(interleaveFamilies(addresses), target.port, functions.connect);
+    const attempts = new ConnectionAttempts(interleaveFamilies(addresses), target.port, functions.connect);
     const abort = (): void => attempts.end(() => reject(signal.reason));
     signal.addEventListener("abort", abort, { once: true });
     attempts.run((outcome) => {
@@ -61,7 +61,7 @@ function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> 
  * Connection attempts to the addresses of one host. Each attempt starts after a short delay, or as soon as an
  * earlier attempt fails.
  */
-class Attempts {
+class ConnectionAttempts {
   readonly #untriedAddresses: string[];
   readonly #port: number;
   readonly #connect: SocketFunctions["connect"];
@@ -83,7 +83,7 @@ class Attempts {
    */
   run(settle: (outcome: Socket | Error) => void): void {
     this.#settle = settle;
-    this.#next();
+    this.#tryNextAddress();
   }
 
   /** Aborts all attempts and then calls `onEnded`. Later calls do nothing. */
@@ -95,7 +95,7 @@ class Attempts {
     onEnded();
   }
 
-  #next(): void {
+  #tryNextAddress(): void {
     clearTimeout(this.#timer);
     const host = this.#untriedAddresses.shift();
     if (host === undefined) return;
@@ -107,14 +107,14 @@ class Attempts {
       this.#connecting.delete(socket);
       this.end(() => this.#settle(socket));
     });
-    this.#timer = setTimeout(() => this.#next(), STAGGER_MILLIS);
+    this.#timer = setTimeout(() => this.#tryNextAddress(), STAGGER_MILLIS);
   }
 
   #onError(socket: Socket, error: Error): void {
     if (!this.#connecting.delete(socket) || this.#ended) return;
     this.#error ??= error;
     const first = this.#error;
-    if (this.#untriedAddresses.length > 0) this.#next();
+    if (this.#untriedAddresses.length > 0) this.#tryNextAddress();
     else if (this.#connecting.size === 0) this.end(() => this.#settle(first));
   }
 }

@@ -24,15 +24,15 @@ export interface TlsAttempt {
   readonly openSocket?: OpenSocket | undefined;
 }
 
-let context: SecureContext | undefined;
+let sharedContext: SecureContext | undefined;
 
 /**
  * Returns the TLS context that all clients of the process share. Creating a context takes milliseconds, and a
  * context contains nothing that is specific to a cluster.
  */
 export function clientContext(): SecureContext {
-  context ??= createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
-  return context;
+  sharedContext ??= createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
+  return sharedContext;
 }
 
 /**
@@ -52,12 +52,12 @@ export function openTls(
   outcome: TlsOutcome,
 ): void {
   open(target, signal).then(
-    (socket) => secure(socket, options, signal, outcome),
+    (socket) => startTlsHandshake(socket, options, signal, outcome),
     (error: Error) => outcome.failed(error, false),
   );
 }
 
-function secure(
+function startTlsHandshake(
   socket: Socket,
   options: ConnectionOptions,
   signal: AbortSignal,

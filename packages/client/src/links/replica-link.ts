@@ -29,7 +29,7 @@ import { fingerprintOf, openTls } from "./open-tls.ts";
 import { RequestWriter } from "./request-writer.ts";
 
 /** Timeout from the start of a connection attempt to the replica's welcome. */
-const GREETING_MILLIS = 5000;
+const WELCOME_TIMEOUT_MILLIS = 5000;
 /**
  * Interval between the heartbeats of a connection that sends nothing else. The replica echoes each heartbeat.
  */
@@ -81,6 +81,7 @@ export interface LinkOptions {
   readonly onDown?: (reason: Error) => void;
 }
 
+/** The state of one client on the link. */
 interface Attachment {
   readonly user: LinkUser;
   welcomed: boolean;
@@ -125,7 +126,7 @@ export class ReplicaLink {
   #hasSent = false;
   #silentHeartbeats = 0;
   #welcomedAt = Number.POSITIVE_INFINITY;
-  #failures = 0;
+  #failureCount = 0;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -193,8 +194,8 @@ export class ReplicaLink {
     if (isIP(address.clientHost) === 0) options.servername = address.clientHost;
     const attempt = new AbortController();
     this.#disconnect = (reason) => attempt.abort(reason);
-    const late = new Error(`no welcome within ${GREETING_MILLIS} ms`);
-    this.#welcomeTimeout = new Countdown(GREETING_MILLIS, () => this.#disconnect?.(late));
+    const late = new Error(`no welcome within ${WELCOME_TIMEOUT_MILLIS} ms`);
+    this.#welcomeTimeout = new Countdown(WELCOME_TIMEOUT_MILLIS, () => this.#disconnect?.(late));
     const target = { host: address.clientHost, port: address.clientPort };
     openTls(
       target,
@@ -370,7 +371,7 @@ export class ReplicaLink {
 
   #onClose(reason: Error): void {
     this.#welcomeTimeout?.stop();
-    if (performance.now() - this.#welcomedAt > REDIAL_MAX_MILLIS) this.#failures = 0;
+    if (performance.now() - this.#welcomedAt > REDIAL_MAX_MILLIS) this.#failureCount = 0;
     this.#welcomedAt = Number.POSITIVE_INFINITY;
     clearInterval(this.#heartbeat);
     clearTimeout(this.#timer);
@@ -381,8 +382,8 @@ export class ReplicaLink {
     this.#countedClients = new Map([...this.#users.keys()].map((client) => [client, false]));
     this.#awaitingWelcome = [];
     if (this.#users.size === 0) return;
-    const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failures, 16), REDIAL_MAX_MILLIS);
-    if (performance.now() >= (this.#options.hurriesUntil ?? 0)) this.#failures += 1;
+    const span = Math.min(REDIAL_MIN_MILLIS * 2 ** Math.min(this.#failureCount, 16), REDIAL_MAX_MILLIS);
+    if (performance.now() >= (this.#options.hurriesUntil ?? 0)) this.#failureCount += 1;
     // The delay is random, from half to all of the span, so that clients do not reconnect simultaneously.
     const redial = (): void => {
       this.#timer = undefined;

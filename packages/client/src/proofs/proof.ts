@@ -20,7 +20,7 @@ import type { VerifiedReply } from "./verified-reply.ts";
 export type Encoding = "existed" | "text" | "bytes" | "store" | "json";
 
 /** For each encoding, the function that converts a result to JSON data. */
-const READERS: Readonly<Record<Encoding, (result: Uint8Array) => Json>> = {
+const RESULT_DECODERS: Readonly<Record<Encoding, (result: Uint8Array) => Json>> = {
   existed: decodeExisted,
   text: (result: Uint8Array): Json => {
     const value = decodeValue(result);
@@ -76,18 +76,18 @@ export type AnyProof = Proof | PrintedProof | EntryProof | Readonly<Record<strin
 
 /** The proof of one result of a reply that has a certificate. */
 export function toProof(reply: VerifiedReply, position: number, encoding: Encoding): Proof {
-  return { value: valueAt(reply, position, encoding), encoding, position, reply: replyToJson(reply) };
+  return { value: decodeResultAt(reply, position, encoding), encoding, position, reply: replyToJson(reply) };
 }
 
 /** Whether the cluster's certificate covers everything that the proof claims. False for a value that is no proof. */
 export async function proofHolds(proof: AnyProof, cluster: ClusterDescription): Promise<boolean> {
   if (typeof proof !== "object" || proof === null) return false;
-  if ("entryProof" in proof) return entryHolds(proof as EntryProof, cluster);
+  if ("entryProof" in proof) return isEntryProofValid(proof as EntryProof, cluster);
   const reply = replyOfProof(proof);
   return reply !== null && verifyReply(reply, cluster);
 }
 
-async function entryHolds(
+async function isEntryProofValid(
   { key, value, entryProof, epochs }: EntryProof,
   cluster: ClusterDescription,
 ): Promise<boolean> {
@@ -131,7 +131,7 @@ function hasClaims(reply: object): boolean {
 }
 
 function agreesWithCall({ value, position, encoding }: Proof, reply: VerifiedReply): boolean {
-  return sameBytes(encodeJson(valueAt(reply, position, encoding)), encodeJson(value));
+  return sameBytes(encodeJson(decodeResultAt(reply, position, encoding)), encodeJson(value));
 }
 
 function agreesWithGet({ found, value, valueBase64, seq }: PrintedProof, reply: VerifiedReply): boolean {
@@ -151,10 +151,10 @@ function isValue(claimed: unknown, actual: Uint8Array | undefined): boolean {
   return claimed instanceof Uint8Array && sameBytes(claimed, actual);
 }
 
-function valueAt(reply: VerifiedReply, position: number, encoding: Encoding): Json {
+function decodeResultAt(reply: VerifiedReply, position: number, encoding: Encoding): Json {
   const outcome = reply.outcomes[position];
-  if (outcome === undefined || !outcome.ok || !Object.hasOwn(READERS, encoding)) {
+  if (outcome === undefined || !outcome.ok || !Object.hasOwn(RESULT_DECODERS, encoding)) {
     throw new TypeError("no such result in the reply");
   }
-  return READERS[encoding](outcome.result);
+  return RESULT_DECODERS[encoding](outcome.result);
 }

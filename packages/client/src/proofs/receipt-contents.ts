@@ -50,32 +50,32 @@ interface DecodedCall extends Pick<DescribedCall, "name" | "args"> {
 export function describeCall(operation: Uint8Array, outcome: Outcome): DescribedCall {
   const body = operation.subarray(1);
   const reading = orElse(
-    () => ofService(body),
+    () => decodeServiceCall(body),
     () =>
       orElse(
-        () => ofStore(body),
-        () => ofBytes(body),
+        () => decodeStoreCall(body),
+        () => decodeRawCall(body),
       ),
   );
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
   return { kind, name: reading.name, args: reading.args, outcome: describeOutcome(outcome, reading) };
 }
 
-function ofService(body: Uint8Array): DecodedCall {
+function decodeServiceCall(body: Uint8Array): DecodedCall {
   const call = decodeJson(body);
   if (!Array.isArray(call) || typeof call[0] !== "string" || call.length > 2)
     throw new DecodeError("no call of a defined service");
   return { name: call[0], args: call[1] ?? null, isOfStore: false, value: decodeJson };
 }
 
-function ofStore(body: Uint8Array): DecodedCall {
+function decodeStoreCall(body: Uint8Array): DecodedCall {
   const { name, args } = describeOperation(body);
   // Converting to JSON text and back drops undefined members, as saving the receipt would.
   const plain = (data: Json): Json => JSON.parse(JSON.stringify(data));
   return { name, args: plain(args), isOfStore: true, value: (result) => plain(describeResult(body, result)) };
 }
 
-function ofBytes(body: Uint8Array): DecodedCall {
+function decodeRawCall(body: Uint8Array): DecodedCall {
   return { name: "", args: asHex(body), isOfStore: false, value: asHex };
 }
 

@@ -9,9 +9,9 @@ import { type DescribedCall, describeCall } from "./receipt-contents.ts";
 import { replyFromJson, replyToJson } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
 
-const FORMAT = 1;
+const FORMAT_VERSION = 1;
 /** Characters of an unknown field's name that an error shows. */
-const SHOWN_MAX = 40;
+const SHOWN_NAME_LENGTH_MAX = 40;
 
 /**
  * The facts that a receipt proves. Every field is derived from the bytes that the replicas have certified.
@@ -33,7 +33,7 @@ export interface VerifiedReceipt extends DescribedCall {
  */
 export interface Receipt extends VerifiedReceipt {
   /** The version of this format. */
-  readonly receipt: typeof FORMAT;
+  readonly receipt: typeof FORMAT_VERSION;
   /** The bytes of the call, in hexadecimal. */
   readonly operation: string;
   /** The reply, with the replicas' certificate. */
@@ -56,12 +56,12 @@ export function looksLikeReceipt(json: unknown): boolean {
  */
 export function toReceipt(cluster: string, operation: Uint8Array, reply: VerifiedReply): Receipt {
   const proven = readReply(cluster, operation, reply);
-  return { receipt: FORMAT, ...proven, operation: toHex(operation), reply: replyToJson(reply) };
+  return { receipt: FORMAT_VERSION, ...proven, operation: toHex(operation), reply: replyToJson(reply) };
 }
 
 /** Verifies a receipt offline, and returns what it proves. Throws {@link InvalidReceiptError}. */
 export async function checkReceipt(json: unknown, cluster: ClusterDescription): Promise<VerifiedReceipt> {
-  const { named, operation, reply } = parse(json);
+  const { named, operation, reply } = parseReceipt(json);
   const identity = toHex(cluster.cluster);
   if (named !== identity)
     throw new InvalidReceiptError(`the receipt names the cluster ${named}, and this cluster is ${identity}`);
@@ -72,14 +72,14 @@ export async function checkReceipt(json: unknown, cluster: ClusterDescription): 
       'the certificate does not cover the receipt\'s "reply": the reply was changed, or is of another cluster',
     );
   }
-  compare(json as Record<string, unknown>, { ...toReceipt(identity, operation, reply) });
+  checkSameFields(json as Record<string, unknown>, { ...toReceipt(identity, operation, reply) });
   return readReply(identity, operation, reply);
 }
 
-function parse(json: unknown): { named: string; operation: Uint8Array; reply: VerifiedReply } {
+function parseReceipt(json: unknown): { named: string; operation: Uint8Array; reply: VerifiedReply } {
   try {
     const shape = new Shape("the receipt", json);
-    shape.integer("receipt", FORMAT, FORMAT);
+    shape.integer("receipt", FORMAT_VERSION, FORMAT_VERSION);
     return {
       named: shape.hex("cluster", DIGEST_BYTES),
       operation: fromHex(shape.hexUpTo("operation", LIMITS.operationBytesMax)),
@@ -107,10 +107,10 @@ function readReply(cluster: string, operation: Uint8Array, reply: VerifiedReply)
  * Throws unless the given receipt has exactly the fields and values that follow from the certified bytes.
  * People read those fields directly, so a changed or added field would mislead them.
  */
-function compare(given: Record<string, unknown>, proven: Record<string, unknown>): void {
+function checkSameFields(given: Record<string, unknown>, proven: Record<string, unknown>): void {
   const unknown = Object.keys(given).find((field) => !Object.hasOwn(proven, field));
   if (unknown !== undefined) {
-    const shown = unknown.slice(0, SHOWN_MAX).replaceAll(/[^\x20-\x7e]/g, "?");
+    const shown = unknown.slice(0, SHOWN_NAME_LENGTH_MAX).replaceAll(/[^\x20-\x7e]/g, "?");
     throw new InvalidReceiptError(
       `the receipt has a field "${shown}", which the replicas have not certified`,
     );

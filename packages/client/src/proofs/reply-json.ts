@@ -14,7 +14,7 @@ import {
 import { readLineage } from "../epochs/lineage.ts";
 import type { ReplyProof, VerifiedReply } from "./verified-reply.ts";
 
-const ENTRY_MAX = 0xffff;
+const ENTRY_INDEX_MAX = 0xffff;
 
 /** The reply as a JSON value: digests and bytes in hexadecimal. */
 export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
@@ -44,7 +44,7 @@ export function replyFromJson(json: unknown): VerifiedReply {
     client: toDigest(fromHex(shape.hex("client", DIGEST_BYTES))),
     timestamp: shape.integer("timestamp", 0, COUNTER_MAX),
     seq: shape.integer("seq", 0, COUNTER_MAX),
-    entry: shape.integer("entry", 0, ENTRY_MAX),
+    entry: shape.integer("entry", 0, ENTRY_INDEX_MAX),
     outcomes: readOutcomes(shape),
     proof: {
       root: toDigest(fromHex(proof.hex("root", DIGEST_BYTES))),

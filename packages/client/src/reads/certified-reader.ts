@@ -7,7 +7,7 @@ import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519
 import { runningMillis } from "@destiny/system/time/running-time";
 import { ClosedError, ReadRefusedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { EpochProofs } from "../epochs/epoch-proofs.ts";
+import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import { findVoucher, followLineage, type Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
@@ -78,7 +78,7 @@ export class CertifiedReader {
   readonly #links: ReadLinks;
   readonly #closeListeners = new Set<() => void>();
   readonly #pendingReads = new Set<PendingRead>();
-  readonly #proofs: EpochProofs;
+  readonly #proofs: EpochVerifiers;
   readonly #stopFollowing: (() => void) | undefined;
   #cluster: ClusterDescription;
   #firstReplica: ReplicaId;
@@ -100,7 +100,7 @@ export class CertifiedReader {
     const pool: LinkSource = links ?? new LinkPool(cluster);
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
     this.#links = new ReadLinks(cluster, signer, pool);
-    this.#proofs = new EpochProofs(cluster, proofs);
+    this.#proofs = new EpochVerifiers(cluster, proofs);
     this.#proofs.enter(this.#cluster);
     this.#firstReplica = first ?? randomInt(this.#cluster.faults.n);
     this.#stopFollowing = pool.epochs?.listen({
@@ -139,7 +139,7 @@ export class CertifiedReader {
   ): Promise<CertifiedRead> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      this.#check(request);
+      this.#checkRequest(request);
       let running: RunningRead | undefined;
       const end = (): void => {
         running?.stop();
@@ -193,7 +193,7 @@ export class CertifiedReader {
     await this.#proofs.close();
   }
 
-  #check(request: Uint8Array): void {
+  #checkRequest(request: Uint8Array): void {
     if (this.#isClosed) throw new ClosedError("the connection was closed");
     if (this.cluster.replyScheme.kind === "plain") throw new ReadRefusedError(ReadRefusal.Unsupported);
     if (request.length > QUESTION_BYTES_MAX) throw new ReadRefusedError(ReadRefusal.Malformed);

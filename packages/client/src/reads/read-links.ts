@@ -13,7 +13,7 @@ import type { LinkEvents } from "../links/replica-link.ts";
 
 /** How long the links stay open after the last read. */
 const IDLE_MILLIS = 2_000;
-const ID_COUNT = 2 ** 32;
+const POLL_ID_MODULUS = 2 ** 32;
 
 /** One request to one replica. */
 export interface Poll {
@@ -59,16 +59,16 @@ export class ReadLinks {
   start(poll: Poll): () => void {
     const { replica } = poll;
     const id = this.#nextId;
-    this.#nextId = (id + 1) % ID_COUNT;
+    this.#nextId = (id + 1) % POLL_ID_MODULUS;
     this.#polls.set(id, poll);
     this.#unsentIds.add(id);
     const link = this.#links.get(replica) ?? this.#dial(replica);
     const trouble = this.#linkErrors.get(replica);
     if (link?.up === true) this.#send(id, poll);
-    else if (trouble !== undefined) queueMicrotask(() => this.#end(id, refusalFor(trouble)));
+    else if (trouble !== undefined) queueMicrotask(() => this.#endPoll(id, refusalFor(trouble)));
     return () => {
       const isWaiting = this.#polls.has(id) && !this.#unsentIds.has(id);
-      this.#forget(id);
+      this.#forgetPoll(id);
       if (isWaiting) link?.send(encodeReadMessage({ type: "cancel", client: this.#client, id }));
     };
   }
@@ -84,12 +84,12 @@ export class ReadLinks {
   #dial(replica: ReplicaId): Link | null {
     const client = this.#client;
     const hello = encodeClientMessage({ type: "hello", cluster: this.#preamble.cluster, client });
-    const link = this.#pool.open(replica, { client, hello, events: this.#events() });
+    const link = this.#pool.open(replica, { client, hello, events: this.#createLinkEvents() });
     if (link !== null) this.#links.set(replica, link);
     return link;
   }
 
-  #events(): LinkEvents {
+  #createLinkEvents(): LinkEvents {
     const pollsOf = (replica: ReplicaId) => [...this.#polls].filter(([, poll]) => poll.replica === replica);
     return {
       up: (replica) => {
@@ -98,10 +98,10 @@ export class ReadLinks {
       },
       down: (replica, { message }) => {
         this.#linkErrors.set(replica, message);
-        for (const [id] of pollsOf(replica)) this.#end(id, refusalFor(message));
+        for (const [id] of pollsOf(replica)) this.#endPoll(id, refusalFor(message));
       },
       read: (replica, { id, outcome }) => {
-        if (this.#polls.get(id)?.replica === replica) this.#end(id, outcome);
+        if (this.#polls.get(id)?.replica === replica) this.#endPoll(id, outcome);
       },
       message: () => undefined,
       notice: () => undefined,
@@ -115,13 +115,13 @@ export class ReadLinks {
     this.#links.get(replica)?.send(encodeReadMessage({ type: "read", ...fields }));
   }
 
-  #end(id: number, outcome: ReadReply["outcome"]): void {
+  #endPoll(id: number, outcome: ReadReply["outcome"]): void {
     const poll = this.#polls.get(id);
-    this.#forget(id);
+    this.#forgetPoll(id);
     poll?.done(outcome);
   }
 
-  #forget(id: number): void {
+  #forgetPoll(id: number): void {
     this.#unsentIds.delete(id);
     if (!this.#polls.delete(id) || this.#polls.size > 0) return;
     clearTimeout(this.#idleTimer);

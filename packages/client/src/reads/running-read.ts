@@ -9,7 +9,7 @@ const WIDEN_MILLIS = 500;
  * A request is cancelled after this many periods without an answer. That is twice the time for which a
  * correct replica keeps a read waiting.
  */
-const SILENT_PERIODS = 20;
+const SILENT_PERIODS_MAX = 20;
 /** The refusals that repeating the request cannot change. */
 const PERMANENT_REFUSALS: readonly number[] = [
   ReadRefusal.Unsupported,
@@ -31,6 +31,7 @@ export interface RunningReadOptions {
 
 interface OpenRequest {
   readonly cancel: () => void;
+  /** The number of timer periods for which the request has had no answer. */
   periods: number;
 }
 
@@ -55,7 +56,7 @@ export class RunningRead {
     this.#options = options;
     this.#nextReplica = options.first;
     this.#timer = setInterval(() => this.#onPeriod(), WIDEN_MILLIS);
-    this.#ask();
+    this.#askReplicas();
   }
 
   /** Ends the read without a call of `resolve` or `reject`. */
@@ -71,14 +72,14 @@ export class RunningRead {
     this.#parallelMax = Math.min(this.#parallelMax + 1, this.#options.faults.oneCorrect);
     for (const [replica, asked] of this.#openRequests) {
       asked.periods += 1;
-      if (asked.periods < SILENT_PERIODS) continue;
+      if (asked.periods < SILENT_PERIODS_MAX) continue;
       asked.cancel();
       this.#openRequests.delete(replica);
     }
-    this.#ask();
+    this.#askReplicas();
   }
 
-  #ask(): void {
+  #askReplicas(): void {
     const { faults, poll } = this.#options;
     const first = this.#nextReplica;
     for (let step = 0; step < faults.n && this.#openRequests.size < this.#parallelMax; step += 1) {
@@ -104,7 +105,7 @@ export class RunningRead {
       return this.#isStopped ? undefined : reject(error);
     }
     if (this.#openRequests.get(replica) === asked) this.#openRequests.delete(replica);
-    this.#ask();
+    this.#askReplicas();
   }
 
   /**

@@ -14,7 +14,7 @@ const REDIRECTS_MAX = 3;
 export class Coordination {
   readonly #faults: FaultModel;
   /** For each replica, the coordinator that this replica last named for the client. */
-  readonly #hints = new Map<ReplicaId, ReplicaId>();
+  readonly #coordinatorHints = new Map<ReplicaId, ReplicaId>();
   /** For each replica, the coordinators that it last reported as away. */
   readonly #awayReports = new Map<ReplicaId, ReadonlySet<ReplicaId>>();
   #coordinator: ReplicaId | null = null;
@@ -49,14 +49,14 @@ export class Coordination {
    * request is pending, because replicas that have not executed that request still name the old coordinator.
    */
   hint(from: ReplicaId, named: ReplicaId): boolean {
-    this.#hints.set(from, named);
+    this.#coordinatorHints.set(from, named);
     if (named === this.#coordinator || this.#reassignment !== null || this.#redirects >= REDIRECTS_MAX)
       return false;
     const isTrusted = this.#coordinator === null || from === this.#coordinator;
     if (!isTrusted && this.#countHintsFor(named) < this.#faults.oneCorrect) return false;
     if (this.#coordinator !== null) this.#redirects += 1;
     this.#coordinator = named;
-    this.#hints.clear();
+    this.#coordinatorHints.clear();
     return true;
   }
 
@@ -124,7 +124,7 @@ export class Coordination {
     this.#coordinator = reassignment.coordinator;
     this.#attempts += 1;
     this.#isVoluntaryMove = false;
-    this.#hints.clear();
+    this.#coordinatorHints.clear();
   }
 
   /**
@@ -148,7 +148,7 @@ export class Coordination {
 
   #countHintsFor(named: ReplicaId): number {
     let count = 0;
-    for (const each of this.#hints.values()) if (each === named) count += 1;
+    for (const each of this.#coordinatorHints.values()) if (each === named) count += 1;
     return count;
   }
 }

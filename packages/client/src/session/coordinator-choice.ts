@@ -12,11 +12,11 @@ const SEEK_MICROS: Micros = 10_000_000;
 export class CoordinatorChoice {
   readonly #coordination: Coordination;
   readonly #links: Links;
-  readonly #comparison: Comparison | null;
-  #preferred: ReplicaId | null = null;
+  readonly #comparison: LatencyComparison | null;
+  #preferredReplica: ReplicaId | null = null;
   #keepsLinksUntil: Micros = 0;
 
-  constructor(coordination: Coordination, links: Links, comparison: Comparison | null) {
+  constructor(coordination: Coordination, links: Links, comparison: LatencyComparison | null) {
     this.#coordination = coordination;
     this.#links = links;
     this.#comparison = comparison;
@@ -27,11 +27,11 @@ export class CoordinatorChoice {
    * open.
    */
   isChoosing(now: Micros): boolean {
-    return this.#preferred !== null || now < this.#keepsLinksUntil;
+    return this.#preferredReplica !== null || now < this.#keepsLinksUntil;
   }
 
   prefer(replica: ReplicaId): void {
-    this.#preferred = replica;
+    this.#preferredReplica = replica;
     this.#links.dial(replica);
   }
 
@@ -53,13 +53,13 @@ export class CoordinatorChoice {
   /** Returns the replica to move to now, or null to stay. Each preference is returned at most once. */
   take(): ReplicaId | null {
     const { coordinator } = this.#coordination;
-    const next = this.#preferred;
+    const next = this.#preferredReplica;
     if (next === null || coordinator === null || !this.#links.isUp(next)) return null;
-    this.#preferred = null;
+    this.#preferredReplica = null;
     return next === coordinator || !this.#coordination.mayChoose(next) ? null : next;
   }
 
-  #tryAnother(comparison: Comparison): void {
+  #tryAnother(comparison: LatencyComparison): void {
     const may = (replica: ReplicaId): boolean => {
       return this.#links.isUp(replica) && this.#coordination.mayChoose(replica);
     };
@@ -67,7 +67,7 @@ export class CoordinatorChoice {
     // Keep the current coordinator until a link to another replica is up.
     if (next === undefined) return this.#links.dialAll();
     comparison.try(next);
-    this.#preferred = next;
+    this.#preferredReplica = next;
   }
 }
 
@@ -79,7 +79,7 @@ const SLOW_LATENCY: Micros = 500_000;
 /**
  * Number of consecutive latency samples by which a coordinator is judged, so that a short spike is ignored.
  */
-const SAMPLES = 3;
+const SAMPLE_COUNT = 3;
 /**
  * Minimum base interval between trials. The interval doubles after each trial that finds no faster
  * coordinator.
@@ -102,7 +102,7 @@ export type Advice = ReplicaId | "another" | null;
  * tries another and keeps the faster of the two. If all coordinators are slow, as under load, trials become
  * rare.
  */
-export class Comparison {
+export class LatencyComparison {
   readonly #random: Random;
   #coordinator: ReplicaId | null = null;
   #samples: Micros[] = [];
@@ -150,7 +150,7 @@ export class Comparison {
     if (sentAt < this.#sampleFrom) return null;
     this.#sampleFrom = now;
     this.#samples.push(now - sentAt);
-    if (this.#samples.length < SAMPLES) return null;
+    if (this.#samples.length < SAMPLE_COUNT) return null;
     const advice = this.#judge(now);
     // Keep a sliding window of samples until another coordinator is available for a trial.
     this.#samples = advice === "another" ? this.#samples.slice(1) : [];

@@ -8,13 +8,13 @@ const SPARE_MICROS = 1_000_000;
 
 /** Tracks the state of a session's link to each replica, dials links, and closes the spare ones. */
 export class Links {
-  readonly #n: number;
+  readonly #replicaCount: number;
   readonly #port: Pick<SessionPort, "dial" | "hangUp">;
   readonly #states = new Map<ReplicaId, LinkState>();
   #trimAt: Micros = Number.POSITIVE_INFINITY;
 
   constructor(n: number, port: Pick<SessionPort, "dial" | "hangUp">) {
-    this.#n = n;
+    this.#replicaCount = n;
     this.#port = port;
   }
 
@@ -45,7 +45,7 @@ export class Links {
   }
 
   dialAll(): void {
-    for (let replica = 0; replica < this.#n; replica += 1) this.dial(replica);
+    for (let replica = 0; replica < this.#replicaCount; replica += 1) this.dial(replica);
   }
 
   /**

@@ -28,7 +28,7 @@ export class RetrySchedule {
   readonly #retryMaxMicros: Micros;
   #step = 0;
   #remainingMicros: Micros;
-  #at: Micros = Number.POSITIVE_INFINITY;
+  #nextStepAt: Micros = Number.POSITIVE_INFINITY;
 
   constructor(retryMicros: Micros, retryMaxMicros: Micros) {
     this.#retryMicros = retryMicros;
@@ -42,15 +42,16 @@ export class RetrySchedule {
 
   /** The time of the next step; infinity while no request is in flight. */
   get at(): Micros {
-    return this.#at;
+    return this.#nextStepAt;
   }
 
   /** Runs the timer while a request is in flight, and pauses the timer otherwise. */
   run(underWay: boolean, now: Micros): void {
-    if (underWay && this.#at === Number.POSITIVE_INFINITY) this.#at = now + this.#remainingMicros;
-    if (underWay || this.#at === Number.POSITIVE_INFINITY) return;
-    this.#remainingMicros = Math.max(0, this.#at - now);
-    this.#at = Number.POSITIVE_INFINITY;
+    if (underWay && this.#nextStepAt === Number.POSITIVE_INFINITY)
+      this.#nextStepAt = now + this.#remainingMicros;
+    if (underWay || this.#nextStepAt === Number.POSITIVE_INFINITY) return;
+    this.#remainingMicros = Math.max(0, this.#nextStepAt - now);
+    this.#nextStepAt = Number.POSITIVE_INFINITY;
   }
 
   /** Moves to the next step, or to step `least` if that is later. Returns the new step. */
@@ -74,7 +75,7 @@ export class RetrySchedule {
   #restartTimer(now: Micros): void {
     const doublings = Math.min(Math.max(this.#step - 1, 0), DOUBLINGS_MAX);
     this.#remainingMicros = Math.min(this.#retryMicros * 2 ** doublings, this.#retryMaxMicros);
-    if (this.#at !== Number.POSITIVE_INFINITY) this.#at = now + this.#remainingMicros;
+    if (this.#nextStepAt !== Number.POSITIVE_INFINITY) this.#nextStepAt = now + this.#remainingMicros;
   }
 }
 
@@ -90,7 +91,7 @@ const POSTPONING_PAUSES_MAX = 4;
 export class BusyPause {
   readonly #random: Random;
   #pauseMicros: Micros = FIRST_PAUSE_MICROS;
-  #pauses = 0;
+  #pauseCount = 0;
   #until: Micros = Number.POSITIVE_INFINITY;
 
   constructor(seed: number) {
@@ -111,8 +112,8 @@ export class BusyPause {
     if (this.active) return false;
     this.#until = now + Math.ceil(this.#pauseMicros * (0.5 + this.#random.below(512) / 1024));
     this.#pauseMicros = Math.min(this.#pauseMicros * 2, PAUSE_MICROS_MAX);
-    this.#pauses += 1;
-    return this.#pauses <= POSTPONING_PAUSES_MAX;
+    this.#pauseCount += 1;
+    return this.#pauseCount <= POSTPONING_PAUSES_MAX;
   }
 
   /** Ends the current pause. */
@@ -123,6 +124,6 @@ export class BusyPause {
   /** Resets the backoff to its shortest pause. Called when a reply has arrived. */
   reset(): void {
     this.#pauseMicros = FIRST_PAUSE_MICROS;
-    this.#pauses = 0;
+    this.#pauseCount = 0;
   }
 }

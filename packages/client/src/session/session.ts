@@ -15,7 +15,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { ClosedError, SupersededError } from "../client-errors.ts";
 import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
 import { Coordination } from "./coordination.ts";
-import { Comparison, CoordinatorChoice } from "./coordinator-choice.ts";
+import { CoordinatorChoice, LatencyComparison } from "./coordinator-choice.ts";
 import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
 import { errorOfRefusal } from "./refusal-error.ts";
@@ -26,7 +26,7 @@ import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 import { Submissions } from "./submissions.ts";
 
-const KEY_USED_UP = "this key has used up its timestamps: take another key";
+const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another key";
 
 /**
  * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
@@ -44,10 +44,10 @@ export class Session {
   readonly #submissions: Submissions;
   readonly #coordination: Coordination;
   readonly #sender: RequestSender;
-  readonly #schedule: RetrySchedule;
-  readonly #pause: BusyPause;
+  readonly #retrySchedule: RetrySchedule;
+  readonly #busyPause: BusyPause;
   readonly #pastTimestamps: PastTimestamps;
-  readonly #choice: CoordinatorChoice;
+  readonly #coordinatorChoice: CoordinatorChoice;
   /** Time at which to dial all replicas if the first has not answered. Infinity once a link is up. */
   #dialAllAt: Micros = Number.POSITIVE_INFINITY;
   #closed = false;
@@ -60,11 +60,11 @@ export class Session {
     this.#submissions = carried?.enter(options) ?? new Submissions(options, port);
     this.#coordination = new Coordination(options.faults);
     this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
-    this.#schedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
-    this.#pause = new BusyPause(signer.client.charCodeAt(0));
+    this.#retrySchedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
+    this.#busyPause = new BusyPause(signer.client.charCodeAt(0));
     this.#pastTimestamps = new PastTimestamps(options.faults);
-    const comparison = options.leavesSlow ? new Comparison(signer.client.charCodeAt(1)) : null;
-    this.#choice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
+    const comparison = options.leavesSlow ? new LatencyComparison(signer.client.charCodeAt(1)) : null;
+    this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
   }
 
   /** The replica that this client believes to be its coordinator; null until a replica has named one. */
@@ -95,7 +95,7 @@ export class Session {
   /** Asks to move to this coordinator, if the protocol allows that. Requests in flight are still answered. */
   prefer(replica: ReplicaId, now: Micros): void {
     if (this.#closed) return;
-    this.#choice.prefer(replica);
+    this.#coordinatorChoice.prefer(replica);
     this.#advance(now);
   }
 
@@ -127,7 +127,7 @@ export class Session {
     this.#dialAllAt = Number.POSITIVE_INFINITY;
     const moved = this.#onHint(replica, coordinator, now);
     const serves = replica === this.coordinator && !moved;
-    if (serves || this.#schedule.step >= RetryStep.Broadcast) this.#sender.sendAllTo(replica);
+    if (serves || this.#retrySchedule.step >= RetryStep.Broadcast) this.#sender.sendAllTo(replica);
     this.#advance(now);
   }
 
@@ -138,7 +138,7 @@ export class Session {
   notice(replica: ReplicaId, { latest, assigns, crowded }: Notice, now: Micros): void {
     if (this.#closed) return;
     this.#coordination.hintChoice(replica, assigns);
-    if (crowded && replica === this.coordinator) this.#choice.crowded();
+    if (crowded && replica === this.coordinator) this.#coordinatorChoice.crowded();
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
     if (this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming)) this.#links.dialAll();
@@ -172,7 +172,7 @@ export class Session {
     const { reply, root, submission } = job;
     if (this.#submissions.byTimestamp(reply.timestamp) !== submission) return;
     const { index, count, path } = reply;
-    this.#accept(submission, reply, { root, aggregate, index, count, path }, now);
+    this.#acceptReply(submission, reply, { root, aggregate, index, count, path }, now);
     this.#advance(now);
   }
 
@@ -192,11 +192,11 @@ export class Session {
       this.#dialAllAt = Number.POSITIVE_INFINITY;
       this.#links.dialAll();
     }
-    if (now >= this.#pause.until) {
-      this.#pause.end();
+    if (now >= this.#busyPause.until) {
+      this.#busyPause.end();
       if (this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
     }
-    if (now >= this.#schedule.at && this.#submissions.underWay) this.#retry(now);
+    if (now >= this.#retrySchedule.at && this.#submissions.underWay) this.#retry(now);
     this.#advance(now);
   }
 
@@ -205,11 +205,11 @@ export class Session {
     if (reply.results.length !== submission.operations.length) {
       return this.#port.report(replica, Misbehaviour.WrongResult);
     }
-    if (reply.type === "proven") this.#onProven(replica, reply, submission);
-    else this.#onPlain(replica, reply, submission, now);
+    if (reply.type === "proven") this.#onProvenReply(replica, reply, submission);
+    else this.#onPlainReply(replica, reply, submission, now);
   }
 
-  #onProven(from: ReplicaId, reply: ProvenReply, submission: Submission): void {
+  #onProvenReply(from: ReplicaId, reply: ProvenReply, submission: Submission): void {
     if (!submission.admitProof(from)) return;
     const root = rootOfReply(reply, digestOf);
     if (root === null) return this.#port.report(from, Misbehaviour.BadCertificate);
@@ -217,17 +217,17 @@ export class Session {
     this.#port.verify({ submission, from, reply, root });
   }
 
-  #onPlain(from: ReplicaId, reply: PlainReply, submission: Submission, now: Micros): void {
+  #onPlainReply(from: ReplicaId, reply: PlainReply, submission: Submission, now: Micros): void {
     // A receipt needs a certificate. The replicas make one when the request is repeated.
     if (!this.#options.plainReplies && reply.results.some(isStamped)) return;
     const equal = submission.reply(from, digestOf(encodeReplicaMessage(reply)));
-    if (equal >= this.#options.faults.oneCorrect) this.#accept(submission, reply, null, now);
+    if (equal >= this.#options.faults.oneCorrect) this.#acceptReply(submission, reply, null, now);
   }
 
   #onRefusal(from: ReplicaId, refusal: Refusal, submission: Submission, now: Micros): void {
     const { code } = refusal;
     if (code === RefusalCode.NotCoordinator) return void this.#onHint(from, refusal.coordinator, now);
-    if (code === RefusalCode.NoHome) return this.#onNoHome(from, refusal.away ?? [], now);
+    if (code === RefusalCode.NoHome) return this.#onNoCoordinator(from, refusal.away ?? [], now);
     const agreeing = submission.refuse(from, code);
     if (code === RefusalCode.Busy) return this.#onBusy(from, now);
     // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
@@ -269,17 +269,17 @@ export class Session {
   }
 
   #onBusy(from: ReplicaId, now: Micros): void {
-    if (from === this.coordinator && this.#pause.begin(now)) this.#schedule.again(now);
+    if (from === this.coordinator && this.#busyPause.begin(now)) this.#retrySchedule.again(now);
   }
 
   /**
    * Reassigns the client at once if f + 1 replicas report that its coordinator is away and another
    * coordinator is available (dqbft.md H25). Otherwise broadcasts the requests.
    */
-  #onNoHome(from: ReplicaId, away: readonly ReplicaId[], now: Micros): void {
+  #onNoCoordinator(from: ReplicaId, away: readonly ReplicaId[], now: Micros): void {
     this.#coordination.hintAway(from, away);
     if (!this.#coordination.mustLeave((replica) => this.#links.isUp(replica))) return this.#broadcastNow(now);
-    this.#schedule.advance(now, RetryStep.Reassign);
+    this.#retrySchedule.advance(now, RetryStep.Reassign);
     this.#reassign();
   }
 
@@ -295,22 +295,22 @@ export class Session {
     if (!this.#coordination.hint(from, named)) return false;
     this.#links.dial(named);
     this.#sender.sendAllTo(named);
-    this.#schedule.again(now);
+    this.#retrySchedule.again(now);
     return true;
   }
 
-  #accept(
+  #acceptReply(
     submission: Submission,
     reply: ProvenReply | PlainReply,
     proof: ReplyProof | null,
     now: Micros,
   ): void {
     if (this.#submissions.isOldest(submission)) {
-      this.#schedule.reset(now);
+      this.#retrySchedule.reset(now);
       this.#coordination.served(submission.timestamp);
     }
-    this.#choice.answered(submission.sentAt, now);
-    this.#pause.reset();
+    this.#coordinatorChoice.answered(submission.sentAt, now);
+    this.#busyPause.reset();
     this.#signer.timestamps.accepted();
     this.#submissions.settle(submission, { ok: true, reply: toVerifiedReply(reply, proof) });
   }
@@ -323,7 +323,7 @@ export class Session {
   }
 
   #retry(now: Micros): void {
-    const step = this.#schedule.advance(now);
+    const step = this.#retrySchedule.advance(now);
     if (step === RetryStep.Resend && this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
     else if (step <= RetryStep.Broadcast) this.#sender.broadcast();
     else this.#reassign();
@@ -331,8 +331,8 @@ export class Session {
 
   /** Skips ahead to the broadcast step, because the coordinator is unreachable or a request was refused. */
   #broadcastNow(now: Micros): void {
-    if (this.#schedule.step >= RetryStep.Broadcast || !this.#submissions.underWay) return;
-    this.#schedule.advance(now, RetryStep.Broadcast);
+    if (this.#retrySchedule.step >= RetryStep.Broadcast || !this.#submissions.underWay) return;
+    this.#retrySchedule.advance(now, RetryStep.Broadcast);
     this.#sender.broadcast();
   }
 
@@ -349,36 +349,38 @@ export class Session {
   }
 
   #dispatch(submission: Submission): void {
-    const everybody = this.#schedule.step >= RetryStep.Broadcast;
+    const everybody = this.#retrySchedule.step >= RetryStep.Broadcast;
     this.#sender.sendOne(submission, everybody ? this.#links.up() : [this.coordinator]);
   }
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   #advance(now: Micros): void {
     if (this.#signer.timestamps.exhausted)
-      this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP));
+      this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);
-    const preferred = signs <= now && !this.#signer.timestamps.exhausted ? this.#choice.take() : null;
+    const preferred =
+      signs <= now && !this.#signer.timestamps.exhausted ? this.#coordinatorChoice.take() : null;
     if (preferred !== null) this.#moveTo(preferred);
-    if (!this.#pause.active && signs <= now) {
+    if (!this.#busyPause.active && signs <= now) {
       for (const submission of this.#submissions.admit(this.#signer)) {
         submission.sentAt = now;
         this.#dispatch(submission);
       }
     }
-    this.#schedule.run(this.#submissions.underWay, now);
+    this.#retrySchedule.run(this.#submissions.underWay, now);
     if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#broadcastNow(now);
     const { deadline } = this.#submissions;
     const trimAt = this.#links.trim(this.#onlyLink(now), now);
-    const at = Math.min(deadline, this.#schedule.at, this.#pause.until, this.#dialAllAt, trimAt);
+    const at = Math.min(deadline, this.#retrySchedule.at, this.#busyPause.until, this.#dialAllAt, trimAt);
     const next = signs > now ? Math.min(at, signs) : at;
     if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
   }
 
   /** Returns the coordinator if no link to another replica is needed now; otherwise null. */
   #onlyLink(now: Micros): ReplicaId | null {
-    const asksAll = this.#schedule.step >= RetryStep.Broadcast || this.#coordination.reassignment !== null;
-    if (this.#options.plainReplies || this.#choice.isChoosing(now)) return null;
+    const asksAll =
+      this.#retrySchedule.step >= RetryStep.Broadcast || this.#coordination.reassignment !== null;
+    if (this.#options.plainReplies || this.#coordinatorChoice.isChoosing(now)) return null;
     return asksAll && this.#submissions.underWay ? null : this.coordinator;
   }
 

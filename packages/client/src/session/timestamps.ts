@@ -7,8 +7,8 @@ import { invariant } from "@destiny/core/kernel/invariant";
  */
 export const TICKS_PER_MILLI = 64;
 
-const FIRST_LEAP = 1024;
-const LEAP_MAX = 2 ** 32;
+const FIRST_LEAP_TICKS = 1024;
+const LEAP_TICKS_MAX = 2 ** 32;
 
 /**
  * Generates a client's timestamps and nonces, which increase strictly, also across restarts, without stored
@@ -20,8 +20,8 @@ const LEAP_MAX = 2 ** 32;
  */
 export class Timestamps {
   readonly #nowMillis: () => number;
-  #last = 0;
-  #leap = FIRST_LEAP;
+  #lastTimestamp = 0;
+  #leapTicks = FIRST_LEAP_TICKS;
   /**
    * Ticks that are added to the clock, if the cluster has seen timestamps of this key that are ahead of the
    * clock.
@@ -38,18 +38,18 @@ export class Timestamps {
    * higher.
    */
   get upcoming(): number {
-    return Math.max(this.#clock(), this.#last + 1);
+    return Math.max(this.#clockTicks(), this.#lastTimestamp + 1);
   }
 
   /** Whether all timestamps are used up. */
   get exhausted(): boolean {
-    return this.#last >= COUNTER_MAX;
+    return this.#lastTimestamp >= COUNTER_MAX;
   }
 
   next(): number {
-    this.#last = this.upcoming;
-    invariant(this.#last <= COUNTER_MAX, "a client with no timestamps left signs nothing");
-    return this.#last;
+    this.#lastTimestamp = this.upcoming;
+    invariant(this.#lastTimestamp <= COUNTER_MAX, "a client with no timestamps left signs nothing");
+    return this.#lastTimestamp;
   }
 
   /**
@@ -58,8 +58,8 @@ export class Timestamps {
    * which rises as they forget old clients.
    */
   pass(timestamp: number): void {
-    if (timestamp > this.upcoming) this.#offset += timestamp - this.#clock();
-    this.#last = Math.max(this.#last, timestamp);
+    if (timestamp > this.upcoming) this.#offset += timestamp - this.#clockTicks();
+    this.#lastTimestamp = Math.max(this.#lastTimestamp, timestamp);
   }
 
   /**
@@ -67,17 +67,20 @@ export class Timestamps {
    * skip is 16 ms of ticks; each further skip is four times as long, up to 18 hours.
    */
   leap(): void {
-    const leapt = Math.min(Math.max(this.#last, this.#clock()) + this.#leap, COUNTER_MAX - LEAP_MAX);
-    this.#last = Math.max(this.#last, leapt);
-    this.#leap = Math.min(this.#leap * 4, LEAP_MAX);
+    const leapt = Math.min(
+      Math.max(this.#lastTimestamp, this.#clockTicks()) + this.#leapTicks,
+      COUNTER_MAX - LEAP_TICKS_MAX,
+    );
+    this.#lastTimestamp = Math.max(this.#lastTimestamp, leapt);
+    this.#leapTicks = Math.min(this.#leapTicks * 4, LEAP_TICKS_MAX);
   }
 
   /** Resets the leap size, because the cluster accepted a timestamp. */
   accepted(): void {
-    this.#leap = FIRST_LEAP;
+    this.#leapTicks = FIRST_LEAP_TICKS;
   }
 
-  #clock(): number {
+  #clockTicks(): number {
     return Math.min(Math.floor(this.#nowMillis() * TICKS_PER_MILLI) + this.#offset, CLOCK_TIMESTAMP_MAX);
   }
 }

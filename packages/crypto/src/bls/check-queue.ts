@@ -26,8 +26,8 @@ interface QueuedCheck {
 export class CheckQueue {
   readonly #backend: BlsBackend;
   readonly #lanesMax: number;
-  #waiting: QueuedCheck[] = [];
-  #lanes = 0;
+  #waitingChecks: QueuedCheck[] = [];
+  #runningBatches = 0;
   #scheduled = false;
 
   constructor(backend: BlsBackend, lanesMax: number = defaultLanes()) {
@@ -37,39 +37,39 @@ export class CheckQueue {
 
   /** How many checks wait for a lane. */
   get waiting(): number {
-    return this.#waiting.length;
+    return this.#waitingChecks.length;
   }
 
   /** Resolves to the compressed signature if the check passes, and otherwise to undefined. */
   check(check: Check): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ check, cost: costOf(check), resolve, reject });
-      if (this.#scheduled || this.#lanes >= this.#lanesMax) return;
+      this.#waitingChecks.push({ check, cost: costOf(check), resolve, reject });
+      if (this.#scheduled || this.#runningBatches >= this.#lanesMax) return;
       this.#scheduled = true;
       queueMicrotask(() => {
         this.#scheduled = false;
-        this.#fill();
+        this.#startBatches();
       });
     });
   }
 
-  #fill(): void {
-    while (this.#lanes < this.#lanesMax && this.#waiting.length > 0) {
-      this.#lanes += 1;
-      void this.#run(this.#take());
+  #startBatches(): void {
+    while (this.#runningBatches < this.#lanesMax && this.#waitingChecks.length > 0) {
+      this.#runningBatches += 1;
+      void this.#run(this.#takeBatch());
     }
   }
 
-  #take(): QueuedCheck[] {
+  #takeBatch(): QueuedCheck[] {
     let cost = 0;
     let count = 0;
-    for (const { cost: next } of this.#waiting) {
+    for (const { cost: next } of this.#waitingChecks) {
       if (count > 0 && cost + next > BATCH_COST_MAX) break;
       cost += next;
       count += 1;
     }
-    const batch = this.#waiting.slice(0, count);
-    this.#waiting = this.#waiting.slice(count);
+    const batch = this.#waitingChecks.slice(0, count);
+    this.#waitingChecks = this.#waitingChecks.slice(count);
     return batch;
   }
 
@@ -80,8 +80,8 @@ export class CheckQueue {
     } catch (error) {
       for (const { reject } of batch) reject(error);
     } finally {
-      this.#lanes -= 1;
-      this.#fill();
+      this.#runningBatches -= 1;
+      this.#startBatches();
     }
   }
 }

@@ -20,7 +20,11 @@ const G2 = bls.G2.Point;
 type Signature = InstanceType<typeof G1>;
 type Key = InstanceType<typeof G2>;
 
-const WEIGHT_BYTES = 8;
+/**
+ * The length of the random factor by which each signature of a batch is multiplied, so that invalid
+ * signatures cannot cancel each other in the sum.
+ */
+const RANDOM_WEIGHT_BYTES = 8;
 
 /**
  * A decoded check. The signature and the statement's hash are multiplied by the same random weight for
@@ -41,10 +45,10 @@ export function checkAll(checks: readonly Check[]): (Uint8Array | undefined)[] {
   const results: (Uint8Array | undefined)[] = checks.map(() => undefined);
   const weighted: WeightedCheck[] = [];
   for (const [item, check] of checks.entries()) {
-    const signature = attempt(() => signatureOf(check));
+    const signature = tryDecode(() => decodeOrCombineSignature(check));
     if (signature === undefined) continue;
     results[item] = signature.toBytes(true);
-    const weight = checks.length === 1 ? 1n : toScalar(randomBytes(WEIGHT_BYTES)) || 1n;
+    const weight = checks.length === 1 ? 1n : toScalar(randomBytes(RANDOM_WEIGHT_BYTES)) || 1n;
     const hash = hashToCurve(check.domain, check.statement).multiplyUnsafe(weight);
     weighted.push({ item, key: check.key, signature: signature.multiplyUnsafe(weight), hash });
   }
@@ -67,10 +71,10 @@ export function publicKeyOf(secret: Uint8Array): Uint8Array | undefined {
 /** Decompresses and validates a public key; undefined if the key is invalid or not canonically encoded. */
 export function parseKeyBytes(key: Uint8Array): Uint8Array | undefined {
   if (key.length !== KEY_BYTES) return undefined;
-  return attempt(() => {
+  return tryDecode(() => {
     const point = G2.fromBytes(key);
     point.assertValidity();
-    return point.is0() || !same(point.toBytes(true), key) ? undefined : point.toBytes(false);
+    return point.is0() || !areEqualBytes(point.toBytes(true), key) ? undefined : point.toBytes(false);
   });
 }
 
@@ -81,7 +85,7 @@ export function sumKeyPoints(keys: readonly Uint8Array[]): Uint8Array | undefine
   return sum.is0() ? undefined : sum.toBytes(false);
 }
 
-function attempt<T>(decode: () => T | undefined): T | undefined {
+function tryDecode<T>(decode: () => T | undefined): T | undefined {
   try {
     return decode();
   } catch {
@@ -108,10 +112,10 @@ function decodeSignature(bytes: Uint8Array, length: number): Signature | undefin
   if (bytes.length !== length) return undefined;
   const point = G1.fromBytes(bytes);
   point.assertValidity();
-  return point.is0() || !same(point.toBytes(length === SIGNATURE_BYTES), bytes) ? undefined : point;
+  return point.is0() || !areEqualBytes(point.toBytes(length === SIGNATURE_BYTES), bytes) ? undefined : point;
 }
 
-function signatureOf({ kind, points, signers }: Check): Signature | undefined {
+function decodeOrCombineSignature({ kind, points, signers }: Check): Signature | undefined {
   if (kind === CheckKind.Certificate) return decodeSignature(points, SIGNATURE_BYTES);
   if (kind === CheckKind.Share) return decodeSignature(points, SHARE_BYTES);
   const coefficients = kind === CheckKind.Interpolate ? lagrange(signers) : signers.map(() => 1n);
@@ -150,6 +154,6 @@ function findInvalid(checks: readonly WeightedCheck[]): number[] {
   return [...findInvalid(checks.slice(0, half)), ...findInvalid(checks.slice(half))];
 }
 
-function same(a: Uint8Array, b: Uint8Array): boolean {
+function areEqualBytes(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
 }

@@ -24,17 +24,22 @@ interface Addon {
   sumKeys(keys: Uint8Array): Uint8Array | undefined;
 }
 
-const WEIGHT_BYTES = 8;
-const RESULT_BYTES = 1 + SIGNATURE_BYTES;
-const tags = new Map<Domain, Uint8Array>();
+/**
+ * The length of the random factor by which each signature of a batch is multiplied, so that invalid
+ * signatures cannot cancel each other in the sum.
+ */
+const RANDOM_WEIGHT_BYTES = 8;
+/** The addon's result for one check: a byte that says whether the check passed, and the signature. */
+const CHECK_RESULT_BYTES = 1 + SIGNATURE_BYTES;
+const encodedDomainTags = new Map<Domain, Uint8Array>();
 
 /** Returns the native back end, or the error that prevented loading the addon. */
 export function openNative(): BlsBackend | Error {
   const addon = loadAddon<Addon>();
-  return addon instanceof Error ? addon : backendOf(addon);
+  return addon instanceof Error ? addon : createBackend(addon);
 }
 
-function backendOf(addon: Addon): BlsBackend {
+function createBackend(addon: Addon): BlsBackend {
   return {
     name: "native",
     check: (checks) => check(addon, checks),
@@ -44,7 +49,7 @@ function backendOf(addon: Addon): BlsBackend {
         statements.flatMap((statement) => [tagOf(domain), statement]),
         2,
       );
-      return cut(await addon.sign(secret, messages, ends), SHARE_BYTES);
+      return splitIntoPieces(await addon.sign(secret, messages, ends), SHARE_BYTES);
     },
     signSync: (secret, domain, statement) =>
       addon.signSync(secret, Buffer.concat([tagOf(domain), statement])),
@@ -73,17 +78,19 @@ async function check(addon: Addon, checks: readonly Check[]): Promise<(Uint8Arra
     Uint16Array.from(combined.flatMap(({ signers }) => signers)),
     keys,
     keyIndex,
-    randomFillSync(new Uint8Array(checks.length * WEIGHT_BYTES)),
+    randomFillSync(new Uint8Array(checks.length * RANDOM_WEIGHT_BYTES)),
   );
-  return cut(results, RESULT_BYTES).map((result) => (result[0] === 1 ? result.subarray(1) : undefined));
+  return splitIntoPieces(results, CHECK_RESULT_BYTES).map((result) =>
+    result[0] === 1 ? result.subarray(1) : undefined,
+  );
 }
 
 /** The length-prefixed domain tag, which the addon expects before every message. */
 function tagOf(domain: Domain): Uint8Array {
-  let tag = tags.get(domain);
+  let tag = encodedDomainTags.get(domain);
   if (tag === undefined) {
     tag = Uint8Array.from([domain.length, ...Buffer.from(domain, "latin1")]);
-    tags.set(domain, tag);
+    encodedDomainTags.set(domain, tag);
   }
   return tag;
 }
@@ -99,6 +106,7 @@ function pack(parts: readonly Uint8Array[], partsEach = 1): [Uint8Array, Uint32A
   return [Buffer.concat(parts, end), ends];
 }
 
+/** Returns the distinct keys of the checks, concatenated, and for each check the index of its key. */
 function packKeys(checks: readonly Check[]): [Uint8Array, Uint32Array] {
   const positions = new Map<Uint8Array, number>();
   const index = Uint32Array.from(checks, ({ key }) => {
@@ -109,6 +117,6 @@ function packKeys(checks: readonly Check[]): [Uint8Array, Uint32Array] {
   return [Buffer.concat([...positions.keys()]), index];
 }
 
-function cut(bytes: Uint8Array, length: number): Uint8Array[] {
+function splitIntoPieces(bytes: Uint8Array, length: number): Uint8Array[] {
   return Array.from({ length: bytes.length / length }, (_, i) => bytes.slice(i * length, (i + 1) * length));
 }

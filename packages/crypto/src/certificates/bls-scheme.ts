@@ -11,13 +11,13 @@ import {
 } from "./scheme.ts";
 
 /** Capacity of the LRU cache of aggregate public keys. An entry takes 192 bytes plus the bitmap. */
-const SUMS_MAX = 1024;
+const CACHED_KEY_SUMS_MAX = 1024;
 
 /**
  * The parameters in which threshold signatures and multi-signatures differ. A certificate is the signer
  * bitmap, if the kind has one, followed by one signature.
  */
-interface BlsKind {
+interface BlsSchemeParameters {
   readonly kind: "threshold" | "multisig";
   readonly domain: Domain;
   readonly threshold: number;
@@ -36,7 +36,11 @@ interface BlsKind {
  */
 export function thresholdScheme(
   queue: CheckQueue,
-  { threshold, group, keys }: Pick<BlsKind, "threshold" | "keys"> & { readonly group: Uint8Array },
+  {
+    threshold,
+    group,
+    keys,
+  }: Pick<BlsSchemeParameters, "threshold" | "keys"> & { readonly group: Uint8Array },
 ): CertificateScheme {
   const common = { kind: "threshold", domain: Domain.Threshold, threshold, keys, bitmapBytes: 0 } as const;
   return new BlsScheme(queue, { ...common, combination: CheckKind.Interpolate, keyOf: () => group });
@@ -49,7 +53,7 @@ export function thresholdScheme(
 export function multisigScheme(
   backend: BlsBackend,
   queue: CheckQueue,
-  { threshold, keys }: Pick<BlsKind, "threshold" | "keys">,
+  { threshold, keys }: Pick<BlsSchemeParameters, "threshold" | "keys">,
 ): CertificateScheme {
   const sums = new Map<string, Uint8Array>();
   /** Returns the sum of the signers' keys. While the sum is cached, equal bitmaps give the same object. */
@@ -62,7 +66,7 @@ export function multisigScheme(
     sums.delete(name);
     sums.set(name, sum);
     const [oldest] = sums.keys();
-    if (sums.size > SUMS_MAX && oldest !== undefined) sums.delete(oldest);
+    if (sums.size > CACHED_KEY_SUMS_MAX && oldest !== undefined) sums.delete(oldest);
     return sum;
   };
   const common = { kind: "multisig", domain: Domain.Multisig, threshold, keys } as const;
@@ -71,13 +75,13 @@ export function multisigScheme(
 }
 
 class BlsScheme implements CertificateScheme {
-  readonly kind: BlsKind["kind"];
+  readonly kind: BlsSchemeParameters["kind"];
   readonly threshold: number;
   readonly certificateBytes: number;
   readonly #queue: CheckQueue;
-  readonly #parameters: BlsKind;
+  readonly #parameters: BlsSchemeParameters;
 
-  constructor(queue: CheckQueue, parameters: BlsKind) {
+  constructor(queue: CheckQueue, parameters: BlsSchemeParameters) {
     this.kind = parameters.kind;
     this.threshold = parameters.threshold;
     this.certificateBytes = parameters.bitmapBytes + SIGNATURE_BYTES;

@@ -67,14 +67,14 @@ export function dealThreshold(backend: BlsBackend, n: number, threshold: number,
   invariant(threshold >= 1 && threshold <= n, "a threshold between 1 and n");
   const polynomial = Array.from({ length: threshold }, () => randomScalar(random));
   const secrets = Array.from({ length: n }, (_, i) => evaluate(polynomial, BigInt(i + 1)));
-  const keyOf = (secret: bigint): string => hex(publicKey(backend, fromScalar(secret)));
+  const keyOf = (secret: bigint): string => toHex(derivePublicKey(backend, fromScalar(secret)));
   const keys = {
     kind: "threshold",
     threshold,
     groupKey: keyOf(polynomial[0] ?? 0n),
     shareKeys: secrets.map(keyOf),
   } as const;
-  return { keys, secrets: secrets.map((secret) => hex(fromScalar(secret))) };
+  return { keys, secrets: secrets.map((secret) => toHex(fromScalar(secret))) };
 }
 
 /** Makes one signer's key of a multi-signature scheme; `secret` is 32 bytes in hex. */
@@ -83,9 +83,9 @@ export function generateMultisigKey(
   random: RandomBytes,
 ): { secret: string; member: MultisigMember } {
   const secret = fromScalar(randomScalar(random));
-  const key = publicKey(backend, secret);
+  const key = derivePublicKey(backend, secret);
   const proof = backend.signSync(secret, Domain.Possession, key);
-  return { secret: hex(secret), member: { publicKey: hex(key), proof: hex(proof) } };
+  return { secret: toHex(secret), member: { publicKey: toHex(key), proof: toHex(proof) } };
 }
 
 /**
@@ -94,7 +94,7 @@ export function generateMultisigKey(
  */
 export function generateListKey(random: RandomBytes): { secret: string; publicKey: string } {
   const seed = random(SECRET_BYTES);
-  return { secret: hex(seed), publicKey: hex(openEd25519().publicKeyFromSeed(seed)) };
+  return { secret: toHex(seed), publicKey: toHex(openEd25519().publicKeyFromSeed(seed)) };
 }
 
 /**
@@ -113,7 +113,7 @@ export async function openScheme(
       `a threshold of ${keys.threshold} for ${n} signers: it must be between 1 and ${n}`,
     );
   }
-  if (keys.kind === "list") return openList(keys);
+  if (keys.kind === "list") return openListScheme(keys);
   if (keys.kind === "threshold") {
     const shares = keys.shareKeys.map((key, i) => parseKey(backend, key, `the share key of signer ${i}`));
     const group = parseKey(backend, keys.groupKey, "the group key");
@@ -126,7 +126,7 @@ export async function openScheme(
   return multisigScheme(backend, queue, { threshold: keys.threshold, keys: members });
 }
 
-function openList({ keys, threshold }: ListKeys): ListScheme {
+function openListScheme({ keys, threshold }: ListKeys): ListScheme {
   if (keys.length > LIST_SIGNERS_MAX) {
     throw new ConfigurationError(
       `a list of ${keys.length} signers: above ${LIST_SIGNERS_MAX} use multi-signatures or threshold signatures`,
@@ -152,7 +152,7 @@ export function shareKeyOf(backend: BlsBackend, kind: SchemeKind, secret: string
 export function possessionProofOf(backend: BlsBackend, kind: SchemeKind, secret: string): Uint8Array {
   if (kind !== "multisig") return new Uint8Array(0);
   const bytes = fromHex(secret, SECRET_BYTES, "a signing secret");
-  return backend.signSync(bytes, Domain.Possession, publicKey(backend, bytes));
+  return backend.signSync(bytes, Domain.Possession, derivePublicKey(backend, bytes));
 }
 
 /**
@@ -180,7 +180,7 @@ export async function isAdmissibleKey(
   if (kind !== "multisig" || shareKey.length !== KEY_BYTES || shareProof.length !== SHARE_BYTES) return false;
   const key = backend.parseKey(shareKey);
   if (key === undefined) return false;
-  return (await queue.check(possession(shareKey, shareProof, key))) !== undefined;
+  return (await queue.check(possessionCheck(shareKey, shareProof, key))) !== undefined;
 }
 
 /**
@@ -196,9 +196,9 @@ export function replaceKeys(
   const { threshold } = keys;
   const hexes = shareKeysOf(keys).map((key, i) => {
     const other = replaced.get(i);
-    return other === undefined ? key : hex(other);
+    return other === undefined ? key : toHex(other);
   });
-  if (keys.kind === "list") return openList({ kind: "list", threshold, keys: hexes });
+  if (keys.kind === "list") return openListScheme({ kind: "list", threshold, keys: hexes });
   const members = hexes.map((key, i) => parseKey(backend, key, `the key of signer ${i}`));
   return multisigScheme(backend, queue, { threshold, keys: members });
 }
@@ -231,7 +231,7 @@ async function provePossession(
     const points = fromHex(proof, SHARE_BYTES, `the proof of possession of signer ${i}`);
     const statement = fromHex(publicKey, KEY_BYTES, `the key of signer ${i}`);
     const key = keys[i] ?? new Uint8Array(0);
-    return queue.check(possession(statement, points, key));
+    return queue.check(possessionCheck(statement, points, key));
   });
   const bad = (await Promise.all(proofs)).indexOf(undefined);
   if (bad >= 0)
@@ -240,7 +240,7 @@ async function provePossession(
     );
 }
 
-function possession(statement: Uint8Array, points: Uint8Array, key: Uint8Array): Check {
+function possessionCheck(statement: Uint8Array, points: Uint8Array, key: Uint8Array): Check {
   return { kind: CheckKind.Share, domain: Domain.Possession, statement, points, signers: [], key };
 }
 
@@ -250,13 +250,13 @@ function parseKey(backend: BlsBackend, key: string, what: string): Uint8Array {
   return point;
 }
 
-function publicKey(backend: BlsBackend, secret: Uint8Array): Uint8Array {
+function derivePublicKey(backend: BlsBackend, secret: Uint8Array): Uint8Array {
   const key = backend.publicKey(secret);
   invariant(key !== undefined, "a secret in range has a public key");
   return key;
 }
 
-function hex(bytes: Uint8Array): string {
+function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 

@@ -38,17 +38,17 @@ export class ListScheme implements CertificateScheme {
     invariant(known && signers.size === shares.length, "shares of distinct signers of the group");
     invariant(shares.length >= this.threshold, "enough shares to combine");
     const chosen = shares.slice(0, this.threshold);
-    const first = await this.#verdicts(statement, chosen);
-    if (first.every((good) => good)) return { certificate: this.#join(chosen) };
-    const verdicts = [...first, ...(await this.#verdicts(statement, shares.slice(this.threshold)))];
+    const first = await this.#verifyShares(statement, chosen);
+    if (first.every((good) => good)) return { certificate: this.#encodeCertificate(chosen) };
+    const verdicts = [...first, ...(await this.#verifyShares(statement, shares.slice(this.threshold)))];
     const culprits = shares.filter((_, i) => verdicts[i] !== true).map(({ signer }) => signer);
     const good = shares.filter((_, i) => verdicts[i] === true);
     if (good.length < this.threshold) return { culprits };
-    return { certificate: this.#join(good.slice(0, this.threshold)), culprits };
+    return { certificate: this.#encodeCertificate(good.slice(0, this.threshold)), culprits };
   }
 
   async verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): Promise<boolean> {
-    const [good] = await this.#verdicts(statement, [{ signer, share }]);
+    const [good] = await this.#verifyShares(statement, [{ signer, share }]);
     return good === true;
   }
 
@@ -60,10 +60,10 @@ export class ListScheme implements CertificateScheme {
       const at = this.#bitmapBytes + i * SIGNATURE_BYTES;
       return { signer, share: certificate.subarray(at, at + SIGNATURE_BYTES) };
     });
-    return (await this.#verdicts(statement, shares)).every((good) => good);
+    return (await this.#verifyShares(statement, shares)).every((good) => good);
   }
 
-  async #verdicts(message: Uint8Array, shares: readonly Share[]): Promise<boolean[]> {
+  async #verifyShares(message: Uint8Array, shares: readonly Share[]): Promise<boolean[]> {
     const others = shares.filter(({ own }) => own !== true);
     const verdicts = await this.#signatures.verifyMany(
       others.map(({ signer, share }) => ({
@@ -76,7 +76,7 @@ export class ListScheme implements CertificateScheme {
   }
 
   /** Encodes the shares sorted by signer, so that a set of signatures has exactly one encoding. */
-  #join(shares: readonly Share[]): Uint8Array {
+  #encodeCertificate(shares: readonly Share[]): Uint8Array {
     const ordered = [...shares].sort((a, b) => a.signer - b.signer);
     const certificate = new Uint8Array(this.certificateBytes);
     const signers = ordered.map(({ signer }) => signer);

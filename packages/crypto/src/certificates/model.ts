@@ -26,7 +26,7 @@ export interface ModelOptions {
 
 /** The share that `secret` gives: a keyed hash, padded to a share's length on the wire. */
 export function modelShare(secret: string, statement: Uint8Array): Uint8Array {
-  return padded(keyed(secret, statement), SHARE_BYTES);
+  return padToLength(keyedHash(secret, statement), SHARE_BYTES);
 }
 
 /**
@@ -75,13 +75,16 @@ export class ModelScheme implements CertificateScheme {
   /** Synchronous form of {@link verify}, for one claim. */
   verifySync(statement: Uint8Array, certificate: Uint8Array): boolean {
     if (certificate.length !== this.certificateBytes) return false;
-    return equal(certificate, this.#certificate(statement, certificate.subarray(0, this.#bitmapBytes)));
+    return areEqualBytes(
+      certificate,
+      this.#makeCertificate(statement, certificate.subarray(0, this.#bitmapBytes)),
+    );
   }
 
   /** Synchronous form of {@link verifyShare}. */
   verifyShareSync(statement: Uint8Array, signer: number, share: Uint8Array): boolean {
     const secret = this.#secrets[signer];
-    return secret !== undefined && equal(share, modelShare(secret, statement));
+    return secret !== undefined && areEqualBytes(share, modelShare(secret, statement));
   }
 
   /** Synchronous form of {@link combine}. */
@@ -96,7 +99,7 @@ export class ModelScheme implements CertificateScheme {
     if (shares.length - culprits.length < this.threshold) return { culprits };
     for (const culprit of culprits) signers.delete(culprit);
     const bitmap = this.kind === "multisig" ? encodeBitmap([...signers], this.#n) : new Uint8Array(0);
-    const certificate = this.#certificate(statement, bitmap);
+    const certificate = this.#makeCertificate(statement, bitmap);
     return culprits.length === 0 ? { certificate } : { certificate, culprits };
   }
 
@@ -112,25 +115,25 @@ export class ModelScheme implements CertificateScheme {
     return this.verifyShareSync(statement, signer, share);
   }
 
-  #certificate(statement: Uint8Array, bitmap: Uint8Array): Uint8Array {
+  #makeCertificate(statement: Uint8Array, bitmap: Uint8Array): Uint8Array {
     const certificate = new Uint8Array(this.certificateBytes);
     certificate.set(bitmap);
     const secret = bitmap.length === 0 ? this.#seed : this.#seed + Buffer.from(bitmap).toString("hex");
-    certificate.set(keyed(secret, statement), bitmap.length);
+    certificate.set(keyedHash(secret, statement), bitmap.length);
     return certificate;
   }
 }
 
-function keyed(secret: string, statement: Uint8Array): Uint8Array {
+function keyedHash(secret: string, statement: Uint8Array): Uint8Array {
   return hash("sha256", Buffer.concat([Buffer.from(secret, "latin1"), statement]), "buffer");
 }
 
-function padded(bytes: Uint8Array, length: number): Uint8Array {
+function padToLength(bytes: Uint8Array, length: number): Uint8Array {
   const result = new Uint8Array(length);
   result.set(bytes);
   return result;
 }
 
-function equal(a: Uint8Array, b: Uint8Array): boolean {
+function areEqualBytes(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
 }

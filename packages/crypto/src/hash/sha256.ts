@@ -7,10 +7,10 @@ interface Addon {
 }
 
 /** Up to this many bytes, copying the parts into one buffer costs less than a call of `node:crypto`. */
-const JOIN_MAX = 4096;
+const JOINED_BYTES_MAX = 4096;
 
-const buffer: ArrayBuffer = new ArrayBuffer(JOIN_MAX);
-const joined: Uint8Array = new Uint8Array(buffer);
+const sharedBuffer: ArrayBuffer = new ArrayBuffer(JOINED_BYTES_MAX);
+const sharedBytes: Uint8Array = new Uint8Array(sharedBuffer);
 /**
  * The native addon, or its load error. It is loaded at the first digest, so that an import loads no native
  * code.
@@ -29,8 +29,8 @@ export function sha256(bytes: Uint8Array): Uint8Array {
 export function digestOf(...parts: Uint8Array[]): Digest {
   let length = 0;
   for (const part of parts) {
-    if (length + part.length > JOIN_MAX) return digestOfLong(parts);
-    joined.set(part, length);
+    if (length + part.length > JOINED_BYTES_MAX) return digestOfLongInput(parts);
+    sharedBytes.set(part, length);
     length += part.length;
   }
   return digestOfJoined(length);
@@ -43,11 +43,11 @@ export function digestOf(...parts: Uint8Array[]): Digest {
 function digestOfJoined(length: number): Digest {
   addon ??= loadAddon<Addon>();
   return addon instanceof Error
-    ? hash("sha256", joined.subarray(0, length), "binary")
-    : addon.sha256(buffer, length);
+    ? hash("sha256", sharedBytes.subarray(0, length), "binary")
+    : addon.sha256(sharedBuffer, length);
 }
 
-function digestOfLong(parts: readonly Uint8Array[]): Digest {
+function digestOfLongInput(parts: readonly Uint8Array[]): Digest {
   const [first] = parts;
   if (parts.length === 1 && first !== undefined) return hash("sha256", first, "binary");
   const hasher = createHash("sha256");

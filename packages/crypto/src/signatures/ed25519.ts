@@ -38,7 +38,7 @@ export interface Ed25519 {
  * The y-coordinates of the points of order 1, 2, 4 and 8, little-endian and without the sign bit, including
  * non-canonical encodings.
  */
-const SMALL_ORDER: ReadonlySet<string> = new Set(
+const SMALL_ORDER_POINTS: ReadonlySet<string> = new Set(
   [
     "0000000000000000000000000000000000000000000000000000000000000000",
     "0100000000000000000000000000000000000000000000000000000000000000",
@@ -66,11 +66,11 @@ function beginsWithSoundPoint(bytes: Uint8Array): boolean {
   if (first > 1 && first !== 0x26 && first !== 0xc7 && first < 0xec) return true;
   const unsigned = Uint8Array.from(bytes.subarray(0, PUBLIC_KEY_BYTES));
   unsigned[31] = (unsigned[31] ?? 0) & 0x7f;
-  return !SMALL_ORDER.has(Buffer.from(unsigned.buffer).toString("latin1"));
+  return !SMALL_ORDER_POINTS.has(Buffer.from(unsigned.buffer).toString("latin1"));
 }
 
 /** Shared by the whole process, so that all users share the precomputed key tables. */
-let fastest: Primitives | undefined;
+let fastestPrimitives: Primitives | undefined;
 
 /** Ed25519 over the given library; the fastest that is installed if none is given. */
 export function openEd25519(primitives: Primitives = openFastest()): Ed25519 {
@@ -93,8 +93,8 @@ export function openEd25519(primitives: Primitives = openFastest()): Ed25519 {
 }
 
 function openFastest(): Primitives {
-  fastest ??= withPreparedKeys(sodiumPrimitives() ?? nodePrimitives());
-  return fastest;
+  fastestPrimitives ??= withPreparedKeys(sodiumPrimitives() ?? nodePrimitives());
+  return fastestPrimitives;
 }
 
 /**

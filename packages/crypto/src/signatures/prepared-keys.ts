@@ -20,14 +20,14 @@ interface PreparedKey {
 /** A key gets a table at its eighth use: building a table costs as much as seven verifications save. */
 const USES_BEFORE_TABLE = 8;
 /** Maximum number of keys whose uses are counted. At this limit all counts are reset. */
-const COUNTED_MAX = 4_096;
+const COUNTED_KEYS_MAX = 4_096;
 /**
  * The maximum number of tables, of 48 KiB each. Further keys are verified without a table until tables are
  * evicted.
  */
-const PREPARED_MAX = 512;
+const TABLES_MAX = 512;
 /** Number of verifications between two evictions of unused tables. */
-const DROP_EVERY = 65_536;
+const VERIFICATIONS_PER_EVICTION = 65_536;
 const POINT_BYTES = 32;
 /** Longest message verified with a table. Statements are shorter; longer messages go to the library. */
 const MESSAGE_BYTES_MAX = 448;
@@ -68,9 +68,9 @@ export function withPreparedKeys(
 
 class PreparedKeys {
   readonly #addon: Addon;
-  readonly #prepared = new Map<string, PreparedKey>();
-  readonly #uses = new Map<string, number>();
-  #verifications = 0;
+  readonly #preparedKeys = new Map<string, PreparedKey>();
+  readonly #useCounts = new Map<string, number>();
+  #verificationCount = 0;
 
   constructor(addon: Addon) {
     this.#addon = addon;
@@ -78,30 +78,30 @@ class PreparedKeys {
 
   /** The key's table, if it has one. */
   find(publicKey: Uint8Array): Uint8Array | undefined {
-    this.#verifications += 1;
-    if (this.#verifications % DROP_EVERY === 0) this.#dropUnused();
+    this.#verificationCount += 1;
+    if (this.#verificationCount % VERIFICATIONS_PER_EVICTION === 0) this.#dropUnused();
     const name = toDigest(publicKey);
-    const known = this.#prepared.get(name) ?? this.#prepare(name, publicKey);
+    const known = this.#preparedKeys.get(name) ?? this.#prepare(name, publicKey);
     if (known !== undefined) known.used = true;
     return known?.table;
   }
 
   #prepare(name: string, publicKey: Uint8Array): PreparedKey | undefined {
-    if (this.#prepared.size >= PREPARED_MAX) return undefined;
-    if (this.#uses.size >= COUNTED_MAX) this.#uses.clear();
-    const uses = (this.#uses.get(name) ?? 0) + 1;
-    this.#uses.set(name, uses);
+    if (this.#preparedKeys.size >= TABLES_MAX) return undefined;
+    if (this.#useCounts.size >= COUNTED_KEYS_MAX) this.#useCounts.clear();
+    const uses = (this.#useCounts.get(name) ?? 0) + 1;
+    this.#useCounts.set(name, uses);
     const table = uses < USES_BEFORE_TABLE ? undefined : this.#addon.prepareKey(publicKey);
     if (table === undefined) return undefined;
     const key = { table, used: true };
-    this.#uses.delete(name);
-    this.#prepared.set(name, key);
+    this.#useCounts.delete(name);
+    this.#preparedKeys.set(name, key);
     return key;
   }
 
   #dropUnused(): void {
-    for (const [name, key] of this.#prepared) {
-      if (!key.used) this.#prepared.delete(name);
+    for (const [name, key] of this.#preparedKeys) {
+      if (!key.used) this.#preparedKeys.delete(name);
       key.used = false;
     }
   }

@@ -26,7 +26,7 @@ interface Sodium {
  * The capacity of the cache of public keys that are parsed for `node:crypto`. The oldest key is evicted
  * first.
  */
-const PARSED_MAX = 1024;
+const PARSED_KEYS_MAX = 1024;
 /** The DER prefixes before the 32 bytes of an Ed25519 key (RFC 8410). */
 const PRIVATE_PREFIX: Uint8Array = Buffer.from("302e020100300506032b657004220420", "hex");
 const PUBLIC_PREFIX: Uint8Array = Buffer.from("302a300506032b6570032100", "hex");
@@ -42,15 +42,15 @@ export function sodiumPrimitives(): Primitives | undefined {
 
 /** Ed25519 by OpenSSL, through `node:crypto`. */
 export function nodePrimitives(): Primitives {
-  const parsed = new BoundedMap<string, KeyObject>(PARSED_MAX);
+  const parsed = new BoundedMap<string, KeyObject>(PARSED_KEYS_MAX);
   return {
     name: "node",
     publicKey(seed) {
-      const der = createPublicKey(privateKey(seed)).export({ format: "der", type: "spki" });
+      const der = createPublicKey(privateKeyObject(seed)).export({ format: "der", type: "spki" });
       return Uint8Array.from(der.subarray(PUBLIC_PREFIX.length));
     },
     signer(seed) {
-      const key = privateKey(seed);
+      const key = privateKeyObject(seed);
       return (message) => sign(null, message, key);
     },
     verify(publicKey, message, signature) {
@@ -86,7 +86,7 @@ function fromSodium(sodium: Sodium): Primitives {
   };
 }
 
-function privateKey(seed: Uint8Array): KeyObject {
+function privateKeyObject(seed: Uint8Array): KeyObject {
   return createPrivateKey({ key: Buffer.concat([PRIVATE_PREFIX, seed]), format: "der", type: "pkcs8" });
 }
 

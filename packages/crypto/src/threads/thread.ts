@@ -24,10 +24,10 @@ interface PendingJob<Result> {
  */
 export class Thread<Job, Result> {
   readonly #file: URL;
-  readonly #waiting = new Map<number, PendingJob<Result>>();
+  readonly #pendingJobs = new Map<number, PendingJob<Result>>();
   #worker: Worker | undefined;
   #nextId = 0;
-  #ended: Error | undefined;
+  #endReason: Error | undefined;
 
   /**
    * `entry` is the path of the thread's module below src, without extension. The compiled file in dist is
@@ -39,17 +39,17 @@ export class Thread<Job, Result> {
 
   /** Number of jobs that were sent and are not answered yet. */
   get busy(): number {
-    return this.#waiting.size;
+    return this.#pendingJobs.size;
   }
 
   ask(job: Job): Promise<Result> {
-    if (this.#ended !== undefined) return Promise.reject(this.#ended);
+    if (this.#endReason !== undefined) return Promise.reject(this.#endReason);
     const worker = this.#worker ?? this.#start();
     const id = this.#nextId;
     this.#nextId += 1;
     const asked: JobMessage<Job> = { id, job };
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
+      this.#pendingJobs.set(id, { resolve, reject });
       worker.ref();
       worker.postMessage(asked);
     });
@@ -63,10 +63,10 @@ export class Thread<Job, Result> {
   #start(): Worker {
     const worker = new Worker(this.#file, { execArgv: [] });
     worker.on("message", ({ id, result }: ResultMessage<Result>) => {
-      const waiting = this.#waiting.get(id);
+      const waiting = this.#pendingJobs.get(id);
       invariant(waiting !== undefined, "an answer to what was asked");
-      this.#waiting.delete(id);
-      if (this.#waiting.size === 0) worker.unref();
+      this.#pendingJobs.delete(id);
+      if (this.#pendingJobs.size === 0) worker.unref();
       waiting.resolve(result);
     });
     worker.on("error", (error: Error) => this.#end(error));
@@ -76,8 +76,8 @@ export class Thread<Job, Result> {
   }
 
   #end(reason: Error): void {
-    this.#ended ??= reason;
-    for (const { reject } of this.#waiting.values()) reject(reason);
-    this.#waiting.clear();
+    this.#endReason ??= reason;
+    for (const { reject } of this.#pendingJobs.values()) reject(reason);
+    this.#pendingJobs.clear();
   }
 }

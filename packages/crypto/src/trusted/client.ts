@@ -43,15 +43,15 @@ export interface ConnectOptions {
 }
 
 /** One call of `certify`, which may be spread over several frames. */
-interface Call {
+interface CertifyCall {
   readonly outcomes: CertifyOutcome[];
-  left: number;
+  missingOutcomes: number;
   readonly resolve: (outcomes: readonly CertifyOutcome[]) => void;
   readonly reject: (reason: SignerUnavailable) => void;
 }
 
 interface QueuedRequest {
-  readonly call: Call;
+  readonly call: CertifyCall;
   /** The index of this request's outcome in `call.outcomes`. */
   readonly position: number;
   readonly request: CertifyRequest;
@@ -72,10 +72,10 @@ export async function connectSigner(
   path: string,
   options: ConnectOptions = {},
 ): Promise<TrustedSubsystem & RecordKeeper> {
-  const patience = options.patience ?? AbortSignal.timeout(PATIENCE_MILLIS);
+  const patience = options.patience ?? AbortSignal.timeout(CONNECT_TIMEOUT_MILLIS);
   for (;;) {
     try {
-      return await open(path, patience);
+      return await connectOnce(path, patience);
     } catch (error) {
       if (patience.aborted) throw error;
     }
@@ -84,9 +84,9 @@ export async function connectSigner(
 }
 
 const RETRY_MILLIS = 20;
-const PATIENCE_MILLIS = 5_000;
+const CONNECT_TIMEOUT_MILLIS = 5_000;
 
-async function open(path: string, patience: AbortSignal): Promise<SignerConnection> {
+async function connectOnce(path: string, patience: AbortSignal): Promise<SignerConnection> {
   const socket = connect(path);
   try {
     return await SignerConnection.greet(socket, patience, "the signer");
@@ -138,7 +138,7 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
   /** Waits for the signer's hello. If this rejects, the caller destroys the socket. */
   static async greet(socket: Socket, patience: AbortSignal, name: string): Promise<SignerConnection> {
     const cutter = new FrameCutter();
-    const hello = decodeHello(await firstPayload(socket, cutter, patience));
+    const hello = decodeHello(await readFirstPayload(socket, cutter, patience));
     return new SignerConnection(socket, cutter, hello, name);
   }
 
@@ -172,7 +172,7 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
       return Promise.reject(new SignerUnavailable("too many requests are unanswered"));
     }
     return new Promise((resolve, reject) => {
-      const call: Call = { outcomes: [], left: requests.length, resolve, reject };
+      const call: CertifyCall = { outcomes: [], missingOutcomes: requests.length, resolve, reject };
       for (const [position, request] of requests.entries()) this.#enqueue({ call, position, request });
       if (requests.length === 0) resolve([]);
     });
@@ -305,8 +305,8 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
 
 function settle({ call, position }: QueuedRequest, outcome: CertifyOutcome): void {
   call.outcomes[position] = outcome;
-  call.left -= 1;
-  if (call.left === 0) call.resolve(call.outcomes);
+  call.missingOutcomes -= 1;
+  if (call.missingOutcomes === 0) call.resolve(call.outcomes);
 }
 
 function bytesOf({ request }: QueuedRequest): number {
@@ -343,7 +343,7 @@ function endOfFrame(asked: readonly QueuedRequest[], first: number): number {
   return end;
 }
 
-function firstPayload(socket: Socket, cutter: FrameCutter, patience: AbortSignal): Promise<Uint8Array> {
+function readFirstPayload(socket: Socket, cutter: FrameCutter, patience: AbortSignal): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const late = (): void => lost(patience.reason);
     const settle = (): void => {

@@ -68,13 +68,13 @@ export async function connectExternalSigner(
     await once(socket, "secureConnect", { signal: attempt.signal });
     socket.setNoDelay(true);
     isPinned = fingerprintOf(socket) === options.fingerprint;
-    if (!isPinned) throw new ForeignCertificate();
+    if (!isPinned) throw new ForeignCertificateError();
     const connection = await SignerConnection.greet(socket, attempt.signal, name);
-    watch(connection, answerMillis);
+    watchForSilence(connection, answerMillis);
     return connection;
   } catch (cause) {
     socket.destroy();
-    const reason = attempt.signal.aborted ? NO_ANSWER_REASON : reasonOf(cause, isPinned);
+    const reason = attempt.signal.aborted ? NO_ANSWER_REASON : describeFailure(cause, isPinned);
     throw new SignerUnavailable(`${name} ${reason}`, { cause });
   } finally {
     deadline.stop();
@@ -82,12 +82,12 @@ export async function connectExternalSigner(
   }
 }
 
-class ForeignCertificate extends Error {}
+class ForeignCertificateError extends Error {}
 
 const NO_ANSWER_REASON = `has not answered within ${GREETING_MILLIS / 1_000} s: check its machine and the firewall`;
 
-function reasonOf(error: unknown, isPinned: boolean): string {
-  if (error instanceof ForeignCertificate)
+function describeFailure(error: unknown, isPinned: boolean): string {
+  if (error instanceof ForeignCertificateError)
     return "has another certificate than the signer's card: check the address, and whether the signer was replaced";
   if (error instanceof DecodeError)
     return `sent a greeting that this version cannot read (${error.message}): run the same version on both sides`;
@@ -107,7 +107,7 @@ function fingerprintOf(socket: TLSSocket): string | undefined {
  * Ends the connection when the signer stops answering. Answers come in order, so one timer for the oldest
  * request suffices. An idle connection is probed with a request for an attestation.
  */
-function watch(connection: SignerConnection, answerMillis: number): void {
+function watchForSilence(connection: SignerConnection, answerMillis: number): void {
   let awaited: object | undefined;
   let since = 0;
   const timer = setInterval(() => {

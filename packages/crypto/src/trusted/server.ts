@@ -8,13 +8,13 @@ export class SignerServer {
   readonly #signer: ServedSigner;
   readonly #server: Server;
   readonly #log: (line: string) => void;
-  #host: Socket | undefined;
+  #hostSocket: Socket | undefined;
   #closing = false;
 
   private constructor(signer: ServedSigner, log: (line: string) => void) {
     this.#signer = signer;
     this.#log = log;
-    this.#server = createServer((socket) => this.#welcome(socket));
+    this.#server = createServer((socket) => this.#onConnection(socket));
   }
 
   /** Listens on `path`, in a directory of mode 0700; throws `ConfigurationError` if it cannot. */
@@ -36,23 +36,23 @@ export class SignerServer {
    */
   async close(finish: () => Promise<void> = async () => undefined): Promise<void> {
     this.#closing = true;
-    this.#host?.destroy();
+    this.#hostSocket?.destroy();
     await finish();
     const closed = once(this.#server, "close");
     this.#server.close();
     await closed;
   }
 
-  #welcome(socket: Socket): void {
+  #onConnection(socket: Socket): void {
     socket.on("error", (error) => this.#log(`connection failed: ${error.message}`));
-    if (this.#host !== undefined || this.#closing) {
+    if (this.#hostSocket !== undefined || this.#closing) {
       if (!this.#closing) this.#log("a second host was turned away");
       socket.destroy();
       return;
     }
-    this.#host = socket;
+    this.#hostSocket = socket;
     socket.once("close", () => {
-      this.#host = undefined;
+      this.#hostSocket = undefined;
     });
     new Lane(socket, this.#signer, { hasServed: false, log: this.#log });
   }

@@ -29,15 +29,15 @@ export async function prepareSocketPath(path: string, log: (line: string) => voi
   if ((mode & 0o077) !== 0 || uid !== process.getuid?.()) {
     throw new ConfigurationError(`${directory} must belong to the signer's user alone: chmod 700 it`);
   }
-  await removeStale(path, log);
+  await removeStaleSocket(path, log);
 }
 
-async function removeStale(path: string, log: (line: string) => void): Promise<void> {
+async function removeStaleSocket(path: string, log: (line: string) => void): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) return;
   if (!found.isSocket()) throw new ConfigurationError(`${path} is in the way and not a socket: remove it`);
   const giveUp = runningMillis() + PREDECESSOR_MILLIS;
-  for (let first = true; await answers(path); first = false) {
+  for (let first = true; await acceptsConnections(path); first = false) {
     if (runningMillis() > giveUp)
       throw new ConfigurationError(`a signer is already listening on ${path}: stop it first`);
     if (first) log(`another signer still listens on ${path}: waiting for it to end`);
@@ -46,7 +46,7 @@ async function removeStale(path: string, log: (line: string) => void): Promise<v
   rmSync(path, { force: true });
 }
 
-function answers(path: string): Promise<boolean> {
+function acceptsConnections(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const probe = connect(path);
     probe.once("connect", () => {

@@ -52,16 +52,16 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
     last = text;
     tell(text);
   };
-  const child = start(directory, options, onLog);
+  const child = spawnProcess(directory, options, onLog);
   const exited = once(child, "exit").then(([code]) => code as number | null);
   exited.catch(() => undefined); // `loss` below reports the failure.
   const lost = new AbortController();
   // Wait for "close", because "exit" may fire before the child's last output has been read.
   const loss = once(child, "close").then(
-    ([code]) => lost.abort(new SignerUnavailable(endOf(code as number | null, last))),
+    ([code]) => lost.abort(new SignerUnavailable(describeExit(code as number | null, last))),
     (cause) => lost.abort(new SignerUnavailable("the signer's process did not start", { cause })),
   );
-  const reminder = remind(tell);
+  const reminder = logWhileStarting(tell);
   try {
     // The child writes to its standard output once it is listening.
     await Promise.race([once(child.stdout, "data"), loss]);
@@ -106,12 +106,12 @@ function socketRemover(socketPath: string, directory: string): () => void {
   };
 }
 
-function endOf(code: number | null, last: string): string {
+function describeExit(code: number | null, last: string): string {
   const [reason] = (last.split("signer: ").at(-1) ?? "").split("\n");
   return `the signer's process ended with ${code ?? "a signal"}: ${reason || "it gave no reason"}`;
 }
 
-function remind(onLog: (text: string) => void): NodeJS.Timeout {
+function logWhileStarting(onLog: (text: string) => void): NodeJS.Timeout {
   let seconds = 0;
   return setInterval(() => {
     seconds += REMIND_SECONDS;
@@ -119,7 +119,7 @@ function remind(onLog: (text: string) => void): NodeJS.Timeout {
   }, REMIND_SECONDS * 1_000);
 }
 
-function start(directory: string, options: SpawnOptions, onLog: (text: string) => void): Child {
+function spawnProcess(directory: string, options: SpawnOptions, onLog: (text: string) => void): Child {
   const args = [entryPath(), "--dir", directory, "--socket", options.socketPath, "--exit-with-stdin"];
   if (options.birth !== undefined) args.push("--birth", JSON.stringify(options.birth));
   const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "pipe"] });

@@ -1,4 +1,4 @@
-import type { Comparison } from "@destiny/client/session/coordinator-choice";
+import type { LatencyComparison } from "@destiny/client/session/coordinator-choice";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
@@ -34,7 +34,7 @@ export interface LoadClientOptions {
   /** Whether it may ask for another coordinator. */
   readonly mayLeave: boolean;
   /** The real client's rule for leaving a slow coordinator; null if this client stays with one. */
-  readonly comparison: Comparison | null;
+  readonly comparison: LatencyComparison | null;
   readonly listener: ClientListener;
   /** Where it works; takes no time if null. */
   readonly clientProcessor: ClientProcessor | null;

@@ -1,4 +1,4 @@
-import { Comparison } from "@destiny/client/session/coordinator-choice";
+import { LatencyComparison } from "@destiny/client/session/coordinator-choice";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Wan } from "@destiny/simulator/network/wan";
 import { RegionLoad } from "../load/load.ts";
@@ -98,7 +98,7 @@ function populate(scene: CrowdScene, region: number): Population {
       inFlight: closed ? cluster.parameters.pipeline : OPEN_IN_FLIGHT,
       patience: PATIENCE * cluster.parameters.suspicionDelay,
       mayLeave: cluster.mayLeave,
-      comparison: cluster.mayLeave && lagging.includes(target) ? new Comparison(index) : null,
+      comparison: cluster.mayLeave && lagging.includes(target) ? new LatencyComparison(index) : null,
       clientProcessor: cluster.clientProcessor,
     });
     cluster.links.placeClient(client.address, region);

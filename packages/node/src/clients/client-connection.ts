@@ -170,7 +170,7 @@ export class ClientConnection {
     // Keep reading and discarding input. Unread data would cause a TCP reset, which could discard the
     // message.
     this.#socket.resume();
-    this.#shut(fault);
+    this.#markClosed(fault);
     this.#deadline = new Countdown(LINGER_MILLIS, () => this.#socket.destroy());
   }
 
@@ -182,10 +182,10 @@ export class ClientConnection {
       return;
     }
     this.#socket.destroy();
-    this.#shut(fault);
+    this.#markClosed(fault);
   }
 
-  #shut(fault: ClientFault | undefined): void {
+  #markClosed(fault: ClientFault | undefined): void {
     this.#closed = true;
     this.#deadline.stop();
     this.#parser.stop();

@@ -104,11 +104,11 @@ export class ClientPort {
       socket.destroy();
       this.#report("handshake");
     } else if (protocol === EPOCH_PROTOCOL) this.#epochs?.answer(socket);
-    else if (this.#receiver === undefined) this.#hold(socket, admitted);
+    else if (this.#receiver === undefined) this.#holdUntilServed(socket, admitted);
     else this.#receiver(socket, admitted);
   }
 
-  #hold(socket: TLSSocket, admitted: () => void): void {
+  #holdUntilServed(socket: TLSSocket, admitted: () => void): void {
     const deadline = new Countdown(this.#limits.handshakeTimeoutMillis, () => socket.destroy());
     const forget = (): void => {
       deadline.stop();

@@ -22,7 +22,7 @@ type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
  */
 export class ClientReads {
   readonly #handler: ReadHandler | undefined;
-  readonly #open = new Map<Connection, Map<string, ClientRead>>();
+  readonly #openReads = new Map<Connection, Map<string, ClientRead>>();
 
   constructor(handler: ReadHandler | undefined) {
     this.#handler = handler;
@@ -34,14 +34,14 @@ export class ClientReads {
    */
   async receive(connection: Connection, message: ReadMessage, link: ClientLink): Promise<void> {
     const name = `${message.client}${message.id}`;
-    const reads = this.#open.get(connection) ?? new Map<string, ClientRead>();
-    this.#open.set(connection, reads);
+    const reads = this.#openReads.get(connection) ?? new Map<string, ClientRead>();
+    this.#openReads.set(connection, reads);
     const earlier = reads.get(name);
     reads.delete(name);
     if (earlier !== undefined) this.#handler?.cancel(earlier);
     if (message.type === "cancel") return;
 
-    const read = readOf(message, connection, () => reads.get(name) === read && reads.delete(name));
+    const read = createRead(message, connection, () => reads.get(name) === read && reads.delete(name));
     reads.set(name, read);
     if (this.#handler === undefined) return read.reply(ReadRefusal.Unsupported);
     if (!(await this.#handler.isSigned(message))) return read.reply(ReadRefusal.Malformed);
@@ -51,8 +51,8 @@ export class ClientReads {
   }
 
   forget(connection: Connection): void {
-    const reads = this.#open.get(connection);
-    this.#open.delete(connection);
+    const reads = this.#openReads.get(connection);
+    this.#openReads.delete(connection);
     for (const read of reads?.values() ?? []) this.#handler?.cancel(read);
     reads?.clear();
   }
@@ -62,7 +62,7 @@ export class ClientReads {
  * Builds the read that is passed to the replica, with a `reply` that sends the outcome on the connection.
  * `take` removes the read from the connection's open reads, and returns false if it was cancelled.
  */
-function readOf(message: ReadRequest, connection: Connection, take: () => boolean): ClientRead {
+function createRead(message: ReadRequest, connection: Connection, take: () => boolean): ClientRead {
   const { client, id, topic, request } = message;
   const reply: ClientRead["reply"] = (outcome) => {
     if (!take()) return;

@@ -3,11 +3,11 @@ import type { ClientConnection } from "./client-connection.ts";
 
 /** Which connections belong to which clients, and which connection is closed when a limit is reached. */
 export class ClientRegistry {
-  readonly #byClient = new Map<Digest, Set<ClientConnection>>();
+  readonly #connectionsByClient = new Map<Digest, Set<ClientConnection>>();
   readonly #connections = new Set<ClientConnection>();
   /** Connections that have said hello and have carried no valid signature, oldest first. */
   readonly #unproven = new Set<ClientConnection>();
-  #hellos = 0;
+  #helloCount = 0;
 
   /** Connections with at least one client. */
   get connections(): number {
@@ -16,20 +16,21 @@ export class ClientRegistry {
 
   /** The number of pairs of a client and a connection. A client with two connections counts twice. */
   get hellos(): number {
-    return this.#hellos;
+    return this.#helloCount;
   }
 
   get clients(): number {
-    return this.#byClient.size;
+    return this.#connectionsByClient.size;
   }
 
+  /** The ids of all connected clients. */
   names(): readonly Digest[] {
-    return [...this.#byClient.keys()];
+    return [...this.#connectionsByClient.keys()];
   }
 
   /** The connections of a client, oldest first. */
   of(client: Digest): Iterable<ClientConnection> {
-    return this.#byClient.get(client) ?? [];
+    return this.#connectionsByClient.get(client) ?? [];
   }
 
   /**
@@ -51,14 +52,15 @@ export class ClientRegistry {
   }
 
   add(client: Digest, connection: ClientConnection): void {
-    const own = this.#byClient.get(client) ?? new Set();
+    const own = this.#connectionsByClient.get(client) ?? new Set();
     own.add(connection);
-    this.#byClient.set(client, own);
+    this.#connectionsByClient.set(client, own);
     this.#connections.add(connection);
     if (!connection.proven) this.#unproven.add(connection);
-    this.#hellos += 1;
+    this.#helloCount += 1;
   }
 
+  /** Records that the connection has carried a valid client signature. */
   prove(connection: ClientConnection): void {
     connection.proven = true;
     this.#unproven.delete(connection);
@@ -68,11 +70,11 @@ export class ClientRegistry {
   remove(connection: ClientConnection): void {
     if (!this.#connections.delete(connection)) return;
     this.#unproven.delete(connection);
-    this.#hellos -= connection.clients.size;
+    this.#helloCount -= connection.clients.size;
     for (const client of connection.clients) {
-      const own = this.#byClient.get(client);
+      const own = this.#connectionsByClient.get(client);
       own?.delete(connection);
-      if (own?.size === 0) this.#byClient.delete(client);
+      if (own?.size === 0) this.#connectionsByClient.delete(client);
     }
   }
 }

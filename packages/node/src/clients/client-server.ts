@@ -61,10 +61,10 @@ export class ClientServer {
   readonly #options: ClientServerOptions;
   readonly #limits: ClientLimits;
   readonly #registry = new ClientRegistry();
-  readonly #turns = new ReadingTurns();
-  readonly #frames: FrameBudget;
+  readonly #readingTurns = new ReadingTurns();
+  readonly #frameBudget: FrameBudget;
   readonly #reads: ClientReads;
-  readonly #budget: ReadingBudget;
+  readonly #readingBudget: ReadingBudget;
   readonly #owner: ConnectionOwner;
   /**
    * All connections whose socket exists, including connections before their hello and during their shutdown.
@@ -78,8 +78,8 @@ export class ClientServer {
   readonly #port: ClientPort;
   readonly #ownsPort: boolean;
   readonly #epoch: number;
-  readonly #sweep: NodeJS.Timeout;
-  #accepted = 0;
+  readonly #sweepTimer: NodeJS.Timeout;
+  #acceptedCount = 0;
   /** Bytes of replies that wait for all connections together. */
   #backlogBytes = 0;
   #closed = false;
@@ -91,21 +91,24 @@ export class ClientServer {
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
     this.#reads = new ClientReads(options.reads);
-    this.#frames = new FrameBudget(this.#limits.incompleteBytesMax);
-    this.#budget = new ReadingBudget(this.#limits.underWayBytesMax, this.#limits.underWayBytesTotalMax);
+    this.#frameBudget = new FrameBudget(this.#limits.incompleteBytesMax);
+    this.#readingBudget = new ReadingBudget(
+      this.#limits.underWayBytesMax,
+      this.#limits.underWayBytesTotalMax,
+    );
     this.#owner = {
       limits: this.#limits,
       traffic: newTraffic(),
       onFrame: (connection, frame) => this.#onFrame(connection, frame),
       onRead: (connection, bytes, pendingBytes) => {
-        this.#frames.reserve(connection, pendingBytes);
-        if (connection.clients.size > 0) this.#turns.spend(connection, bytes);
+        this.#frameBudget.reserve(connection, pendingBytes);
+        if (connection.clients.size > 0) this.#readingTurns.spend(connection, bytes);
       },
       onBacklog: (bytes) => this.#onBacklog(bytes),
       onClosed: (connection, fault) => this.#onClosed(connection, fault),
       onGone: (connection) => void this.#connections.delete(connection),
     };
-    this.#sweep = setInterval(() => {
+    this.#sweepTimer = setInterval(() => {
       this.#closeOverdue();
       if (options.noticeFor(NO_CLIENT).crowded) this.#askSomeToLeave();
     }, SWEEP_MILLIS);
@@ -132,7 +135,7 @@ export class ClientServer {
     let encoded: Uint8Array | undefined;
     const isLate = message.type === "refusal" && STALE_TIMESTAMP_CODES.includes(message.code);
     for (const connection of [...this.#registry.of(client)]) {
-      if (isLate) this.#notify(connection, client);
+      if (isLate) this.#sendNotice(connection, client);
       encoded ??= encodeReplicaMessage(message);
       connection.send(encoded);
     }
@@ -149,8 +152,8 @@ export class ClientServer {
 
   statistics(): ClientServerStatistics {
     const { connections, clients } = this.#registry;
-    const underWayBytes = this.#budget.total;
-    return { connections, clients, underWayBytes, accepted: this.#accepted, ...this.#owner.traffic };
+    const underWayBytes = this.#readingBudget.total;
+    return { connections, clients, underWayBytes, accepted: this.#acceptedCount, ...this.#owner.traffic };
   }
 
   /**
@@ -160,7 +163,7 @@ export class ClientServer {
   async close(): Promise<void> {
     if (!this.#closed) this.#port.serve(undefined);
     this.#closed = true;
-    clearInterval(this.#sweep);
+    clearInterval(this.#sweepTimer);
     this.#options.exports?.close();
     const { epoch, handover } = this.#port;
     const notice = encodeEpochNotice(epoch, handover);
@@ -184,8 +187,8 @@ export class ClientServer {
 
   #onFrame(connection: ClientConnection, frame: Uint8Array): void {
     const [first] = connection.clients;
-    this.#frames.release(connection);
-    if (frame === TOO_LONG) return connection.refuse(refusalOf(first ?? NO_CLIENT), "frame-length");
+    this.#frameBudget.release(connection);
+    if (frame === TOO_LONG) return connection.refuse(createRefusal(first ?? NO_CLIENT), "frame-length");
     if (connection.takesNotices && first !== undefined && isHeartbeat(frame)) {
       return connection.send(HEARTBEAT);
     }
@@ -194,37 +197,37 @@ export class ClientServer {
     }
     const message = unlessMalformed(() => decodeClientMessage(frame, digestOf));
     if (message?.type === "hello") return this.#onHello(connection, message);
-    if (first === undefined) return connection.refuse(refusalOf(NO_CLIENT), "hello");
-    if (message === null) return connection.refuse(refusalOf(first), "malformed");
+    if (first === undefined) return connection.refuse(createRefusal(NO_CLIENT), "hello");
+    if (message === null) return connection.refuse(createRefusal(first), "malformed");
     const named = message.type === "submit" ? message.request.client : message.assign.client;
-    if (!connection.clients.has(named)) return connection.refuse(refusalOf(first), "impostor");
+    if (!connection.clients.has(named)) return connection.refuse(createRefusal(first), "impostor");
     this.#deliver(connection, message, frame.length);
   }
 
   #onReadMessage(connection: ClientConnection, frame: Uint8Array, first: Digest): void {
     const message = unlessMalformed(() => decodeReadMessage(frame));
-    if (message === null) return connection.refuse(refusalOf(first), "malformed");
-    if (!connection.clients.has(message.client)) return connection.refuse(refusalOf(first), "impostor");
-    const link: ClientLink = { prove: () => this.#prove(connection) };
+    if (message === null) return connection.refuse(createRefusal(first), "malformed");
+    if (!connection.clients.has(message.client)) return connection.refuse(createRefusal(first), "impostor");
+    const link: ClientLink = { prove: () => this.#markProven(connection) };
     this.#charge(connection, frame.length, this.#reads.receive(connection, message, link));
   }
 
   #onHello(connection: ClientConnection, { client, cluster }: ClientMessage & { type: "hello" }): void {
     const { replica, admits, coordinatorOf } = this.#options;
-    if (cluster !== this.#options.cluster) return connection.refuse(refusalOf(client), "cluster");
+    if (cluster !== this.#options.cluster) return connection.refuse(createRefusal(client), "cluster");
     if (!admits(client)) {
-      return this.#refuseHello(connection, refusalOf(client, RefusalCode.NotAdmitted), "not-admitted");
+      return this.#refuseHello(connection, createRefusal(client, RefusalCode.NotAdmitted), "not-admitted");
     }
     // A client that left a shared connection and comes back says hello a second time.
     if (!connection.clients.has(client)) {
       const refusal = this.#makeRoom(connection, client);
       if (refusal !== null) return this.#refuseHello(connection, refusal, "crowded");
-      if (connection.clients.size === 0) this.#accepted += 1;
+      if (connection.clients.size === 0) this.#acceptedCount += 1;
       connection.open(client);
       this.#registry.add(client, connection);
       this.#onAuthenticated.get(connection)?.();
     }
-    this.#notify(connection, client);
+    this.#sendNotice(connection, client);
     const welcome = { type: "welcome", replica, coordinator: coordinatorOf(client) } as const;
     connection.send(encodeReplicaMessage(welcome));
   }
@@ -268,7 +271,7 @@ export class ClientServer {
     }
   }
 
-  #notify(connection: ClientConnection, client: Digest): void {
+  #sendNotice(connection: ClientConnection, client: Digest): void {
     if (connection.takesNotices) connection.send(encodeNotice(this.#options.noticeFor(client)));
   }
 
@@ -281,28 +284,28 @@ export class ClientServer {
     // An assignment request with a stale nonce is ignored without a reply, so send the client a notice with
     // its latest timestamp.
     if (message.type === "assign" && message.assign.nonce <= noticeFor(message.assign.client).latest)
-      this.#notify(connection, message.assign.client);
-    const link: ClientLink = { prove: () => this.#prove(connection) };
+      this.#sendNotice(connection, message.assign.client);
+    const link: ClientLink = { prove: () => this.#markProven(connection) };
     const done = message.type === "submit" ? onSubmit(message.request, link) : onAssign(message.assign, link);
     if (done !== undefined) this.#charge(connection, bytes, done);
   }
 
   /** Counts a message against its connection's budget until the message is verified. */
   #charge(connection: ClientConnection, bytes: number, done: Promise<void>): void {
-    this.#budget.take(connection, bytes);
+    this.#readingBudget.charge(connection, bytes);
     // A rejection is a bug in the handler. It is left unhandled on purpose, so that it stops the process.
-    void done.finally(() => this.#budget.give(connection, bytes));
+    void done.finally(() => this.#readingBudget.refund(connection, bytes));
   }
 
-  #prove(connection: ClientConnection): void {
+  #markProven(connection: ClientConnection): void {
     if (!connection.proven) this.#registry.prove(connection);
   }
 
   #onClosed(connection: ClientConnection, fault: ClientFault | undefined): void {
-    this.#budget.forget(connection);
-    this.#turns.forget(connection);
+    this.#readingBudget.forget(connection);
+    this.#readingTurns.forget(connection);
     this.#reads.forget(connection);
-    this.#frames.release(connection);
+    this.#frameBudget.release(connection);
     this.#registry.remove(connection);
     const [first] = connection.clients;
     if (fault !== undefined) this.#report(fault, first);
@@ -312,7 +315,7 @@ export class ClientServer {
     const now = runningMillis();
     const { frameTimeoutMillis, blockingFrameTimeoutMillis } = this.#limits;
     for (const connection of [...this.#connections]) {
-      const blocks = this.#frames.blocksOthers(connection);
+      const blocks = this.#frameBudget.blocksOthers(connection);
       const fault = connection.overdue(now, blocks ? blockingFrameTimeoutMillis : frameTimeoutMillis);
       if (fault === undefined) connection.beatIfPaused();
       else connection.close(fault);
@@ -323,7 +326,7 @@ export class ClientServer {
     const clients = this.#registry.names();
     for (let told = 0; told < clients.length; told += CLIENTS_PER_NOTICE) {
       const client = clients[randomInt(clients.length)] as Digest;
-      for (const connection of this.#registry.of(client)) this.#notify(connection, client);
+      for (const connection of this.#registry.of(client)) this.#sendNotice(connection, client);
     }
   }
 
@@ -332,6 +335,6 @@ export class ClientServer {
   }
 }
 
-function refusalOf(client: Digest, code: RefusalCode = RefusalCode.Malformed): Refusal {
+function createRefusal(client: Digest, code: RefusalCode = RefusalCode.Malformed): Refusal {
   return { type: "refusal", client, timestamp: 0, code, coordinator: 0 };
 }

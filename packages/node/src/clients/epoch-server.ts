@@ -17,7 +17,7 @@ export class EpochServer {
   readonly #report: (fault: ClientFault) => void;
   /** The connections that have been given a page, oldest first, each with the page's length. */
   readonly #pageBytesBySocket = new Map<TLSSocket, number>();
-  #bytes = 0;
+  #unreadBytes = 0;
 
   constructor(source: EpochSource, limits: ClientLimits, report: (fault: ClientFault) => void) {
     this.#source = source;
@@ -53,18 +53,18 @@ export class EpochServer {
   #send(socket: TLSSocket, after: number): void {
     const page = encodeFrame(Buffer.from(writeEpochPage(this.#source, after)));
     for (const oldest of this.#pageBytesBySocket.keys()) {
-      if (this.#bytes + page.length <= this.#limits.epochBytesMax) break;
+      if (this.#unreadBytes + page.length <= this.#limits.epochBytesMax) break;
       this.#forget(oldest);
       oldest.destroy();
       this.#report("slow-reader");
     }
     this.#pageBytesBySocket.set(socket, page.length);
-    this.#bytes += page.length;
+    this.#unreadBytes += page.length;
     socket.end(page);
   }
 
   #forget(socket: TLSSocket): void {
-    this.#bytes -= this.#pageBytesBySocket.get(socket) ?? 0;
+    this.#unreadBytes -= this.#pageBytesBySocket.get(socket) ?? 0;
     this.#pageBytesBySocket.delete(socket);
   }
 }

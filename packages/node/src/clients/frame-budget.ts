@@ -11,12 +11,12 @@ type Reader = Pick<ClientConnection, "pause" | "resume">;
  */
 export class FrameBudget {
   readonly #bytesMax: number;
-  readonly #reserved = new Map<Reader, number>();
+  readonly #reservations = new Map<Reader, number>();
   /**
    * The connections that wait for a reservation, with the length of their frames, in the order of arrival.
    */
   readonly #waiting = new Map<Reader, number>();
-  #bytes = 0;
+  #reservedBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -24,7 +24,7 @@ export class FrameBudget {
 
   /** Whether the connection holds a reservation while other connections wait for one. */
   blocksOthers(connection: Reader): boolean {
-    return this.#waiting.size > 0 && this.#reserved.has(connection);
+    return this.#waiting.size > 0 && this.#reservations.has(connection);
   }
 
   /**
@@ -32,7 +32,7 @@ export class FrameBudget {
    * connection. Repeated calls for one frame change nothing.
    */
   reserve(connection: Reader, bytes: number): void {
-    if (bytes <= SMALL_FRAME_BYTES || this.#reserved.has(connection)) return;
+    if (bytes <= SMALL_FRAME_BYTES || this.#reservations.has(connection)) return;
     if (this.#waiting.size === 0 && this.#fits(bytes)) return this.#grant(connection, bytes);
     this.#waiting.set(connection, bytes);
     connection.pause("frames");
@@ -43,10 +43,10 @@ export class FrameBudget {
    * resumes the waiting connections that now fit.
    */
   release(connection: Reader): void {
-    const reserved = this.#reserved.get(connection);
+    const reserved = this.#reservations.get(connection);
     if (reserved === undefined && !this.#waiting.delete(connection)) return;
-    this.#reserved.delete(connection);
-    this.#bytes -= reserved ?? 0;
+    this.#reservations.delete(connection);
+    this.#reservedBytes -= reserved ?? 0;
     for (const [next, bytes] of this.#waiting) {
       if (!this.#fits(bytes)) return;
       this.#waiting.delete(next);
@@ -56,11 +56,11 @@ export class FrameBudget {
   }
 
   #fits(bytes: number): boolean {
-    return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
+    return this.#reservedBytes === 0 || this.#reservedBytes + bytes <= this.#bytesMax;
   }
 
   #grant(connection: Reader, bytes: number): void {
-    this.#reserved.set(connection, bytes);
-    this.#bytes += bytes;
+    this.#reservations.set(connection, bytes);
+    this.#reservedBytes += bytes;
   }
 }

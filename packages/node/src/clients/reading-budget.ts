@@ -6,43 +6,45 @@ import type { ClientConnection } from "./client-connection.ts";
  * verifications have finished.
  */
 export class ReadingBudget {
-  readonly #eachMax: number;
-  readonly #totalMax: number;
-  readonly #paused = new Set<ClientConnection>();
-  #total = 0;
+  readonly #bytesPerConnectionMax: number;
+  readonly #totalBytesMax: number;
+  readonly #pausedConnections = new Set<ClientConnection>();
+  #totalBytes = 0;
 
   constructor(eachMax: number, totalMax: number) {
-    this.#eachMax = eachMax;
-    this.#totalMax = totalMax;
+    this.#bytesPerConnectionMax = eachMax;
+    this.#totalBytesMax = totalMax;
   }
 
   /** Total bytes of requests that are being verified. */
   get total(): number {
-    return this.#total;
+    return this.#totalBytes;
   }
 
-  take(connection: ClientConnection, bytes: number): void {
+  /** Counts the bytes of a request whose verification begins, and pauses the connection above a limit. */
+  charge(connection: ClientConnection, bytes: number): void {
     connection.underWayBytes += bytes;
-    this.#total += bytes;
-    if (connection.underWayBytes <= this.#eachMax && this.#total <= this.#totalMax) return;
-    if (this.#paused.has(connection)) return;
-    this.#paused.add(connection);
+    this.#totalBytes += bytes;
+    if (connection.underWayBytes <= this.#bytesPerConnectionMax && this.#totalBytes <= this.#totalBytesMax)
+      return;
+    if (this.#pausedConnections.has(connection)) return;
+    this.#pausedConnections.add(connection);
     connection.pause("checks");
   }
 
-  give(connection: ClientConnection, bytes: number): void {
+  refund(connection: ClientConnection, bytes: number): void {
     connection.underWayBytes -= bytes;
-    this.#total -= bytes;
-    if (this.#paused.size === 0 || this.#total > this.#totalMax) return;
-    for (const waiting of [...this.#paused]) {
-      if (waiting.underWayBytes > this.#eachMax) continue;
-      this.#paused.delete(waiting);
+    this.#totalBytes -= bytes;
+    if (this.#pausedConnections.size === 0 || this.#totalBytes > this.#totalBytesMax) return;
+    for (const waiting of [...this.#pausedConnections]) {
+      if (waiting.underWayBytes > this.#bytesPerConnectionMax) continue;
+      this.#pausedConnections.delete(waiting);
       waiting.resume("checks");
     }
   }
 
-  /** Forgets a closed connection. Its outstanding bytes are still released through {@link give}. */
+  /** Forgets a closed connection. Its outstanding bytes are still released through {@link refund}. */
   forget(connection: ClientConnection): void {
-    this.#paused.delete(connection);
+    this.#pausedConnections.delete(connection);
   }
 }

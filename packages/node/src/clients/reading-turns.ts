@@ -13,23 +13,24 @@ type Reader = Pick<ClientConnection, "pause" | "resume">;
  * connection that delivers bytes after the turn's budget is spent waits in a queue.
  */
 export class ReadingTurns {
-  readonly #waiting = new Set<Reader>();
+  readonly #waitingConnections = new Set<Reader>();
   #bytesThisTurn = 0;
   #scheduled = false;
 
+  /** Counts bytes that the connection has delivered in this turn of the event loop. */
   spend(connection: Reader, bytes: number): void {
     this.#bytesThisTurn += bytes;
     // Schedule the reset of the budget only when half of it is spent. Light traffic then needs no callback in
     // most turns.
     if (this.#bytesThisTurn > TURN_BYTES / 2) this.#schedule();
     if (this.#bytesThisTurn <= TURN_BYTES) return;
-    this.#waiting.add(connection);
+    this.#waitingConnections.add(connection);
     connection.pause("turn");
   }
 
   /** Removes a closed connection from the queue. */
   forget(connection: Reader): void {
-    this.#waiting.delete(connection);
+    this.#waitingConnections.delete(connection);
   }
 
   #schedule(): void {
@@ -42,10 +43,10 @@ export class ReadingTurns {
     this.#scheduled = false;
     this.#bytesThisTurn = 0;
     let resumed = 0;
-    for (const connection of this.#waiting) {
+    for (const connection of this.#waitingConnections) {
       if (resumed === RESUMED_PER_TURN) return this.#schedule();
       resumed += 1;
-      this.#waiting.delete(connection);
+      this.#waitingConnections.delete(connection);
       connection.resume("turn");
     }
   }

@@ -16,7 +16,7 @@ export class ReplyQueue {
   readonly #onChange: (bytes: number) => void;
   #messages: Uint8Array[] = [];
   #bytes = 0;
-  #progressMillis = 0;
+  #lastProgressAt = 0;
   #scheduled = false;
   #closed = false;
 
@@ -33,17 +33,17 @@ export class ReplyQueue {
 
   /** Time for which messages have been waiting without any write completing. */
   stalledMillis(nowMillis: number): number {
-    return this.#bytes === 0 ? 0 : nowMillis - this.#progressMillis;
+    return this.#bytes === 0 ? 0 : nowMillis - this.#lastProgressAt;
   }
 
   push(message: Uint8Array): void {
-    if (this.#bytes === 0) this.#progressMillis = runningMillis();
+    if (this.#bytes === 0) this.#lastProgressAt = runningMillis();
     // Copy a message that has to wait, so that it does not keep a whole pooled buffer in memory.
     const pinsPool = this.#socket.writableLength > 0 && message.length < WRITE_BYTES;
     this.#messages.push(pinsPool ? message.slice() : message);
     if (!this.#scheduled) process.nextTick(() => this.flush());
     this.#scheduled = true;
-    this.#change(message.length + MESSAGE_OVERHEAD_BYTES);
+    this.#adjustBytes(message.length + MESSAGE_OVERHEAD_BYTES);
   }
 
   /** Writes the waiting messages for which the socket has room. */
@@ -55,7 +55,7 @@ export class ReplyQueue {
   /** Drops all messages. */
   close(): void {
     this.#messages = [];
-    this.#change(-this.#bytes);
+    this.#adjustBytes(-this.#bytes);
     this.#closed = true;
   }
 
@@ -70,13 +70,13 @@ export class ReplyQueue {
     const frames = encodeFrames(this.#messages.splice(0, count));
     const pinsPool = this.#socket.writableLength > 0 && length < WRITE_BYTES;
     this.#socket.write(pinsPool ? frames.slice() : frames, () => {
-      this.#progressMillis = runningMillis();
-      this.#change(-length - count * MESSAGE_OVERHEAD_BYTES);
+      this.#lastProgressAt = runningMillis();
+      this.#adjustBytes(-length - count * MESSAGE_OVERHEAD_BYTES);
       this.flush();
     });
   }
 
-  #change(bytes: number): void {
+  #adjustBytes(bytes: number): void {
     if (this.#closed) return;
     this.#bytes += bytes;
     this.#onChange(bytes);

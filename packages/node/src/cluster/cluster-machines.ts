@@ -31,7 +31,7 @@ export class ClusterMachines {
 
   /** All epochs that a machine in the folder knows by now. The same object until there is a new epoch. */
   epochs(): readonly Genesis[] {
-    for (const folder of this.#all()) {
+    for (const folder of this.#allFolders()) {
       if (!hasHandover(folder, this.#epochs.length)) continue;
       const [, ...later] = readEpochs(folder);
       const isOurs = later.every((epoch) => clusterOf(epoch) === clusterOf(this.#genesis));
@@ -46,14 +46,14 @@ export class ClusterMachines {
 
   /** The folder that has a member's keys; undefined if the member runs elsewhere. */
   folderOf({ hostKey }: GenesisReplica): string | undefined {
-    if (!this.#folders.has(hostKey)) this.#scan();
+    if (!this.#folders.has(hostKey)) this.#scanFolders();
     return this.#folders.get(hostKey);
   }
 
   /** The machines that `destiny keys` has made here, and that have never been members. */
   newcomers(): { readonly folder: string; readonly card: MemberCard }[] {
     const named = new Set(this.epochs().flatMap(({ replicas }) => replicas.map(({ hostKey }) => hostKey)));
-    return this.#all().flatMap((folder) => {
+    return this.#allFolders().flatMap((folder) => {
       const card = cardIn(folder);
       return card === null || named.has(card.hostKey) ? [] : { folder, card };
     });
@@ -74,12 +74,12 @@ export class ClusterMachines {
     });
   }
 
-  #all(): string[] {
+  #allFolders(): string[] {
     return existsSync(this.#directory) ? machineFolders(this.#directory) : [];
   }
 
-  #scan(): void {
-    for (const folder of this.#all()) {
+  #scanFolders(): void {
+    for (const folder of this.#allFolders()) {
       const dealt = this.#genesis.replicas.find(
         ({ id }) => folder === join(this.#directory, `replica-${id}`),
       );

@@ -2,24 +2,24 @@ import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
 /** Number of bytes that are read from the end of a log. */
 const TAIL_BYTES = 8_192;
-const LINE_MAX = 400;
+const LINE_LENGTH_MAX = 400;
 /** Matches the properties of an error, which Node prints after the stack trace. */
-const PROPERTIES = / \{\n(?: {2}.*\n)+\}/g;
+const ERROR_PROPERTIES_PATTERN = / \{\n(?: {2}.*\n)+\}/g;
 
 /**
  * Returns the last line of a log that is not blank or part of a stack trace, or an empty string. A JSON log
  * record is converted to plain text.
  */
 export function lastLineOf(path: string): string {
-  const lines = tailOf(path)
-    .replace(PROPERTIES, "")
+  const lines = readTail(path)
+    .replace(ERROR_PROPERTIES_PATTERN, "")
     .split("\n")
     .map((line) => line.trim())
     .filter((line) => line !== "" && !/^(at |Node\.js v)/.test(line));
-  return plain(lines.at(-1) ?? "").slice(0, LINE_MAX);
+  return extractMessage(lines.at(-1) ?? "").slice(0, LINE_LENGTH_MAX);
 }
 
-function plain(line: string): string {
+function extractMessage(line: string): string {
   if (!line.startsWith("{")) return line.replace(/^destiny[\w -]*: /, "");
   try {
     const record = JSON.parse(line) as Record<string, unknown>;
@@ -31,7 +31,7 @@ function plain(line: string): string {
   }
 }
 
-function tailOf(path: string): string {
+function readTail(path: string): string {
   let file: number;
   try {
     file = openSync(path, "r");

@@ -154,12 +154,16 @@ export class LocalCluster {
    * Rejects as `changeCluster` does.
    */
   replace(member: number, options: ChangeOptions = {}): Promise<void> {
-    return this.#admit(member, (card) => ({ type: "replace", member, card }), options);
+    return this.#admitNewMachine(member, (card) => ({ type: "replace", member, card }), options);
   }
 
   /** Makes and starts a new machine, and adds it to the members. Rejects as `changeCluster` does. */
   add(options: ChangeOptions = {}): Promise<void> {
-    return this.#admit(unusedNumber(this.machines.epochs()), (card) => ({ type: "add", card }), options);
+    return this.#admitNewMachine(
+      unusedNumber(this.machines.epochs()),
+      (card) => ({ type: "add", card }),
+      options,
+    );
   }
 
   /** Removes a member, whose machine then ends by itself. Rejects as `changeCluster` does. */
@@ -211,7 +215,7 @@ export class LocalCluster {
     return fetchStatus(address);
   }
 
-  async #admit(
+  async #admitNewMachine(
     member: number,
     intentOf: (card: MemberCard) => Intent,
     options: ChangeOptions,
@@ -228,12 +232,12 @@ export class LocalCluster {
     } catch (error) {
       // If the change was refused before it was drafted, no change names the new machine, so its folder is
       // deleted.
-      if (!isDrafted) await this.#discard(folder);
+      if (!isDrafted) await this.#discardMachine(folder);
       throw error;
     }
   }
 
-  async #discard(folder: string): Promise<void> {
+  async #discardMachine(folder: string): Promise<void> {
     const running = this.#running.get(folder);
     if (running !== undefined) this.#expectedExits.add(running);
     await running?.kill();

@@ -79,8 +79,8 @@ export class ReplicaProcess {
   readonly logPath: string;
   readonly exited: Promise<Exit>;
   readonly #child: ChildProcess;
-  #running = true;
-  #reason = "";
+  #isRunning = true;
+  #failureReason = "";
 
   private constructor(options: ReplicaProcessOptions) {
     this.id = options.id;
@@ -88,7 +88,7 @@ export class ReplicaProcess {
     this.logPath = join(options.directory, LOG_FILE);
     this.#child = launch(options, this.logPath);
     this.#child.on("message", ({ reason }: { readonly reason: string }) => {
-      this.#reason = reason;
+      this.#failureReason = reason;
     });
     // Wait for "close", because "exit" may be emitted before the child's last message.
     this.exited = once(this.#child, "close").then(
@@ -103,7 +103,7 @@ export class ReplicaProcess {
   static async start(options: ReplicaProcessOptions, signal?: AbortSignal): Promise<ReplicaProcess> {
     const started = new ReplicaProcess(options);
     try {
-      await started.#ready(options.onSlow, signal);
+      await started.#awaitReadyLine(options.onSlow, signal);
     } catch (error) {
       started.#killGroup();
       await started.exited;
@@ -128,7 +128,7 @@ export class ReplicaProcess {
   /** Sends SIGTERM to the replica, and kills its process group if it has not exited after ten seconds. */
   async stop(): Promise<Exit> {
     this.resume(); // A suspended process cannot handle SIGTERM.
-    if (this.#running) this.#child.kill("SIGTERM");
+    if (this.#isRunning) this.#child.kill("SIGTERM");
     const late = new Countdown(GRACE_MILLIS, () => this.#killGroup());
     const exit = await this.exited;
     late.stop();
@@ -141,8 +141,8 @@ export class ReplicaProcess {
     return this.exited;
   }
 
-  #onExit(code: number | null, signal: NodeJS.Signals | null, reason: string = this.#reason): Exit {
-    this.#running = false;
+  #onExit(code: number | null, signal: NodeJS.Signals | null, reason: string = this.#failureReason): Exit {
+    this.#isRunning = false;
     process.off("exit", this.#killGroup).setMaxListeners(process.getMaxListeners() - 1);
     // A process that crashed sends no reason over IPC, but may have written one to its log.
     const isSilent = reason === "" && code !== null && code !== 0;
@@ -162,7 +162,10 @@ export class ReplicaProcess {
   }
 
   /** Waits for the first line of standard output, which a replica writes once it is serving. */
-  async #ready(onSlow: ReplicaProcessOptions["onSlow"], signal: AbortSignal | undefined): Promise<void> {
+  async #awaitReadyLine(
+    onSlow: ReplicaProcessOptions["onSlow"],
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const { stdout } = this.#child;
     if (stdout === null) return;
     const waiting = new AbortController();

@@ -18,7 +18,7 @@ export function resourceUse(pid: number): ResourceUse | null {
   const stat = read(`/proc/${pid}/stat`);
   const resident = /^VmRSS:\s+(\d+) kB/m.exec(read(`/proc/${pid}/status`) ?? "");
   if (stat === null || resident === null) return null;
-  const fields = fieldsOf(stat);
+  const fields = readStatFields(stat);
   // User and system time are fields 14 and 15 in proc(5). `fields` begins with field 3, after the name.
   const ticks = Number(fields[11]) + Number(fields[12]);
   return { cpuSeconds: ticks / TICKS_PER_SECOND, residentBytes: Number(resident[1]) * KIBIBYTE };
@@ -28,7 +28,7 @@ export function resourceUse(pid: number): ResourceUse | null {
 export function childrenOf(pid: number): number[] {
   return processIds().filter((id) => {
     const stat = read(`/proc/${id}/stat`);
-    return stat !== null && Number(fieldsOf(stat)[1]) === pid;
+    return stat !== null && Number(readStatFields(stat)[1]) === pid;
   });
 }
 
@@ -43,7 +43,7 @@ function processIds(): number[] {
 }
 
 /** Returns the fields after the command name, which is in parentheses and may contain any character. */
-function fieldsOf(stat: string): string[] {
+function readStatFields(stat: string): string[] {
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 

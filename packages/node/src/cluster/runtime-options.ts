@@ -26,7 +26,7 @@ interface Addon {
 }
 
 /** The type of `process.execve`, which Node has from version 22.15 on. */
-interface Replaceable {
+interface ProcessWithExecve {
   execve?(file: string, args: readonly string[], env: NodeJS.ProcessEnv): never;
 }
 
@@ -42,6 +42,6 @@ export function restartWithRuntimeOptions(): void {
   if (missing.length === 0 || process.send !== undefined) return;
   const args = [process.execPath, ...missing, ...process.execArgv, ...process.argv.slice(1)];
   const addon = loadAddon<Addon>();
-  if (addon instanceof Error) (process as Replaceable).execve?.(process.execPath, args, process.env);
+  if (addon instanceof Error) (process as ProcessWithExecve).execve?.(process.execPath, args, process.env);
   else addon.replaceProcess(Buffer.from(`${args.join("\0")}\0`));
 }

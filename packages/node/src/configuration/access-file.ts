@@ -15,20 +15,20 @@ export const GATEWAYS = "gateways";
  * The words that a rule may use in place of a public key. These clients' keys do not exist yet when the file
  * is written.
  */
-const NAMES: readonly string[] = [ANYONE, GATEWAYS, CLUSTER_FILES.clientKey];
-const CLIENT_MESSAGE = `must be a public key of 64 hexadecimal digits, or one of ${NAMES.map((name) => `"${name}"`).join(", ")}`;
+const KEY_ALIASES: readonly string[] = [ANYONE, GATEWAYS, CLUSTER_FILES.clientKey];
+const CLIENT_MESSAGE = `must be a public key of 64 hexadecimal digits, or one of ${KEY_ALIASES.map((name) => `"${name}"`).join(", ")}`;
 const REMEDY =
   'write it like {"rules": [{"clients": ["client.key"], "read": ["public/"], "write": ["app/"]}]}';
 
-const client = z
+const clientShape = z
   .string(CLIENT_MESSAGE)
   .trim()
   .toLowerCase()
-  .refine((text) => NAMES.includes(text) || /^[0-9a-f]{64}$/.test(text), CLIENT_MESSAGE);
+  .refine((text) => KEY_ALIASES.includes(text) || /^[0-9a-f]{64}$/.test(text), CLIENT_MESSAGE);
 
 /** Reads the file of `init --access`. Throws a `ConfigurationError` that names the invalid place. */
 export function readAccessFile(path: string): readonly GenesisAccessRule[] {
-  return readJsonFile(path, z.strictObject({ rules: accessShape(client) }), REMEDY).rules;
+  return readJsonFile(path, z.strictObject({ rules: accessShape(clientShape) }), REMEDY).rules;
 }
 
 /** Adds the access rules to the genesis of a new cluster, with keys in place of the clients' names. */

@@ -9,7 +9,7 @@ import type { ListenAddresses } from "./replica-settings.ts";
  * The number of consecutive ports that one replica gets: mesh, clients, HTTP. The ports of the status
  * listeners follow those of all replicas on the host.
  */
-const PORTS_EACH = 3;
+const PORTS_PER_REPLICA = 3;
 /** Default first port on other machines, where free ports cannot be probed. */
 const REMOTE_BASE_PORT = 7_100;
 /**
@@ -17,7 +17,7 @@ const REMOTE_BASE_PORT = 7_100;
  */
 const LOCAL_PORTS = "10100-30000";
 const PORT_MAX = 65_535;
-const ATTEMPTS_MAX = 64;
+const PORT_SEARCH_ATTEMPTS_MAX = 64;
 
 /** Who may reach an HTTP listener: programs of the same machine, whoever reaches the replica, or nobody. */
 export type HttpExposure = "loopback" | "exposed" | "off";
@@ -53,15 +53,15 @@ export function hostsOf(template: string, n: number): readonly string[] {
 
 /** Gives every replica its ports; replicas on one host get consecutive ones. */
 export async function planAddresses(plan: AddressPlan): Promise<readonly ReplicaAddresses[]> {
-  const base = plan.basePort ?? (await chooseBase(plan.hosts));
+  const base = plan.basePort ?? (await chooseBasePort(plan.hosts));
   const taken = new Map<string, number>();
   return plan.hosts.map((host) => {
     const place = taken.get(host) ?? 0;
     taken.set(host, place + 1);
     const { status = isLoopback(host) ? "off" : "exposed" } = plan;
-    const first = base + PORTS_EACH * place;
-    const statusPort = base + PORTS_EACH * plan.hosts.filter((other) => other === host).length + place;
-    const last = status === "off" ? first + PORTS_EACH - 1 : statusPort;
+    const first = base + PORTS_PER_REPLICA * place;
+    const statusPort = base + PORTS_PER_REPLICA * plan.hosts.filter((other) => other === host).length + place;
+    const last = status === "off" ? first + PORTS_PER_REPLICA - 1 : statusPort;
     if (first < 1 || last > PORT_MAX) {
       throw new ConfigurationError(
         `the ports from ${base} on are too few for all replicas: give a lower first port`,
@@ -108,16 +108,16 @@ export function isLoopback(host: string): boolean {
  * Chooses the first port: the start of a free range if all replicas share one loopback host, or else the
  * default.
  */
-async function chooseBase(hosts: readonly string[]): Promise<number> {
+async function chooseBasePort(hosts: readonly string[]): Promise<number> {
   const [host = "127.0.0.1"] = hosts;
   if (!isLoopback(host) || hosts.some((other) => other !== host)) return REMOTE_BASE_PORT;
   // The ports of the status listeners follow the other ports of all replicas.
-  const count = (PORTS_EACH + 1) * hosts.length;
+  const count = (PORTS_PER_REPLICA + 1) * hosts.length;
   const [first, last] = portRange(count);
-  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+  for (let attempt = 0; attempt < PORT_SEARCH_ATTEMPTS_MAX; attempt += 1) {
     // The start is random, because another cluster may be searching for ports at the same time.
     const base = randomInt(first, last - count + 2);
-    if (await areFree(host, base, count)) return base;
+    if (await arePortsFree(host, base, count)) return base;
   }
   throw new ConfigurationError(`no ${count} consecutive ports are free on ${host}: give a first port`);
 }
@@ -132,7 +132,7 @@ function portRange(count: number): readonly [number, number] {
   );
 }
 
-async function areFree(host: string, base: number, count: number): Promise<boolean> {
+async function arePortsFree(host: string, base: number, count: number): Promise<boolean> {
   const servers: Server[] = [];
   try {
     for (let port = base; port < base + count; port += 1) servers.push(await listen(host, port));

@@ -6,7 +6,7 @@ import { readText } from "@destiny/system/files/read-text";
 const REMEDY = "destiny key show FILE prints the id of a key";
 /** Matches a word that is probably meant as a client's id, even if digits are missing or wrong. */
 const ID_LIKE = /[0-9a-z]{40,}/gi;
-const HEADING = /\b(ids?|keys?|clients?|names?)\b/i;
+const HEADING_LINE_PATTERN = /\b(ids?|keys?|clients?|names?)\b/i;
 /**
  * Matches the names of JSON properties that hold ids. If an object has such a property, its other properties,
  * such as a name, are ignored.
@@ -39,15 +39,15 @@ function idsInLines(text: string, path: string): string[] {
   return lines.flatMap(({ content, place }, index) => {
     const words = content.match(ID_LIKE);
     if (words !== null) return words.map((word) => checkId(word, place));
-    if (index === 0 && HEADING.test(content)) return [];
-    throw notAnId(place);
+    if (index === 0 && HEADING_LINE_PATTERN.test(content)) return [];
+    throw invalidIdError(place);
   });
 }
 
 function idsInJson(value: unknown, path: string, member: string): string[] {
   const place = `${path}, at ${JSON.stringify(member)},`;
   if (typeof value === "string") return [checkId(value.trim(), place)];
-  if (typeof value !== "object" || value === null) throw notAnId(place);
+  if (typeof value !== "object" || value === null) throw invalidIdError(place);
   if (Array.isArray(value))
     return value.flatMap((item, index) => idsInJson(item, path, `${member}[${index}]`));
   const all = Object.entries(value);
@@ -60,10 +60,10 @@ function idsInJson(value: unknown, path: string, member: string): string[] {
 function checkId(word: string, place: string): string {
   const id = word.toLowerCase().replace(/^0x/, "");
   if (/^[0-9a-f]{64}$/.test(id) && isSoundPoint(Buffer.from(id, "hex"))) return id;
-  throw notAnId(place);
+  throw invalidIdError(place);
 }
 
-function notAnId(place: string): ConfigurationError {
+function invalidIdError(place: string): ConfigurationError {
   return new ConfigurationError(
     `${place} has no client id, which is a public key in 64 hexadecimal digits: ${REMEDY}`,
   );

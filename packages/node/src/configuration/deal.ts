@@ -21,7 +21,7 @@ import type { ReplicaAddresses } from "./addresses.ts";
 import type { ReplicaSecrets } from "./key-files.ts";
 
 const SEED_BYTES = 32;
-const EPOCH_BYTES = 6;
+const BOOT_EPOCH_BYTES = 6;
 
 /** The cluster for which the trusted dealer generates keys. */
 export interface DealPlan {
@@ -70,7 +70,7 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
   const commits = dealScheme(backend, plan.schemes.commits, n, faults.quorum);
   const replies = dealScheme(backend, plan.schemes.replies, n, faults.oneCorrect);
   const fast = hasFastPath(plan) ? dealScheme(backend, plan.schemes.commits, n, faults.fastQuorum) : null;
-  const gateways = drawGateways(n);
+  const gateways = drawGatewayKeys(n);
   const client = drawKeyPair();
   const dealt = await Promise.all(
     plan.addresses.map(async ({ host, reached }, id) => {
@@ -79,7 +79,7 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
       const tls = await createReplicaCertificate({ replica: id, cluster: plan.name, hosts: [host] });
       const signer = {
         identityKey: identity.publicKey,
-        bootEpoch: randomBytes(EPOCH_BYTES).readUIntBE(0, EPOCH_BYTES),
+        bootEpoch: randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES),
       };
       const entry = {
         id,
@@ -160,7 +160,7 @@ function dealScheme(
  * Generates a client key for each gateway such that the gateway's own replica is its coordinator. The key
  * determines the coordinator (`defaultCoordinatorOf`), so keys are generated until every replica has one.
  */
-function drawGateways(n: number): readonly KeyPair[] {
+function drawGatewayKeys(n: number): readonly KeyPair[] {
   const gateways = new Map<number, KeyPair>();
   while (gateways.size < n) {
     const pair = drawKeyPair();

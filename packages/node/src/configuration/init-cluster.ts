@@ -124,13 +124,13 @@ export async function initCluster(
 ): Promise<InitialCluster> {
   const directory = resolve(plan.directory);
   checkEmpty(directory);
-  const dealt = await deal(plan, log);
+  const dealt = await dealKeysAndAddresses(plan, log);
   const { genesis } = dealt.cluster;
   const isNew = !existsSync(directory);
   const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
   try {
     await writeCluster(draft, dealt, plan, signal);
-    const stores = genesis.replicas.map(({ id }) => join(draft, folderOf(id), FILES.data));
+    const stores = genesis.replicas.map(({ id }) => join(draft, replicaFolderName(id), FILES.data));
     await plan.start?.write(stores, genesis);
     if (isNew) renameSync(draft, directory);
     else moveContent(draft, directory, CLUSTER_FILES.genesis);
@@ -138,16 +138,19 @@ export async function initCluster(
     rmSync(draft, { recursive: true, force: true });
     throw error;
   }
-  const replicaDirectories = genesis.replicas.map(({ id }) => join(directory, folderOf(id)));
+  const replicaDirectories = genesis.replicas.map(({ id }) => join(directory, replicaFolderName(id)));
   return { directory, genesis, replicaDirectories };
 }
 
-interface Dealt {
+interface DealtKeysAndAddresses {
   readonly cluster: DealtCluster;
   readonly addresses: readonly ReplicaAddresses[];
 }
 
-async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dealt> {
+async function dealKeysAndAddresses(
+  plan: ClusterPlan,
+  log: (line: string) => void,
+): Promise<DealtKeysAndAddresses> {
   const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
   const parameters = newParameters(protocol, n, plan.parameters);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
@@ -164,7 +167,7 @@ async function deal(plan: ClusterPlan, log: (line: string) => void): Promise<Dea
     founding: plan.founding,
   };
   const usesBls = Object.values(kinds).some((kind) => kind !== "list");
-  const cluster = await withBackend(usesBls ? log : () => undefined, async (backend) =>
+  const cluster = await withBlsBackend(usesBls ? log : () => undefined, async (backend) =>
     withAdministrators(
       withAccessRules(await dealCluster(dealPlan, backend), plan.access),
       plan.administrators,
@@ -207,7 +210,7 @@ function defaultSchemes(n: number): Record<"commits" | "replies", SchemeKeys["ki
   return { commits: "multisig", replies: "threshold" };
 }
 
-async function withBackend<T>(
+async function withBlsBackend<T>(
   log: (line: string) => void,
   use: (backend: BlsBackend) => Promise<T>,
 ): Promise<T> {
@@ -221,7 +224,7 @@ async function withBackend<T>(
 
 async function writeCluster(
   directory: string,
-  { cluster, addresses }: Dealt,
+  { cluster, addresses }: DealtKeysAndAddresses,
   { logLevel = "info", origins = [], service, program }: ClusterPlan,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -236,7 +239,7 @@ async function writeCluster(
     // Writing a replica's folder blocks on the disk several times, so yield to let a Ctrl-C be handled.
     await setImmediate();
     signal?.throwIfAborted();
-    const folder = join(directory, folderOf(id));
+    const folder = join(directory, replicaFolderName(id));
     mkdirSync(folder, { mode: 0o700 });
     writeNewFile(join(folder, FILES.genesis), genesisText, 0o644);
     const listen = addresses[id]?.listen;
@@ -271,6 +274,6 @@ function writeSecrets(folder: string, genesis: Genesis, id: number, replica: Dea
   });
 }
 
-function folderOf(id: number): string {
+function replicaFolderName(id: number): string {
   return `replica-${id}`;
 }

@@ -23,22 +23,22 @@ export interface ReplicaSecrets {
   readonly gatewaySeed: string;
 }
 
-const FORMAT = 1;
+const FORMAT_VERSION = 1;
 const REMEDY = "restore it from where `destiny init` wrote it";
-const seed = hexOf(32);
+const seedShape = hexOf(32);
 
-const replicaKey = z.strictObject({
-  format: z.literal(FORMAT),
-  hostSeed: seed,
-  replyShareSecret: seed,
-  fastShareSecret: seed.optional(),
-  gatewaySeed: seed,
+const replicaKeyShape = z.strictObject({
+  format: z.literal(FORMAT_VERSION),
+  hostSeed: seedShape,
+  replyShareSecret: seedShape,
+  fastShareSecret: seedShape.optional(),
+  gatewaySeed: seedShape,
 });
-const clientKey = z.strictObject({ format: z.literal(FORMAT), seed });
+const clientKeyShape = z.strictObject({ format: z.literal(FORMAT_VERSION), seed: seedShape });
 
 /** Writes a new `replica.key` that only its owner can read. */
 export function writeReplicaKey(path: string, secrets: ReplicaSecrets): void {
-  writeNewFile(path, toJsonText({ format: FORMAT, ...secrets }), 0o600);
+  writeNewFile(path, toJsonText({ format: FORMAT_VERSION, ...secrets }), 0o600);
 }
 
 /**
@@ -47,19 +47,19 @@ export function writeReplicaKey(path: string, secrets: ReplicaSecrets): void {
  */
 export function readReplicaKey(path: string): ReplicaSecrets {
   checkSecretFile(path, REMEDY);
-  const { format: _, ...secrets } = readJsonFile(path, replicaKey, REMEDY);
+  const { format: _, ...secrets } = readJsonFile(path, replicaKeyShape, REMEDY);
   return secrets;
 }
 
 /** Writes a client's Ed25519 seed to a new `client.key` that only its owner can read. */
 export function writeClientKey(path: string, seedHex: string): void {
-  writeNewFile(path, toJsonText({ format: FORMAT, seed: seedHex }), 0o600);
+  writeNewFile(path, toJsonText({ format: FORMAT_VERSION, seed: seedHex }), 0o600);
 }
 
 /** A client's Ed25519 seed, 32 bytes. Throws {@link ConfigurationError} as {@link readReplicaKey} does. */
 export function readClientKey(path: string): Uint8Array {
   checkSecretFile(path, REMEDY);
-  return Uint8Array.from(Buffer.from(readJsonFile(path, clientKey, REMEDY).seed, "hex"));
+  return Uint8Array.from(Buffer.from(readJsonFile(path, clientKeyShape, REMEDY).seed, "hex"));
 }
 
 /** Writes a new client key to a file that does not exist yet, and returns the key's id. */

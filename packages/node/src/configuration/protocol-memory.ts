@@ -5,21 +5,21 @@ import { readJsonFile } from "../files/json-file.ts";
 import { toJsonText } from "../files/secret-file.ts";
 
 /** Name of the file in the folder of a replica or of a cluster. */
-const FILE = "protocol.json";
-const FORMAT = 1;
+const FILE_NAME = "protocol.json";
+const FORMAT_VERSION = 1;
 const REMEDY = "correct it, or remove the file and start with --protocol FILE";
 
-const shape = z.strictObject({ format: z.literal(FORMAT), file: z.string() });
+const shape = z.strictObject({ format: z.literal(FORMAT_VERSION), file: z.string() });
 
 /** The path of the user's protocol that a folder remembers; undefined if it remembers none. */
 export function readProtocolMemory(directory: string): string | undefined {
-  const path = join(directory, FILE);
+  const path = join(directory, FILE_NAME);
   return existsSync(path) ? readJsonFile(path, shape, REMEDY).file : undefined;
 }
 
 /** Makes a folder remember the absolute path of a user's protocol. */
 export function writeProtocolMemory(directory: string, file: string): void {
-  const path = join(directory, FILE);
-  writeFileSync(`${path}.new`, toJsonText({ format: FORMAT, file }), { mode: 0o644 });
+  const path = join(directory, FILE_NAME);
+  writeFileSync(`${path}.new`, toJsonText({ format: FORMAT_VERSION, file }), { mode: 0o644 });
   renameSync(`${path}.new`, path);
 }

@@ -44,6 +44,7 @@ export interface ReplicaConfiguration {
   readonly genesis: Genesis;
   /** All epochs that the folder knows, from the genesis on. */
   readonly epochs: readonly Genesis[];
+  /** The prefix of all statements that are signed in this epoch. */
   readonly preamble: Preamble;
   /** This replica's entry in the genesis. */
   readonly self: GenesisReplica;
@@ -94,7 +95,7 @@ export function loadReplicaConfiguration(folder: string): ReplicaConfiguration {
     );
   }
   const { length } = present(epochs[0], "the genesis").replicas;
-  if (epochs.length > 1 || id < length) throw wrongSecret("hostSeed", directory);
+  if (epochs.length > 1 || id < length) throw wrongSecretError("hostSeed", directory);
   throw new ConfigurationError(
     `${join(directory, FILES.settings)}: "id" is ${id}, but the genesis has ` +
       `${length} replicas: give one from 0 to ${length - 1}`,
@@ -122,7 +123,7 @@ export function configurationIn(
   const genesis = known.findLast((epoch) => entryIn(epoch) !== undefined);
   const self = genesis && entryIn(genesis);
   if (genesis === undefined || self === undefined) return null;
-  if (publicKeyOf(secrets.gatewaySeed) !== self.gatewayKey) throw wrongSecret("gatewaySeed", keys);
+  if (publicKeyOf(secrets.gatewaySeed) !== self.gatewayKey) throw wrongSecretError("gatewaySeed", keys);
   const signerDirectory = resolve(directory, settings.signer);
   const entries = known
     .slice(0, known.indexOf(genesis) + 1)
@@ -179,11 +180,11 @@ function openShares(
   field: keyof ReplicaSecrets,
   { scheme, secret }: { readonly scheme: SchemeKeys; readonly secret: string },
 ): ShareSigner {
-  if (secret === "") throw wrongSecret(field, directory);
+  if (secret === "") throw wrongSecretError(field, directory);
   const signer = openShareSigner(backend, scheme.kind, secret);
   const key = shareKeyOf(backend, scheme.kind, secret);
   if (key === undefined || Buffer.from(key).toString("hex") !== shareKeysOf(scheme)[id]) {
-    throw wrongSecret(field, directory);
+    throw wrongSecretError(field, directory);
   }
   return signer;
 }
@@ -207,7 +208,7 @@ function publicKeyOf(seed: string): string {
   return Buffer.from(openEd25519().publicKeyFromSeed(Buffer.from(seed, "hex"))).toString("hex");
 }
 
-function wrongSecret(field: keyof ReplicaSecrets, directory: string): ConfigurationError {
+function wrongSecretError(field: keyof ReplicaSecrets, directory: string): ConfigurationError {
   return new ConfigurationError(
     `${join(directory, FILES.key)}: "${field}" does not belong to this replica's key in the genesis: ` +
       "restore both from the same `destiny init`",

@@ -93,22 +93,22 @@ export const DEFAULT_REPLICA_LIMITS: ReplicaLimits = {
 };
 
 const REMEDY = "correct it, or restore the file as `destiny init` wrote it";
-const path = z.string().min(1, "must be a path").max(4_096);
+const pathShape = z.string().min(1, "must be a path").max(4_096);
 
-function limit(name: keyof ReplicaLimits, min: number, max: number): z.ZodType<number> {
+function limitShape(name: keyof ReplicaLimits, min: number, max: number): z.ZodType<number> {
   const says = `must be a whole number from ${min} to ${max}`;
   return z.int(says).min(min, says).max(max, says).default(DEFAULT_REPLICA_LIMITS[name]);
 }
 
-const limits = z.strictObject({
-  historyBytesMax: limit("historyBytesMax", 0, 2 ** 50),
-  auditBytesMax: limit("auditBytesMax", 0, 2 ** 50),
-  meshBacklogBytesMax: limit("meshBacklogBytesMax", 8 * MEBIBYTE, 2_047 * MEBIBYTE),
-  clientConnectionsMax: limit("clientConnectionsMax", 1, 65_536),
-  clientBacklogBytesMax: limit("clientBacklogBytesMax", 5 * MEBIBYTE, 1_024 * MEBIBYTE),
-  httpConnectionsMax: limit("httpConnectionsMax", 1, 65_536),
-  httpCommandsMax: limit("httpCommandsMax", 1, 4_096),
-  httpDeadlineMillis: limit("httpDeadlineMillis", 100, 300_000),
+const limitsShape = z.strictObject({
+  historyBytesMax: limitShape("historyBytesMax", 0, 2 ** 50),
+  auditBytesMax: limitShape("auditBytesMax", 0, 2 ** 50),
+  meshBacklogBytesMax: limitShape("meshBacklogBytesMax", 8 * MEBIBYTE, 2_047 * MEBIBYTE),
+  clientConnectionsMax: limitShape("clientConnectionsMax", 1, 65_536),
+  clientBacklogBytesMax: limitShape("clientBacklogBytesMax", 5 * MEBIBYTE, 1_024 * MEBIBYTE),
+  httpConnectionsMax: limitShape("httpConnectionsMax", 1, 65_536),
+  httpCommandsMax: limitShape("httpCommandsMax", 1, 4_096),
+  httpDeadlineMillis: limitShape("httpDeadlineMillis", 100, 300_000),
 } satisfies Record<keyof ReplicaLimits, z.ZodType>);
 
 const ORIGINS_MAX = 64;
@@ -122,14 +122,14 @@ export function originOf(text: string): string | undefined {
   return /^https?:/i.test(text) && URL.canParse(text) ? new URL(text).origin : undefined;
 }
 
-const origin = z
+const originShape = z
   .string()
   .refine((text) => originOf(text) !== undefined, "must be a web site, such as https://app.example.org, or *")
   .transform((text) => originOf(text) ?? text);
 
 const HOST_NAMES_MAX = 64;
 
-const hostName = z
+const hostNameShape = z
   .string()
   .regex(
     /^[\w.-]{1,253}$/,
@@ -144,20 +144,20 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
     .min(0)
     .max(REPLICAS_MAX - 1)
     .optional(),
-  genesis: path,
+  genesis: pathShape,
   listen: z.strictObject({
     mesh: listenAddress,
     client: listenAddress,
     http: listenAddress.nullable(),
     status: listenAddress.nullable().default(null),
   }),
-  origins: z.array(origin).max(ORIGINS_MAX).default([]),
-  hostNames: z.array(hostName).max(HOST_NAMES_MAX).optional(),
-  data: path,
-  signer: path,
+  origins: z.array(originShape).max(ORIGINS_MAX).default([]),
+  hostNames: z.array(hostNameShape).max(HOST_NAMES_MAX).optional(),
+  data: pathShape,
+  signer: pathShape,
   signerAddress: hostPort.optional(),
   logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"]),
-  limits: limits.default(DEFAULT_REPLICA_LIMITS),
+  limits: limitsShape.default(DEFAULT_REPLICA_LIMITS),
 });
 
 /** The content of a new `replica.json`. */

@@ -17,8 +17,8 @@ import { dataPath } from "../store/opening.ts";
 import type { ReplicaConfiguration } from "./replica-configuration.ts";
 
 /** Name of the file in a replica's folder. */
-const FILE = "service.json";
-const FORMAT = 1;
+const FILE_NAME = "service.json";
+const FORMAT_VERSION = 1;
 const REMEDY = "correct it, or remove the file and start the replica with --program FILE";
 
 /** The record, in a replica's folder, of the service that the replica ran last. */
@@ -30,7 +30,7 @@ export interface ServiceMemory {
 }
 
 const shape = z.strictObject({
-  format: z.literal(FORMAT),
+  format: z.literal(FORMAT_VERSION),
   service: serviceId.nullable(),
   program: z.string().nullable(),
 });
@@ -40,7 +40,7 @@ const shape = z.strictObject({
  * invalid file.
  */
 export function readServiceMemory(directory: string): ServiceMemory | undefined {
-  const path = join(directory, FILE);
+  const path = join(directory, FILE_NAME);
   if (!existsSync(path)) return undefined;
   const { service, program } = readJsonFile(path, shape, REMEDY);
   return { service, program };
@@ -48,8 +48,8 @@ export function readServiceMemory(directory: string): ServiceMemory | undefined 
 
 /** Replaces `service.json` atomically. */
 export function writeServiceMemory(directory: string, { service, program }: ServiceMemory): void {
-  const path = join(directory, FILE);
-  writeFileSync(`${path}.new`, toJsonText({ format: FORMAT, service, program }), { mode: 0o644 });
+  const path = join(directory, FILE_NAME);
+  writeFileSync(`${path}.new`, toJsonText({ format: FORMAT_VERSION, service, program }), { mode: 0o644 });
   renameSync(`${path}.new`, path);
 }
 

@@ -3,7 +3,7 @@ import { addressesInClientFile } from "./epoch-watch.ts";
 import { readEpochs } from "./folder/chain-files.ts";
 import { KnownEpochs } from "./known-epochs.ts";
 
-const ANSWER_MILLIS = 2_000;
+const ANSWER_TIMEOUT_MILLIS = 2_000;
 
 /**
  * Asks the members once for handovers, and saves the valid ones in the replica's folder. Returns whether the
@@ -18,9 +18,10 @@ export async function catchUp(directory: string): Promise<boolean> {
     ...addressesInClientFile(directory),
   ];
   const ask = async (address: (typeof addresses)[number]): Promise<void> => {
-    const page = await fetchEpochs(address, { after, signal: AbortSignal.timeout(ANSWER_MILLIS) }).catch(
-      () => null,
-    );
+    const page = await fetchEpochs(address, {
+      after,
+      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MILLIS),
+    }).catch(() => null);
     known.append(await known.verified(page?.handovers ?? []));
   };
   await Promise.all(addresses.map(ask));

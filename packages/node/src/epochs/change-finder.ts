@@ -43,8 +43,8 @@ export class ChangeFinder {
    * By a member's certificate fingerprint: the highest serial number of a change that the member reports as
    * no longer pending.
    */
-  readonly #gone = new Map<string, number>();
-  #newest: DescribedChange | null = null;
+  readonly #endedSerials = new Map<string, number>();
+  #newestChange: DescribedChange | null = null;
 
   constructor(epoch: Genesis) {
     this.epoch = epoch;
@@ -55,16 +55,16 @@ export class ChangeFinder {
    * reported that none is pending.
    */
   get hasFound(): boolean {
-    return this.#newest !== null || this.#isGone();
+    return this.#newestChange !== null || this.#hasChangeEnded();
   }
 
   get pending(): DescribedChange | null {
-    return this.#isGone() ? null : this.#newest;
+    return this.#hasChangeEnded() ? null : this.#newestChange;
   }
 
-  #isGone(): boolean {
-    const serial = this.#newest?.approved.change.serial ?? 0;
-    const denials = [...this.#gone.values()].filter((gone) => gone >= serial).length;
+  #hasChangeEnded(): boolean {
+    const serial = this.#newestChange?.approved.change.serial ?? 0;
+    const denials = [...this.#endedSerials.values()].filter((gone) => gone >= serial).length;
     return denials >= faultsOfGenesis(this.epoch).oneCorrect;
   }
 
@@ -75,17 +75,17 @@ export class ChangeFinder {
   note(fingerprint: string | undefined, { epoch, role, serial, pending }: MachineReport): void {
     const member = this.epoch.replicas.find(({ certificate }) => certificate.fingerprint === fingerprint);
     if (member === undefined || role !== "member" || epoch !== epochOf(this.epoch).number) return;
-    this.#gone.set(member.certificate.fingerprint, pending === null ? serial : serial - 1);
-    const known = this.#newest?.approved.change.serial ?? 0;
+    this.#endedSerials.set(member.certificate.fingerprint, pending === null ? serial : serial - 1);
+    const known = this.#newestChange?.approved.change.serial ?? 0;
     if (pending === null || serial <= known) return;
     const approved = unlessMalformed(() =>
       readChange(new Reader(Uint8Array.from(Buffer.from(pending.change, "base64").subarray(1)))),
     );
-    if (approved !== null && approved.change.serial > known && this.#holds(approved))
-      this.#newest = describeChange(approved);
+    if (approved !== null && approved.change.serial > known && this.#hasValidApprovals(approved))
+      this.#newestChange = describeChange(approved);
   }
 
-  #holds(approved: ApprovedChange): boolean {
+  #hasValidApprovals(approved: ApprovedChange): boolean {
     const { number, administrators } = epochOf(this.epoch);
     const preamble = preambleOf(this.epoch);
     const checks = approvalChecks(approved);

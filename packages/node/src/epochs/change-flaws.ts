@@ -29,10 +29,10 @@ export function flawOfChange(present: Genesis, next: Genesis, required: readonly
   const { n, available } = faultsOfGenesis(next);
   if (required.length < available)
     return `the change requires ${required.length} of ${n} members to be ready, and must require at least ${available}`;
-  return flawOfLevel(next) ?? flawOfMembers(present, next);
+  return flawOfFeatureLevel(next) ?? flawOfMembers(present, next);
 }
 
-function flawOfLevel(next: Genesis): string | null {
+function flawOfFeatureLevel(next: Genesis): string | null {
   const parameters = parametersOf(next);
   const level = parameters.featureLevel;
   if (level > NEWEST_FEATURE_LEVEL)

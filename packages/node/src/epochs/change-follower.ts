@@ -13,7 +13,7 @@ import { Readiness } from "./readiness.ts";
  * only from the members' reports that its change has been replaced.
  */
 const JOINING_PAUSE_MILLIS = 1_000;
-const PAUSE_MILLIS = 5_000;
+const POLL_PAUSE_MILLIS = 5_000;
 
 export interface ChangeFollowerOptions {
   /** Called with the handovers that another machine has sent. The callee must verify them. */
@@ -31,7 +31,7 @@ export class ChangeFollower {
   readonly #options: ChangeFollowerOptions;
   readonly #finder: ChangeFinder;
   #watch: EpochWatch | undefined;
-  #pending: DescribedChange | null = null;
+  #pendingChange: DescribedChange | null = null;
   #readiness: Readiness | null = null;
   /**
    * Resolves when the `Readiness` objects of all earlier changes have closed the ports that they had opened.
@@ -49,7 +49,7 @@ export class ChangeFollower {
 
   /** The pending change, as far as this machine knows. */
   get pending(): ApprovedChange | null {
-    return this.#pending?.approved ?? null;
+    return this.#pendingChange?.approved ?? null;
   }
 
   /** Why this machine is not ready for the pending change; null if it is ready or not required. */
@@ -64,7 +64,7 @@ export class ChangeFollower {
       openSocket,
       machinesToAsk: () => this.#machinesToAsk(),
       after: () => known.number,
-      pauseMillisMax: this.#run.role === "joining" ? JOINING_PAUSE_MILLIS : PAUSE_MILLIS,
+      pauseMillisMax: this.#run.role === "joining" ? JOINING_PAUSE_MILLIS : POLL_PAUSE_MILLIS,
       onPage: (page, from) => this.#onPage(page, from),
       failed: fail,
     });
@@ -105,7 +105,7 @@ export class ChangeFollower {
 
   #follow(change: DescribedChange | null): void {
     if (this.#isStopped) return;
-    this.#pending = change;
+    this.#pendingChange = change;
     this.#run.expect(nextOf(change));
     this.#portsReleased = Promise.all([this.#portsReleased, this.#readiness?.stop()]);
     const options = { after: this.#portsReleased, isCaughtUp: () => this.#isCaughtUp };
@@ -123,7 +123,7 @@ export class ChangeFollower {
     if (asked.length === 0) return [];
     const members = asked.map(machineAddressOf);
     if (role === "joining") return [...members, ...addressesInClientFile(configuration.directory)];
-    const newcomers = outsidersOf(epoch, nextOf(this.#pending)).map(machineAddressOf);
+    const newcomers = outsidersOf(epoch, nextOf(this.#pendingChange)).map(machineAddressOf);
     const isAlone = asked.length === others.length;
     const hints = isAlone ? addressesInClientFile(configuration.directory) : [];
     // No certificate is required: a member may have another one by now, and handovers are verified by their
@@ -136,7 +136,7 @@ export class ChangeFollower {
     if (this.#run.role !== "joining") return;
     this.#finder.note(from.fingerprint, report);
     const { pending, hasFound } = this.#finder;
-    if (!hasFound || (pending !== null && pending === this.#pending)) return;
+    if (!hasFound || (pending !== null && pending === this.#pendingChange)) return;
     const own = encodeDescription(this.#run.configuration.genesis);
     if (pending !== null && sameBytes(pending.approved.change.description, own)) this.#follow(pending);
     else this.#options.onReplaced(pending);

@@ -13,9 +13,9 @@ import type { GenesisReplica, HostPort } from "../genesis/genesis.ts";
  * `pauseMillisMax`.
  */
 const PAUSE_MILLIS_MIN = 150;
-const ANSWER_MILLIS = 10_000;
+const ANSWER_TIMEOUT_MILLIS = 10_000;
 /** The most machines that are asked in one round. */
-const ASKED_MAX = 8;
+const MACHINES_PER_ROUND_MAX = 8;
 
 /** The client port of a machine that is asked for handovers and for its report. */
 export interface MachineAddress extends HostPort {
@@ -98,16 +98,16 @@ export class EpochWatch {
     clearTimeout(this.#timer);
     if (this.#isStopped) return;
     const delay = Math.max(0, this.#lastRoundAt + this.#pauseMillis - performance.now());
-    this.#timer = setTimeout(() => this.#round(), delay);
+    this.#timer = setTimeout(() => this.#runRound(), delay);
   }
 
-  #round(): void {
+  #runRound(): void {
     const { machinesToAsk, pauseMillisMax, failed } = this.#options;
     this.#lastRoundAt = performance.now();
     this.#pauseMillis = Math.min(pauseMillisMax, this.#pauseMillis * 2);
     this.#schedule();
     const left = [...machinesToAsk()];
-    for (let asked = 0; asked < ASKED_MAX && left.length > 0; asked += 1)
+    for (let asked = 0; asked < MACHINES_PER_ROUND_MAX && left.length > 0; asked += 1)
       for (const informant of left.splice(randomInt(left.length), 1)) this.#ask(informant).catch(failed);
   }
 
@@ -118,7 +118,7 @@ export class EpochWatch {
     if (this.#openRequests.has(key)) return;
     const question = new AbortController();
     this.#openRequests.set(key, question);
-    const late = setTimeout(() => question.abort(new Error("no answer in time")), ANSWER_MILLIS);
+    const late = setTimeout(() => question.abort(new Error("no answer in time")), ANSWER_TIMEOUT_MILLIS);
     try {
       const options = { after: after(), fingerprint, signal: question.signal, openSocket };
       const page = await fetchEpochs({ host, port }, options).catch((error: Error) => error);

@@ -50,7 +50,7 @@ export function reportOf(
     failure: role === "member" ? services.failure : null,
     fetched: transfer && transfer.pagesDone / Math.max(1, transfer.pages),
     isStable: stable > 0,
-    signers: epoch.replicas.map(({ id }) => signerOf(roster.of(id)?.identities.at(-1))),
+    signers: epoch.replicas.map(({ id }) => reportOfSigner(roster.of(id)?.identities.at(-1))),
     standbyKey,
   };
 }
@@ -73,7 +73,7 @@ export function pendingReportOf(
   };
 }
 
-function signerOf(admitted: Admitted | undefined): ReadmittedSigner | null {
+function reportOfSigner(admitted: Admitted | undefined): ReadmittedSigner | null {
   if (admitted === undefined) return null;
   const { bootEpoch, identityKey, shareKey, shareProof } = admitted;
   return {

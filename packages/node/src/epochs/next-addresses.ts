@@ -6,8 +6,8 @@ import type { Genesis, GenesisReplica, HostPort } from "../genesis/genesis.ts";
 import { Listener, PROBE_PROTOCOL } from "../mesh/listener.ts";
 import { DEFAULT_LIMITS } from "../mesh/options.ts";
 
-const PROBE_MILLIS = 3_000;
-const WILDCARDS = ["::", "0.0.0.0"];
+const PROBE_TIMEOUT_MILLIS = 3_000;
+const WILDCARD_HOSTS = ["::", "0.0.0.0"];
 
 /**
  * Why a member of the next epoch cannot be reached at its next addresses; null if it can. A member that gets
@@ -21,7 +21,7 @@ export async function whyUnreachable(
   const before = present.replicas.find((replica) => memberOf(replica) === memberOf(next));
   const expected = [next, before ?? next].map(({ certificate }) => certificate.fingerprint);
   for (const address of [next.mesh, next.client]) {
-    const found = await certificateAt(address, openSocket).catch((error: Error) => error);
+    const found = await fetchFingerprint(address, openSocket).catch((error: Error) => error);
     const who = `replica ${memberOf(next)} at ${address.host}:${address.port}`;
     if (found instanceof Error) return `it cannot reach ${who} (${found.message})`;
     if (!expected.includes(found)) return `another machine answers in place of ${who}`;
@@ -31,22 +31,22 @@ export async function whyUnreachable(
 
 /** Whether a machine with this replica's certificate answers at the replica's address for clients. */
 export async function isListening({ client, certificate }: GenesisReplica): Promise<boolean> {
-  return (await certificateAt(client).catch(() => null)) === certificate.fingerprint;
+  return (await fetchFingerprint(client).catch(() => null)) === certificate.fingerprint;
 }
 
-function certificateAt(address: HostPort, openSocket?: OpenSocket): Promise<string> {
+function fetchFingerprint(address: HostPort, openSocket?: OpenSocket): Promise<string> {
   const tls = { secureContext: clientContext(), ALPNProtocols: [PROBE_PROTOCOL], rejectUnauthorized: false };
   return new Promise((resolve, reject) => {
     openTls(
       address,
       tls,
-      { signal: AbortSignal.timeout(PROBE_MILLIS), openSocket },
+      { signal: AbortSignal.timeout(PROBE_TIMEOUT_MILLIS), openSocket },
       {
         failed: reject,
         secured: (socket) => {
           resolve(fingerprintOf(socket) ?? "");
           // The listener closes the connection. Closing it here could cut the handshake's last message off.
-          socket.on("error", () => undefined).setTimeout(PROBE_MILLIS, () => socket.destroy());
+          socket.on("error", () => undefined).setTimeout(PROBE_TIMEOUT_MILLIS, () => socket.destroy());
           socket.resume();
         },
       },
@@ -83,5 +83,5 @@ export async function occupyNextAddresses(
 
 function overlaps(one: HostPort, other: HostPort | null): boolean {
   if (one.port !== other?.port) return false;
-  return one.host === other.host || WILDCARDS.includes(one.host) || WILDCARDS.includes(other.host);
+  return one.host === other.host || WILDCARD_HOSTS.includes(one.host) || WILDCARD_HOSTS.includes(other.host);
 }

@@ -25,7 +25,7 @@ import { occupyNextAddresses, whyUnreachable } from "./next-addresses.ts";
 
 const RETRY_MILLIS_MIN = 100;
 const RETRY_MILLIS_MAX = 1_000;
-const CHECKING = "it is checking the change";
+const CHECKING_REASON = "it is checking the change";
 /**
  * The reason for not being ready is logged only this long after the checks began, because a new machine takes
  * a moment to answer.
@@ -60,7 +60,7 @@ export class Readiness {
     this.#run = run;
     this.#change = change;
     this.#options = options;
-    if (this.#isRequired()) this.#unreadyReason = CHECKING;
+    if (this.#isRequired()) this.#unreadyReason = CHECKING_REASON;
     options.after.then(() => this.#checkUntilReady()).catch(run.shared.fail);
   }
 
@@ -110,9 +110,11 @@ export class Readiness {
 
   async #checkUntilReady(): Promise<void> {
     for (let pause = RETRY_MILLIS_MIN; !this.#isStopped; pause = Math.min(RETRY_MILLIS_MAX, pause * 1.5)) {
-      const outcome = this.#isRequired() ? await this.#check().catch(reasonOf) : this.#missingKeysReason();
+      const outcome = this.#isRequired()
+        ? await this.#check().catch(describeError)
+        : this.#missingKeysReason();
       if (this.#isStopped) return;
-      if (outcome !== null && typeof outcome !== "string") return this.#sayReady(outcome);
+      if (outcome !== null && typeof outcome !== "string") return this.#announceReady(outcome);
       this.#recordReason(outcome);
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, pause);
@@ -150,7 +152,7 @@ export class Readiness {
     const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
     const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
     const unreached = reasons.find((reason) => reason !== null);
-    if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING;
+    if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING_REASON;
     return shared.services.readiness(next) ?? own;
   }
 
@@ -199,7 +201,7 @@ export class Readiness {
     this.#areKeysSound = true;
   }
 
-  #sayReady({ self, secrets }: ReplicaConfiguration): void {
+  #announceReady({ self, secrets }: ReplicaConfiguration): void {
     const { epoch, driver, shared } = this.#run;
     const { change, digest } = this.#change.approved;
     const key = openEd25519().keyFromSeed(Buffer.from(secrets.hostSeed, "hex"));
@@ -213,7 +215,7 @@ export class Readiness {
   }
 }
 
-function reasonOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (error instanceof ConfigurationError) return error.message;
   throw error;
 }

@@ -61,9 +61,10 @@ export class ServiceVersions {
    * for each epoch.
    */
   readonly #sharedState: PagedState | undefined;
-  #running: OpenEpoch | null = null;
-  #failure: string | null = null;
-  #trial: { readonly place: number; readonly failure: string | null; readonly until: number } | null = null;
+  #runningEpoch: OpenEpoch | null = null;
+  #conversionFailure: string | null = null;
+  #lastTrial: { readonly place: number; readonly failure: string | null; readonly until: number } | null =
+    null;
 
   /** Without a program, the service is the key-value store. */
   constructor(program: Program | undefined, options: ServiceVersionsOptions) {
@@ -76,7 +77,7 @@ export class ServiceVersions {
 
   /** The epoch that was opened last, and its service; null before the first call of {@link open}. */
   get current(): Pick<OpenEpoch, "genesis" | "service"> | null {
-    return this.#running;
+    return this.#runningEpoch;
   }
 
   /** The id and the description of an epoch's service, for a machine that does not execute yet. */
@@ -86,7 +87,7 @@ export class ServiceVersions {
 
   /** Why the last conversion in this epoch has failed; null if none has. */
   get failure(): string | null {
-    return this.#failure;
+    return this.#conversionFailure;
   }
 
   /**
@@ -107,9 +108,9 @@ export class ServiceVersions {
       const guarded = guardForGenesis(service, genesis, log);
       service = watch?.(guarded) ?? guarded;
     }
-    this.#running = { genesis, place, convertible, service };
-    this.#failure = null;
-    this.#trial = null;
+    this.#runningEpoch = { genesis, place, convertible, service };
+    this.#conversionFailure = null;
+    this.#lastTrial = null;
     return service;
   }
 
@@ -121,7 +122,7 @@ export class ServiceVersions {
   readiness(next: Genesis): string | null {
     const place = this.#versionIndexOf(next);
     if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
-    const running = (this.#running?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#running : null;
+    const running = (this.#runningEpoch?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#runningEpoch : null;
     if (running !== null && next.service === undefined && running.genesis.service !== undefined)
       return "the next epoch names no service, although the cluster has one";
     if (running !== null && place < running.place) return this.#downgradeReason(place, running);
@@ -136,24 +137,26 @@ export class ServiceVersions {
    * program lacks that version, or the version is older than the running one.
    */
   readonly convert = ({ description }: Change): boolean => {
-    const running = present(this.#running ?? undefined, "an open epoch");
+    const running = present(this.#runningEpoch ?? undefined, "an open epoch");
     const next = decodeDescription(description);
     const place = this.#versionIndexOf(next);
     if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
     if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
-    this.#failure = place === running.place ? null : runConversion(running.convertible, this.#version(place));
-    if (this.#failure !== null) this.#options.log("error", "the change is cancelled", { why: this.#failure });
-    return this.#failure === null;
+    this.#conversionFailure =
+      place === running.place ? null : runConversion(running.convertible, this.#versionAt(place));
+    if (this.#conversionFailure !== null)
+      this.#options.log("error", "the change is cancelled", { why: this.#conversionFailure });
+    return this.#conversionFailure === null;
   };
 
   #runTrial(running: OpenEpoch, place: number): string | null {
     const start = performance.now();
-    if (this.#trial?.place !== place || start >= this.#trial.until) {
-      const failure = tryConversion(running.convertible, this.#version(place));
+    if (this.#lastTrial?.place !== place || start >= this.#lastTrial.until) {
+      const failure = tryConversion(running.convertible, this.#versionAt(place));
       const end = performance.now();
-      this.#trial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
+      this.#lastTrial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
     }
-    return this.#trial.failure === null ? null : `in a trial, ${this.#trial.failure}`;
+    return this.#lastTrial.failure === null ? null : `in a trial, ${this.#lastTrial.failure}`;
   }
 
   /**
@@ -162,10 +165,10 @@ export class ServiceVersions {
    * restores the level.
    */
   #refusalOfLevel(place: number, next: Genesis): string | null {
-    const before = this.#running?.genesis;
+    const before = this.#runningEpoch?.genesis;
     const { featureLevel } = parametersOf(next);
     const level = before && parametersOf(before).featureLevel;
-    if (place === this.#running?.place && level === featureLevel) return null;
+    if (place === this.#runningEpoch?.place && level === featureLevel) return null;
     try {
       (this.#sharedState ?? this.#createService(place).state).setFeatureLevel?.(
         featureLevel,
@@ -191,7 +194,7 @@ export class ServiceVersions {
     return id === undefined ? 0 : this.#ids.findIndex((each) => isSameService(each, id));
   }
 
-  #version(place: number): string {
+  #versionAt(place: number): string {
     return present(this.versions[place], "a version").version;
   }
 
@@ -205,7 +208,7 @@ export class ServiceVersions {
 
   #downgradeReason(place: number, running: OpenEpoch): string {
     return (
-      `version ${this.#version(place)} precedes version ${this.#version(running.place)}, which is in force: ` +
+      `version ${this.#versionAt(place)} precedes version ${this.#versionAt(running.place)}, which is in force: ` +
       "to go back, make a further version with revertTo, and upgrade to that version"
     );
   }

@@ -15,7 +15,7 @@ import type { MachineKeys } from "./folder/machine-keys.ts";
 import { KnownEpochs } from "./known-epochs.ts";
 import { idleReportOf, pendingReportOf } from "./machine-report.ts";
 
-const PAUSE_MILLIS = 700;
+const POLL_PAUSE_MILLIS = 700;
 /** The operator is told when no member has answered for this long. */
 const SILENCE_MILLIS = 10_000;
 
@@ -36,7 +36,7 @@ export class WaitingMachine {
   /** Resolves when a pending change or an epoch names this machine. */
   readonly named: Promise<ReplicaConfiguration>;
   readonly #options: WaitingOptions;
-  readonly #known: KnownEpochs;
+  readonly #knownEpochs: KnownEpochs;
   #finder: ChangeFinder;
   #watch: EpochWatch | undefined;
   #port: ClientPort | undefined;
@@ -45,16 +45,16 @@ export class WaitingMachine {
   #signerProblem: string | null = null;
   #signerCheck: Promise<void> | undefined;
   #isClosed = false;
-  #resolve: (configuration: ReplicaConfiguration) => void = () => {};
-  #reject: (error: Error) => void = () => {};
+  #resolveNamed: (configuration: ReplicaConfiguration) => void = () => {};
+  #rejectNamed: (error: Error) => void = () => {};
 
   private constructor(options: WaitingOptions) {
     this.#options = options;
-    this.#known = new KnownEpochs(options.directory, readEpochs(options.directory));
-    this.#finder = new ChangeFinder(this.#known.current);
+    this.#knownEpochs = new KnownEpochs(options.directory, readEpochs(options.directory));
+    this.#finder = new ChangeFinder(this.#knownEpochs.current);
     this.named = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
+      this.#resolveNamed = resolve;
+      this.#rejectNamed = reject;
     });
   }
 
@@ -67,7 +67,7 @@ export class WaitingMachine {
 
   async #start(): Promise<void> {
     const { directory, keys, listen } = this.#options;
-    const known = this.#known;
+    const known = this.#knownEpochs;
     this.#port = await ClientPort.open({
       ...{ listen, certPem: keys.card.certificate.pem, keyPem: keys.tlsKeyPem, report: () => undefined },
       epochs: { identity: known.identity, handovers: () => known.handovers, report: () => this.#report() },
@@ -78,10 +78,10 @@ export class WaitingMachine {
         ...addressesInClientFile(directory),
       ],
       after: () => known.number,
-      pauseMillisMax: PAUSE_MILLIS,
+      pauseMillisMax: POLL_PAUSE_MILLIS,
       onPage: (page, from) => this.#onPage(page, from),
       onSilence: (from, error) => this.#onSilence(from, error),
-      failed: this.#reject,
+      failed: this.#rejectNamed,
     });
   }
 
@@ -95,7 +95,7 @@ export class WaitingMachine {
   }
 
   async #onPage({ handovers, report }: EpochPage, from: MachineAddress): Promise<void> {
-    const known = this.#known;
+    const known = this.#knownEpochs;
     this.#lastAnswerAt = performance.now();
     if (known.append(await known.verified(handovers))) this.#finder = new ChangeFinder(known.current);
     this.#finder.note(from.fingerprint, report);
@@ -108,7 +108,7 @@ export class WaitingMachine {
     if (configuration === null) this.#signerProblem = null;
     else if (configuration.genesis === pending && configuration.externalSigner)
       this.#checkSigner(configuration);
-    else this.#resolve(configuration);
+    else this.#resolveNamed(configuration);
   }
 
   /**
@@ -117,13 +117,14 @@ export class WaitingMachine {
    */
   #checkSigner(configuration: ReplicaConfiguration): void {
     const note = (reason: string | null): void => {
-      if (reason === null) return this.#resolve(configuration);
+      if (reason === null) return this.#resolveNamed(configuration);
       if (reason !== this.#signerProblem)
         this.#options.log("warn", "not ready for the pending change", { reason });
       this.#signerProblem = reason;
       this.#signerCheck = undefined;
     };
-    if (!this.#isClosed) this.#signerCheck ??= flawOfExternalSigner(configuration).then(note, this.#reject);
+    if (!this.#isClosed)
+      this.#signerCheck ??= flawOfExternalSigner(configuration).then(note, this.#rejectNamed);
   }
 
   #onSilence({ host, port }: MachineAddress, { message }: Error): void {
@@ -138,7 +139,7 @@ export class WaitingMachine {
   #report(): MachineReport {
     const { keys, services } = this.#options;
     const { hostKey } = keys.card;
-    const report = idleReportOf({ hostKey, role: "waiting", epoch: this.#known.current, services });
+    const report = idleReportOf({ hostKey, role: "waiting", epoch: this.#knownEpochs.current, services });
     const { approved, next } = this.#finder.pending ?? {};
     const unready =
       next instanceof ConfigurationError

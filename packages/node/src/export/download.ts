@@ -9,7 +9,7 @@ import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { EXPORT_PROTOCOL } from "../clients/options.ts";
 import { Answer, encodeRequest } from "./export-protocol.ts";
 
-const CONNECT_MILLIS = 5_000;
+const CONNECT_TIMEOUT_MILLIS = 5_000;
 
 /**
  * The download from one replica has failed. The message is a clause whose subject is that replica: "it is
@@ -27,27 +27,30 @@ export class SourceError extends Error {
 }
 
 /** The lowest speed at which a download from a replica is continued. */
-export interface Patience {
+export interface MinimumSpeed {
   readonly bytesPerSecond: number;
   /** How far the replica may fall behind that rate. The first byte may take twice as long. */
   readonly lagMillis: number;
 }
 
 /** The options of one download: the request to the replica, and the limits on its speed. */
-export interface Download {
+export interface DownloadOptions {
   readonly cluster: Digest;
   readonly key: Ed25519Key;
   /** The slot that the state must include. */
   readonly slot: number;
-  readonly patience: Patience;
+  readonly minimumSpeed: MinimumSpeed;
   readonly signal: AbortSignal;
 }
 
 /**
  * Yields the unverified bytes of one replica's export. Throws {@link SourceError}, or the signal's reason.
  */
-export async function* download(address: ReplicaAddress, options: Download): AsyncGenerator<Uint8Array> {
-  const { cluster, key, slot, patience, signal } = options;
+export async function* download(
+  address: ReplicaAddress,
+  options: DownloadOptions,
+): AsyncGenerator<Uint8Array> {
+  const { cluster, key, slot, minimumSpeed: patience, signal } = options;
   let socket: TLSSocket | undefined;
   const abort = (): void => void socket?.destroy(new Error("interrupted"));
   signal.addEventListener("abort", abort);
@@ -59,7 +62,7 @@ export async function* download(address: ReplicaAddress, options: Download): Asy
     if (socket.alpnProtocol !== EXPORT_PROTOCOL)
       throw new SourceError("it runs a version of Destiny that cannot export: install this version there");
     socket.write(encodeRequest(socket, cluster, key, slot));
-    yield* afterAnswer(readAtMinimumRate(socket, patience));
+    yield* chunksAfterAnswerByte(readAtMinimumRate(socket, patience));
   } catch (error) {
     signal.throwIfAborted();
     throw error instanceof SourceError ? error : new SourceError((error as Error).message);
@@ -82,7 +85,7 @@ function dial(
     ...(isIP(host) === 0 && { servername: host }),
   };
   const late = new AbortController();
-  const deadline = new Countdown(CONNECT_MILLIS, () =>
+  const deadline = new Countdown(CONNECT_TIMEOUT_MILLIS, () =>
     late.abort(new Error(`${host}:${port} does not answer`)),
   );
   return new Promise<TLSSocket>((resolve, failed) => {
@@ -98,7 +101,7 @@ function dial(
  */
 async function* readAtMinimumRate(
   socket: TLSSocket,
-  { bytesPerSecond, lagMillis }: Patience,
+  { bytesPerSecond, lagMillis }: MinimumSpeed,
 ): AsyncGenerator<Buffer> {
   let credit = 2 * lagMillis;
   let since: number | null = runningMillis();
@@ -121,17 +124,17 @@ async function* readAtMinimumRate(
   }
 }
 
-async function* afterAnswer(chunks: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array> {
+async function* chunksAfterAnswerByte(chunks: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array> {
   let isGranted = false;
   for await (const chunk of chunks) {
-    if (!isGranted && chunk[0] !== Answer.Granted) throw refusalOf(chunk[0]);
+    if (!isGranted && chunk[0] !== Answer.Granted) throw refusalError(chunk[0]);
     yield isGranted ? chunk : chunk.subarray(1);
     isGranted = true;
   }
   if (!isGranted) throw new SourceError("it closed the connection without an answer");
 }
 
-function refusalOf(answer: number | undefined): SourceError {
+function refusalError(answer: number | undefined): SourceError {
   switch (answer) {
     case Answer.NotAdministrator:
       return new SourceError(

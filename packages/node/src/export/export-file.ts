@@ -5,9 +5,9 @@ import { basename, dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
-import { ExportError, NAME } from "./format.ts";
+import { ExportError, FORMAT_NAME } from "./format.ts";
 
-const READ_BYTES = 1_048_576;
+const READ_CHUNK_BYTES = 1_048_576;
 /** Bytes that are collected for one write. */
 const WRITE_BYTES = 1_048_576;
 
@@ -17,9 +17,9 @@ export function looksLikeExport(path: string): boolean {
   try {
     if (!statSync(path).isFile()) return false;
     fd = openSync(path, "r");
-    const start = Buffer.alloc(NAME.length);
+    const start = Buffer.alloc(FORMAT_NAME.length);
     readSync(fd, start);
-    return start.toString("latin1") === NAME;
+    return start.toString("latin1") === FORMAT_NAME;
   } catch {
     return false;
   } finally {
@@ -40,21 +40,23 @@ export interface ReadFileOptions extends ReadOptions {
  */
 export async function readExportFile(path: string, options: ReadFileOptions = {}): Promise<ExportFacts> {
   try {
-    return await readExport(paced(chunksOf(path), options), options);
+    return await readExport(pacedChunks(readChunks(path), options), options);
   } catch (error) {
     throw error instanceof ExportError ? new ExportError(`${path} is refused: ${error.message}`) : error;
   }
 }
 
-async function* chunksOf(path: string): AsyncGenerator<Uint8Array> {
+async function* readChunks(path: string): AsyncGenerator<Uint8Array> {
   try {
-    yield* createReadStream(path, { highWaterMark: READ_BYTES });
+    yield* createReadStream(path, { highWaterMark: READ_CHUNK_BYTES });
   } catch (error) {
-    throw new ConfigurationError(`${path} cannot be read (${codeOf(error)}): name the file of an export`);
+    throw new ConfigurationError(
+      `${path} cannot be read (${errorCodeOf(error)}): name the file of an export`,
+    );
   }
 }
 
-async function* paced(
+async function* pacedChunks(
   chunks: AsyncIterable<Uint8Array>,
   options: ReadFileOptions,
 ): AsyncGenerator<Uint8Array> {
@@ -134,11 +136,11 @@ async function withWriteAdvice<T>(path: string, work: Promise<T>): Promise<T> {
     return await work;
   } catch (error) {
     throw new ConfigurationError(
-      `${path} cannot be written (${codeOf(error)}): choose a folder that this user may write to, with room for the state`,
+      `${path} cannot be written (${errorCodeOf(error)}): choose a folder that this user may write to, with room for the state`,
     );
   }
 }
 
-function codeOf(error: unknown): string {
+function errorCodeOf(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? String(error);
 }

@@ -8,7 +8,14 @@ import { Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { decodeDescription } from "../genesis/description.ts";
 import { ByteQueue } from "./byte-queue.ts";
-import { decodeHeader, ExportError, type ExportHeader, HEADER_BYTES_MAX, MAGIC, NAME } from "./format.ts";
+import {
+  decodeHeader,
+  ExportError,
+  type ExportHeader,
+  FORMAT_NAME,
+  HEADER_BYTES_MAX,
+  MAGIC,
+} from "./format.ts";
 import { checkHeader, type ExportHead } from "./header-check.ts";
 import { type NodeSink, TreeCheck } from "./tree-check.ts";
 
@@ -62,16 +69,16 @@ async function readHeader(queue: ByteQueue): Promise<ExportHeader> {
   await queue.fill(MAGIC.length);
   const line = Buffer.from(queue.take(Math.min(queue.length, MAGIC.length)));
   if (!line.equals(MAGIC.subarray(0, line.length))) {
-    const isLater = line.toString("latin1").startsWith(NAME);
+    const isLater = line.toString("latin1").startsWith(FORMAT_NAME);
     throw new ExportError(
       isLater
         ? "it has a format that this version does not read: it has been changed, or needs a newer Destiny"
         : "it is no export of a cluster, or its first line has been changed",
     );
   }
-  await need(queue, 4);
+  await requireBytes(queue, 4);
   const length = new Reader(queue.take(4)).u32();
-  if (length <= HEADER_BYTES_MAX) await need(queue, length);
+  if (length <= HEADER_BYTES_MAX) await requireBytes(queue, length);
   const header = length <= HEADER_BYTES_MAX ? unlessMalformed(() => decodeHeader(queue.take(length))) : null;
   if (header === null) throw new ExportError("it has been changed: its header does not match its digest");
   return header;
@@ -81,25 +88,25 @@ async function readTree(queue: ByteQueue, tree: TreeCheck, options: ReadOptions)
   const report = (): void => options.onProgress?.(tree.progress.done, tree.progress.total);
   while (!(options.isPreview === true ? tree.hasMembers : tree.isDone)) {
     const start = queue.position;
-    if (queue.length < 4) await need(queue, 4);
+    if (queue.length < 4) await requireBytes(queue, 4);
     const length = new Reader(queue.take(4)).u32();
-    if (length > PAGE_BYTES_LIMIT) throw changedAt(start);
+    if (length > PAGE_BYTES_LIMIT) throw changedBytesError(start);
     if (queue.length < length) {
       report();
-      await need(queue, length);
+      await requireBytes(queue, length);
     }
-    if (unlessMalformed(() => tree.add(queue.take(length))) === null) throw changedAt(start);
+    if (unlessMalformed(() => tree.add(queue.take(length))) === null) throw changedBytesError(start);
   }
   report();
 }
 
-async function need(queue: ByteQueue, length: number): Promise<void> {
+async function requireBytes(queue: ByteQueue, length: number): Promise<void> {
   if (await queue.fill(length)) return;
   const end = queue.position + queue.length;
   throw new ExportError(`it is cut short, or a length in it has been changed: it ends at byte ${end}`);
 }
 
-function changedAt(position: number): ExportError {
+function changedBytesError(position: number): ExportError {
   return new ExportError(`it has been changed: the part at byte ${position} does not match its digest`);
 }
 

@@ -17,7 +17,7 @@ import { digestOfTree, exportChunks, type StoredTree } from "./tree-frames.ts";
 export const EXPORTS_MAX = 2;
 /** How long a replica waits for a stable checkpoint, and for a reader to take more bytes. */
 const TIMEOUT_MILLIS = 60_000;
-const REQUEST_MILLIS = 5_000;
+const REQUEST_TIMEOUT_MILLIS = 5_000;
 const POLL_MILLIS = 20;
 
 /** The parts of a member that its export server uses during one epoch. */
@@ -77,7 +77,7 @@ export class ExportServer {
   async #serve(socket: TLSSocket, admitted: () => void, signal: AbortSignal): Promise<void> {
     const { configuration, log } = this.#options;
     const { genesis } = configuration;
-    const request = await within(REQUEST_MILLIS, socket, readRequest(socket, signal));
+    const request = await withSocketTimeout(REQUEST_TIMEOUT_MILLIS, socket, readRequest(socket, signal));
     const slot = openRequest(request, socket, { cluster: clusterOf(genesis), ...administratorsOf(genesis) });
     if (slot === null) return refuse(socket, Answer.NotAdministrator, signal);
     if (this.#exportCount >= EXPORTS_MAX) return refuse(socket, Answer.Busy, signal);
@@ -133,11 +133,12 @@ export class ExportServer {
     const state = { slot: slotsBefore + anchor.seq, state: digestOfTree(tree), anchor, word: null };
     socket.write(Uint8Array.of(Answer.Granted));
     for (const chunk of exportChunks({ ...chainOf(configuration), ...state }, tree)) {
-      if (!socket.write(chunk)) await within(TIMEOUT_MILLIS, socket, once(socket, "drain", { signal }));
+      if (!socket.write(chunk))
+        await withSocketTimeout(TIMEOUT_MILLIS, socket, once(socket, "drain", { signal }));
       await setImmediate();
       if (socket.destroyed) return;
     }
-    await within(TIMEOUT_MILLIS, socket, once(socket.end(), "close", { signal }));
+    await withSocketTimeout(TIMEOUT_MILLIS, socket, once(socket.end(), "close", { signal }));
   }
 }
 
@@ -156,11 +157,15 @@ async function readRequest(socket: TLSSocket, signal: AbortSignal): Promise<Uint
 
 async function refuse(socket: TLSSocket, answer: Answer, signal: AbortSignal): Promise<void> {
   if (socket.destroyed) return;
-  await within(REQUEST_MILLIS, socket, once(socket.end(Uint8Array.of(answer)), "close", { signal }));
+  await withSocketTimeout(
+    REQUEST_TIMEOUT_MILLIS,
+    socket,
+    once(socket.end(Uint8Array.of(answer)), "close", { signal }),
+  );
 }
 
 /** Destroys the socket if the work takes longer. The work must end when the socket closes. */
-async function within<T>(millis: number, socket: TLSSocket, work: Promise<T>): Promise<T> {
+async function withSocketTimeout<T>(millis: number, socket: TLSSocket, work: Promise<T>): Promise<T> {
   const deadline = new Countdown(millis, () => socket.destroy());
   try {
     return await work;

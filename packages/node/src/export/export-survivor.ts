@@ -28,7 +28,7 @@ export interface SurvivorOptions {
   readonly log: (line: string) => void;
 }
 
-interface Content {
+interface ExportContent {
   readonly header: ExportHeader;
   readonly tree: StoredTree;
 }
@@ -43,7 +43,7 @@ export function exportSurvivor(
 ): Promise<ExportFacts> {
   checkTarget(out);
   return withStoreCopy(configuration, { parent: dirname(resolve(out)), log }, async (copy) => {
-    const { header, tree } = await contentOf(configuration, copy, execution);
+    const { header, tree } = await chooseContent(configuration, copy, execution);
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for (const chunk of exportChunks(header, tree)) {
         signal?.throwIfAborted();
@@ -57,28 +57,28 @@ export function exportSurvivor(
   });
 }
 
-async function contentOf(
+async function chooseContent(
   configuration: ReplicaConfiguration,
   copy: StoreCopy,
   execution: Execution | null,
-): Promise<Content> {
+): Promise<ExportContent> {
   const { store } = copy;
   const { number } = epochOf(configuration.genesis);
   // A machine that has left the cluster has only the final state of its last epoch, which a handover
   // certifies.
   const later = store.epoch > number ? configuration.epochs[store.epoch] : undefined;
-  if (later !== undefined) return certified({ ...configuration, genesis: later }, store);
+  if (later !== undefined) return certifiedContent({ ...configuration, genesis: later }, store);
   if (store.epoch > number)
     throw new ConfigurationError(
       `${configuration.directory} lacks the handover to epoch ${store.epoch}: copy epochs/ from another replica's folder`,
     );
   await store.beginEpoch(number);
   return execution === null
-    ? certified(configuration, store)
+    ? certifiedContent(configuration, store)
     : contentWithoutCertificate(configuration, copy, execution);
 }
 
-function certified(configuration: ReplicaConfiguration, store: Store): Content {
+function certifiedContent(configuration: ReplicaConfiguration, store: Store): ExportContent {
   const { genesis, directory } = configuration;
   const anchor = anchorIn(store);
   const tree = anchor === null || anchor.pageCount === TREE_LEAVES ? treeIn(store, anchor?.seq ?? 0) : null;
@@ -95,7 +95,7 @@ async function contentWithoutCertificate(
   configuration: ReplicaConfiguration,
   copy: StoreCopy,
   execution: Execution,
-): Promise<Content> {
+): Promise<ExportContent> {
   const { id: replica, directory, preamble, secrets } = configuration;
   const { slot, tree } = await replayLog(configuration, copy, execution);
   if (slot === 0)

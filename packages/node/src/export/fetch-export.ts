@@ -6,27 +6,27 @@ import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { download, type Patience, SourceError } from "./download.ts";
+import { download, type MinimumSpeed, SourceError } from "./download.ts";
 import { checkTarget, saveExport } from "./export-file.ts";
 import type { ExportFacts, OnProgress } from "./export-reader.ts";
 import { ExportError } from "./format.ts";
 import type { ExportHead } from "./header-check.ts";
 
 /** A query that no service has. It fills a slot and changes nothing. */
-const FILLER = encodeOperation(OperationKind.Query, new Uint8Array(0));
+const FILLER_QUERY = encodeOperation(OperationKind.Query, new Uint8Array(0));
 /**
  * The number of fillers that are sent without a pause. No checkpoint period has more slots, so further
  * fillers are sent slowly.
  */
-const FILLERS_FAST = 256;
+const FILLERS_WITHOUT_PAUSE = 256;
 const FILLER_PAUSE_MILLIS = 100;
-const EPOCHS_MILLIS = 2_000;
+const EPOCHS_TIMEOUT_MILLIS = 2_000;
 const ROUND_PAUSE_MILLIS = 1_000;
 
 /**
  * Every replica is asked once in each round. A slow link is accepted only after no replica has been faster.
  */
-const ROUNDS: readonly Patience[] = [
+const MINIMUM_SPEED_BY_ROUND: readonly MinimumSpeed[] = [
   { bytesPerSecond: 1_000_000, lagMillis: 5_000 },
   { bytesPerSecond: 100_000, lagMillis: 15_000 },
   { bytesPerSecond: 10_000, lagMillis: 35_000 },
@@ -47,7 +47,7 @@ export interface FetchExportOptions {
   /** Gets a line when a replica is given up, and when a new epoch has begun. */
   readonly log?: ((line: string) => void) | undefined;
   /** Replaces the default speeds of the rounds. Only tests set this. */
-  readonly rounds?: readonly Patience[] | undefined;
+  readonly rounds?: readonly MinimumSpeed[] | undefined;
 }
 
 /**
@@ -63,11 +63,11 @@ export interface FetchExportOptions {
 export async function fetchExport(options: FetchExportOptions): Promise<ExportFacts> {
   const { client, signal = new AbortController().signal } = options;
   checkTarget(options.out);
-  const { seq: slot } = await client.submit(FILLER, { signal });
+  const { seq: slot } = await client.submit(FILLER_QUERY, { signal });
   const stable = new AbortController();
-  const filling = fill(client, AbortSignal.any([signal, stable.signal]));
+  const filling = submitFillers(client, AbortSignal.any([signal, stable.signal]));
   try {
-    return await new Fetch({ ...options, signal, slot, onStable: () => stable.abort() }).run();
+    return await new ExportFetcher({ ...options, signal, slot, onStable: () => stable.abort() }).run();
   } finally {
     stable.abort();
     await filling;
@@ -77,12 +77,12 @@ export async function fetchExport(options: FetchExportOptions): Promise<ExportFa
 /**
  * An idle cluster never reaches its next checkpoint, so this function fills slots until the signal aborts.
  */
-async function fill(client: FetchExportOptions["client"], signal: AbortSignal): Promise<void> {
+async function submitFillers(client: FetchExportOptions["client"], signal: AbortSignal): Promise<void> {
   for (let sent = 0; !signal.aborted; sent += 1) {
     // Failures are ignored here: a cluster that orders nothing reaches no checkpoint, and the download
     // reports that.
-    const isOrdered = await client.submit(FILLER, { signal }).then(Boolean, () => false);
-    if (!isOrdered || sent >= FILLERS_FAST) await setTimeout(FILLER_PAUSE_MILLIS);
+    const isOrdered = await client.submit(FILLER_QUERY, { signal }).then(Boolean, () => false);
+    if (!isOrdered || sent >= FILLERS_WITHOUT_PAUSE) await setTimeout(FILLER_PAUSE_MILLIS);
   }
 }
 
@@ -97,7 +97,7 @@ interface FetchOptions extends FetchExportOptions {
  * Asks one replica after the other. Each attempt begins anew, because replicas under load hold different
  * checkpoints.
  */
-class Fetch {
+class ExportFetcher {
   readonly #options: FetchOptions;
   readonly #chain: EpochChain;
   /** The last failure of each replica of the newest epoch, by position. */
@@ -109,10 +109,10 @@ class Fetch {
   }
 
   async run(): Promise<ExportFacts> {
-    const { rounds = ROUNDS, log, signal } = this.#options;
+    const { rounds = MINIMUM_SPEED_BY_ROUND, log, signal } = this.#options;
     await this.#learnLaterEpochs();
     for (let round = 0; round < rounds.length; round += 1) {
-      const facts = await this.#round(rounds[round] as Patience);
+      const facts = await this.#runRound(rounds[round] as MinimumSpeed);
       if (facts !== null) return facts;
       await setTimeout(ROUND_PAUSE_MILLIS);
       signal.throwIfAborted();
@@ -124,12 +124,12 @@ class Fetch {
     throw new ExportError(`no replica has given an export. ${reasons.sort().join("; ")}`);
   }
 
-  async #round(patience: Patience): Promise<ExportFacts | null> {
+  async #runRound(patience: MinimumSpeed): Promise<ExportFacts | null> {
     const { replicas } = this.#chain.current;
     const first = (this.#options.first ?? randomInt(replicas.length)) % replicas.length;
     for (const replica of [...replicas.slice(first), ...replicas.slice(0, first)]) {
       try {
-        return await this.#ask(replica, patience);
+        return await this.#downloadFrom(replica, patience);
       } catch (error) {
         const isRefused = error instanceof ExportError;
         const failure = isRefused ? new SourceError(`its export is refused: ${error.message}`) : error;
@@ -151,11 +151,11 @@ class Fetch {
     if (same.length >= this.#chain.current.faults.oneCorrect) throw new ExportError(failure.message);
   }
 
-  #ask(replica: ReplicaAddress, patience: Patience): Promise<ExportFacts> {
+  #downloadFrom(replica: ReplicaAddress, patience: MinimumSpeed): Promise<ExportFacts> {
     const { administrator, out, slot, signal, onProgress } = this.#options;
     const cluster = this.#chain.current;
     const key = openEd25519().keyFromSeed(administrator);
-    const chunks = download(replica, { cluster: cluster.cluster, key, slot, patience, signal });
+    const chunks = download(replica, { cluster: cluster.cluster, key, slot, minimumSpeed: patience, signal });
     return saveExport(out, chunks, { cluster, onProgress, onHead: (head) => this.#checkHead(head) });
   }
 
@@ -170,7 +170,7 @@ class Fetch {
   /** Asks all replicas for later epochs. Returns whether there is one. */
   async #learnLaterEpochs(): Promise<boolean> {
     const { epoch: after, current } = this.#chain;
-    const signal = AbortSignal.timeout(EPOCHS_MILLIS);
+    const signal = AbortSignal.timeout(EPOCHS_TIMEOUT_MILLIS);
     const ask = async ({ clientHost: host, clientPort: port }: ReplicaAddress): Promise<void> =>
       this.#chain.extend(await fetchEpochs({ host, port }, { after, signal }));
     await Promise.allSettled(current.replicas.map(ask));

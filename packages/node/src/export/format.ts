@@ -11,9 +11,9 @@ import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 // so that a reader knows a node's digest before the node.
 
 /** The beginning of an export in every version of the format. */
-export const NAME = "DESTINY EXPORT ";
+export const FORMAT_NAME = "DESTINY EXPORT ";
 /** The first line of an export in this version of the format. */
-export const MAGIC: Uint8Array = Buffer.from(`${NAME}1\n`);
+export const MAGIC: Uint8Array = Buffer.from(`${FORMAT_NAME}1\n`);
 /** The size of the genesis and all handovers together: 256 MiB. */
 export const HEADER_BYTES_MAX = 268_435_456;
 
@@ -55,7 +55,7 @@ export interface ExportHeader {
   readonly word: SurvivorWord | null;
 }
 
-const HEADER = record<ExportHeader>({
+const HEADER_CODEC = record<ExportHeader>({
   identity: bytes(HEADER_BYTES_MAX),
   handovers: list(bytes(HEADER_BYTES_MAX), HEADER_BYTES_MAX, 4),
   slot: u48,
@@ -66,7 +66,7 @@ const HEADER = record<ExportHeader>({
 
 /** The bytes of an export before its tree. */
 export function encodeHeader(header: ExportHeader): Uint8Array {
-  const body = encoded(HEADER, header);
+  const body = encoded(HEADER_CODEC, header);
   const out = new Writer(MAGIC.length + 4 + body.length + DIGEST_BYTES).raw(MAGIC);
   return out
     .u32(body.length + DIGEST_BYTES)
@@ -80,7 +80,7 @@ export function decodeHeader(frame: Uint8Array): ExportHeader {
   const body = frame.subarray(0, -DIGEST_BYTES);
   if (toDigest(frame.subarray(body.length)) !== digestOf(body)) throw new DecodeError("a wrong digest");
   const input = new Reader(body);
-  const header = HEADER.read(input, digestOf);
+  const header = HEADER_CODEC.read(input, digestOf);
   input.end();
   return header;
 }
@@ -88,5 +88,5 @@ export function decodeHeader(frame: Uint8Array): ExportHeader {
 /** What a survivor signs: the whole header without the signature. */
 export function wordSubjectOf(header: ExportHeader): Digest {
   const word = header.word && { ...header.word, signature: new Uint8Array(0) };
-  return digestOf(encoded(HEADER, { ...header, word }));
+  return digestOf(encoded(HEADER_CODEC, { ...header, word }));
 }

@@ -48,7 +48,7 @@ export interface ExportHead {
   readonly survivor: number | null;
 }
 
-interface Tools {
+interface VerificationTools {
   readonly backend: BlsBackend;
   readonly signatures: SignatureVerifier;
 }
@@ -60,7 +60,7 @@ interface Tools {
 export async function checkHeader(header: ExportHeader, expected?: ClusterDescription): Promise<ExportHead> {
   const tools = { backend: openBls(() => undefined), signatures: new SignatureVerifier(openEd25519()) };
   try {
-    const epochs = await epochsOf(header);
+    const epochs = await verifyEpochs(header);
     if (expected !== undefined) checkCluster(header, epochs, expected);
     return await checkState(header, epochs.at(-1) as Genesis, tools);
   } catch (error) {
@@ -72,7 +72,7 @@ export async function checkHeader(header: ExportHeader, expected?: ClusterDescri
   }
 }
 
-async function epochsOf({ identity, handovers }: ExportHeader): Promise<readonly Genesis[]> {
+async function verifyEpochs({ identity, handovers }: ExportHeader): Promise<readonly Genesis[]> {
   const first = parseIdentity(identity);
   if (first.epoch !== undefined) throw new ExportError("its genesis is the description of a later epoch");
   // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
@@ -112,18 +112,22 @@ function checkCluster(header: ExportHeader, epochs: readonly Genesis[], expected
   );
 }
 
-async function checkState(header: ExportHeader, genesis: Genesis, tools: Tools): Promise<ExportHead> {
+async function checkState(
+  header: ExportHeader,
+  genesis: Genesis,
+  tools: VerificationTools,
+): Promise<ExportHead> {
   const { slot, state, anchor, word } = header;
   const { number: epoch, slotsBefore } = epochOf(genesis);
   const names = { cluster: genesis.identity as string, genesisDigest: digestOf(header.identity) };
   const head = { ...names, genesis, epoch, slot, state, survivor: null };
-  if (word !== null) return { ...head, ...checkWord(header, word, genesis) };
+  if (word !== null) return { ...head, ...checkSurvivorSignature(header, word, genesis) };
   const isCertified =
     anchor === null
       ? slot === slotsBefore && state === firstStateOf(genesis)
       : slot === slotsBefore + anchor.seq &&
         leadsTo(anchor, state) &&
-        (await holds(genesis, [anchorCheck(faultsOfGenesis(genesis), anchor)], tools));
+        (await passesChecks(genesis, [anchorCheck(faultsOfGenesis(genesis), anchor)], tools));
   if (!isCertified) throw new ExportError(`the cluster has not certified its state of slot ${slot}`);
   return head;
 }
@@ -138,7 +142,7 @@ function leadsTo(anchor: Anchor, state: Digest): boolean {
   );
 }
 
-function checkWord(
+function checkSurvivorSignature(
   header: ExportHeader,
   { replica, service, signature }: SurvivorWord,
   genesis: Genesis,
@@ -152,7 +156,11 @@ function checkWord(
   return { genesis: { ...genesis, service: genesis.service ?? ran }, survivor: memberOf(signer) };
 }
 
-async function holds(genesis: Genesis, checks: readonly Check[], tools: Tools): Promise<boolean> {
+async function passesChecks(
+  genesis: Genesis,
+  checks: readonly Check[],
+  tools: VerificationTools,
+): Promise<boolean> {
   const { verifier } = await openVerifier(genesis, tools.backend, tools.signatures);
   return applyVerdicts(checks, await verifier.verify(checks));
 }

@@ -7,7 +7,7 @@ import { guardProcess } from "../service/guard-service.ts";
 import type { Execution } from "./replay-log.ts";
 
 /** Options of {@link openService}. */
-export interface ServiceSource {
+export interface OpenServiceOptions {
   /** The module of the service; the key-value store if absent. */
   readonly program?: string | undefined;
   /** The service that has run, if the genesis names none. */
@@ -21,7 +21,7 @@ export interface ServiceSource {
  */
 export async function openService(
   genesis: Genesis,
-  { program, assumed, log }: ServiceSource,
+  { program, assumed, log }: OpenServiceOptions,
 ): Promise<Execution> {
   // Install the guards against non-determinism before the module is loaded, because the module may keep a
   // reference to `Date.now` or compute a local date.

@@ -17,7 +17,7 @@ import type { ReplicaConfiguration } from "../configuration/replica-configuratio
 import { protocolOfGenesis } from "../genesis/check-genesis.ts";
 import { epochOf, firstStateOf } from "../genesis/epoch.ts";
 import type { Genesis } from "../genesis/genesis.ts";
-import { Frames } from "../host/frames.ts";
+import { FrameCache } from "../host/frames.ts";
 import { executionOptionsOf, openVerifier } from "../host/from-genesis.ts";
 import { MessageLog } from "../host/message-log.ts";
 import { ReplayCheck } from "../host/replay-check.ts";
@@ -33,7 +33,7 @@ import type { StoredTree } from "./tree-frames.ts";
 export type Execution = Pick<ReplicaOptions, "service" | "convert">;
 
 /** The state after all slots that a log has decided. */
-export interface Replayed {
+export interface ReplayedState {
   /** The last slot that the state includes, counted from the genesis. */
   readonly slot: number;
   readonly tree: StoredTree;
@@ -47,10 +47,10 @@ export async function replayLog(
   configuration: ReplicaConfiguration,
   { store, dir }: StoreCopy,
   { service, convert }: Execution,
-): Promise<Replayed> {
+): Promise<ReplayedState> {
   const { genesis, id } = configuration;
   const { slotsBefore } = epochOf(genesis);
-  const saved = savedIn(store, configuration);
+  const saved = loadSavedCheckpoint(store, configuration);
   const results = new ResultLog(dir, () => slotsBefore + (saved?.seq ?? 0));
   const checksums = new StateChecksums(service);
   const check = new ReplayCheck({ log: results, checksums, accept: refuseDifference });
@@ -84,7 +84,7 @@ class LoneReplica {
   readonly replica: Replica;
   readonly #treeFrom: number;
   #superior: OrdererSuperior | undefined;
-  #saved: SavedCheckpoint | undefined;
+  #savedCheckpoint: SavedCheckpoint | undefined;
 
   constructor(
     genesis: Genesis,
@@ -100,7 +100,7 @@ class LoneReplica {
       return ordering.create(context);
     };
     const push = (effect: Effect): void => {
-      if (effect.type === "save-checkpoint") this.#saved = effect.checkpoint;
+      if (effect.type === "save-checkpoint") this.#savedCheckpoint = effect.checkpoint;
     };
     this.replica = new Replica({
       ...{ ...execution, ...options, replies, ordering: { ...ordering, create }, outbox: { push, nodes } },
@@ -116,8 +116,8 @@ class LoneReplica {
   seal(): number {
     const seq = Math.max(this.#treeFrom, this.replica.status().executed) + UNREACHED_SLOTS;
     present(this.#superior, "an ordering").checkpoint(seq, new Uint8Array(0));
-    while (this.#saved?.seq !== seq) this.replica.expire(ROOT, TAKING_TIMER);
-    const [, record] = this.#saved.pages;
+    while (this.#savedCheckpoint?.seq !== seq) this.replica.expire(ROOT, TAKING_TIMER);
+    const [, record] = this.#savedCheckpoint.pages;
     return rootIn(present(record, "the page that names the root").bytes);
   }
 }
@@ -128,7 +128,10 @@ class LoneReplica {
  */
 const UNREACHED_SLOTS = 2 ** 40;
 
-function savedIn(store: Store, { genesis, directory }: ReplicaConfiguration): RestoredCheckpoint | null {
+function loadSavedCheckpoint(
+  store: Store,
+  { genesis, directory }: ReplicaConfiguration,
+): RestoredCheckpoint | null {
   const checkpoint = store.loadCheckpoint();
   const pageAt = (_: unknown, index: number): Uint8Array => checkpoint?.page(index) ?? new Uint8Array(0);
   const pages = Array.from({ length: checkpoint?.pageCount ?? 0 }, pageAt);
@@ -145,7 +148,7 @@ async function recover(replica: Replica, genesis: Genesis, store: Store): Promis
   const signatures = new SignatureVerifier(openEd25519());
   try {
     const { verifier } = await openVerifier(genesis, backend, signatures);
-    for (const record of new MessageLog(store, new Frames(), false).records()) {
+    for (const record of new MessageLog(store, new FrameCache(), false).records()) {
       const checks = replica.checks(record.instance, record.message) ?? [];
       applyVerdicts(checks, await verifier.verifyClients(checks));
       replica.recover(record);

@@ -93,7 +93,7 @@ export async function termsAfter(
   chosen: ClusterTerms,
   log: RestoreOptions["log"],
 ): Promise<ClusterTerms> {
-  return { ...carriedOver(chosen, old), service: await serviceFor(chosen, old, log) };
+  return { ...withInheritedTerms(chosen, old), service: await serviceFor(chosen, old, log) };
 }
 
 /** The service of the new cluster. Throws `ConfigurationError` unless the plan's program can run it. */
@@ -115,7 +115,7 @@ async function serviceFor(
   return (await openService(old, { program, log })).service.id;
 }
 
-function carriedOver(plan: ClusterTerms, old: Genesis): ClusterTerms {
+function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
   const access = plan.access ?? accessOf(old);
   return {
     ...{ ...plan, access, founding: old.founding },

@@ -43,7 +43,7 @@ export async function withStoreCopy<T>(
         path === dataDirectory || !UNNEEDED_FILES.test(basename(path));
       const how = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
       withCopyAdvice(parent, () => cpSync(dataDirectory, dir, how));
-      return keeperOf(configuration, log);
+      return openReadOnlyKeeper(configuration, log);
     });
     const options = {
       ...{ dir, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS },
@@ -95,19 +95,22 @@ async function whileStopped<T>(dataDirectory: string, work: () => Promise<T>): P
  * Reads the records that the signer keeps, and wraps them as a read-only keeper for the store's copy. After a
  * crash the newest records of the log are only in the signer's journal.
  */
-async function keeperOf(
+async function openReadOnlyKeeper(
   configuration: ReplicaConfiguration,
   log: (line: string) => void,
 ): Promise<RecordKeeper | undefined> {
   const warn = (why: string): undefined =>
     void log(`${why}: if the replica has crashed, the export may lack its last second`);
-  const kept = await (configuration.externalSigner ? externalRecords : childRecords)(configuration, warn);
+  const kept = await (configuration.externalSigner ? recordsOfExternalSigner : recordsOfChildSigner)(
+    configuration,
+    warn,
+  );
   return kept && { recall: async () => kept, keep: async () => undefined };
 }
 
 type Records = readonly KeptRecord[] | undefined;
 
-async function externalRecords(
+async function recordsOfExternalSigner(
   configuration: ReplicaConfiguration,
   warn: (why: string) => undefined,
 ): Promise<Records> {
@@ -121,7 +124,10 @@ async function externalRecords(
   }
 }
 
-function childRecords({ signerDirectory }: ReplicaConfiguration, warn: (why: string) => undefined): Records {
+function recordsOfChildSigner(
+  { signerDirectory }: ReplicaConfiguration,
+  warn: (why: string) => undefined,
+): Records {
   const path = join(signerDirectory, "journal");
   try {
     const journal = readFileSync(path);

@@ -83,14 +83,14 @@ export class TreeCheck {
     for (let parent = this.#openBranches.at(-1); parent !== undefined; parent = this.#openBranches.at(-1)) {
       if (parent.ids.push(id) < parent.children.length) return;
       this.#openBranches.pop();
-      id = this.#sink?.(recordOf(parent)) ?? 0;
+      id = this.#sink?.(encodeBranchRecord(parent)) ?? 0;
     }
     this.#isDone = true;
   }
 }
 
 /** Encodes a branch as the store holds it: the hashed bytes, followed by the node numbers of its children. */
-function recordOf({ encoded, ids }: OpenBranch): Uint8Array {
+function encodeBranchRecord({ encoded, ids }: OpenBranch): Uint8Array {
   const out = new Writer(encoded.length + 6 * ids.length).raw(encoded);
   for (const id of ids) out.u48(id);
   return out.finish();

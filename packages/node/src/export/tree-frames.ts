@@ -18,7 +18,7 @@ export interface StoredTree {
 
 /** The digest of a stored tree. Throws `DamagedStateError`. */
 export function digestOfTree({ nodes, root }: StoredTree): Digest {
-  return digestOf(encodedIn(read(nodes, root)));
+  return digestOf(encodedIn(readNode(nodes, root)));
 }
 
 /**
@@ -39,7 +39,7 @@ export function* exportChunks(header: ExportHeader, tree: StoredTree): Generator
 
 function nextFrame(waiting: Node[], { nodes }: StoredTree): Uint8Array {
   const node = waiting.pop() as Node;
-  const record = read(nodes, node.id);
+  const record = readNode(nodes, node.id);
   if (!(node instanceof Branch)) return record;
   const { encoded, cells } = decodeRecord(record, node.depth);
   const children = distinct(cells);
@@ -48,7 +48,7 @@ function nextFrame(waiting: Node[], { nodes }: StoredTree): Uint8Array {
   return encoded;
 }
 
-function read(nodes: StoredTree["nodes"], id: number): Uint8Array {
+function readNode(nodes: StoredTree["nodes"], id: number): Uint8Array {
   const record = nodes.read(id);
   if (record === undefined) throw new DamagedStateError(`node ${id} of the state is missing on the disk`);
   return record;

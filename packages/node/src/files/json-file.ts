@@ -24,11 +24,11 @@ export function checkShape<T>(where: string, value: unknown, schema: z.ZodType<T
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
   const known = knownKeys(schema);
-  const problems = parsed.error.issues.slice(0, PROBLEMS_MAX).map((issue) => describe(issue, known));
+  const problems = parsed.error.issues.slice(0, PROBLEMS_MAX).map((issue) => describeIssue(issue, known));
   throw new ConfigurationError(`${where}: ${problems.join("; ")}: ${remedy}`);
 }
 
-function describe(issue: z.core.$ZodIssue, known: readonly string[]): string {
+function describeIssue(issue: z.core.$ZodIssue, known: readonly string[]): string {
   const place = issue.path.reduce<string>(
     (text, step) => (typeof step === "number" ? `${text}[${step}]` : `${text}${text && "."}${String(step)}`),
     "",

@@ -11,7 +11,7 @@ export function nearest(word: string, known: readonly string[]): string | undefi
   let best: string | undefined;
   let fewest = Math.min(EDITS_MAX, Math.ceil(word.length / 2)) + 1;
   for (const candidate of known) {
-    const edits = distance(word.toLowerCase(), candidate.toLowerCase());
+    const edits = editDistance(word.toLowerCase(), candidate.toLowerCase());
     if (edits >= fewest) continue;
     fewest = edits;
     best = candidate;
@@ -20,7 +20,7 @@ export function nearest(word: string, known: readonly string[]): string | undefi
 }
 
 /** The Levenshtein distance: the fewest insertions, deletions and replacements that turn `from` into `to`. */
-function distance(from: string, to: string): number {
+function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, column) => column);
   for (let i = 1; i <= from.length; i += 1) {
     const next = [i];

@@ -21,7 +21,7 @@ import { type ExportChoice, openFirstState } from "./first-state.ts";
 import { readFounder } from "./founding-cards.ts";
 import { type Expectations, numberOfFounder, reviewGenesis } from "./review.ts";
 
-const DRAFT = "accept";
+const DRAFT_NAME = "accept";
 
 /** A founder's folder, and the genesis that the founder wants to accept. */
 export interface AcceptPlan extends Expectations {
@@ -64,16 +64,17 @@ export async function acceptGenesis(plan: AcceptPlan): Promise<Accepted> {
   await reviewGenesis(genesis, plan);
   const id = numberOfFounder(genesis, readFounder(directory));
   const opened = plan.from && (await openFirstState(genesis, plan.from));
-  if (isNew) await decide(directory, { ...plan, id, opened });
+  if (isNew) await commitToGenesis(directory, { ...plan, id, opened });
   // Check again: another process may have committed the folder to another genesis meanwhile.
   if (!isCommittedTo(directory, genesis))
     throw new ConfigurationError(`${directory} has changed: run destiny accept again`);
-  withAdvice(directory, () => complete(directory));
+  withAdvice(directory, () => moveAcceptedFiles(directory));
   if (plan.program !== undefined)
     writeServiceMemory(directory, { service: genesis.service ?? null, program: resolve(plan.program) });
   return { id, isNew, from: opened?.from };
 }
 
+/** A plan with the founder's replica number and, if the cluster begins with an export, that export. */
 interface Decision extends AcceptPlan {
   readonly id: number;
   readonly opened: OpenedExport | undefined;
@@ -99,7 +100,7 @@ function isCommittedTo(directory: string, genesis: Genesis): boolean {
   );
 }
 
-async function decide(directory: string, decision: Decision): Promise<void> {
+async function commitToGenesis(directory: string, decision: Decision): Promise<void> {
   const { genesis, id, opened } = decision;
   const settings = readSettings(join(directory, FILES.settings));
   const hasChildSigner = genesis.replicas[id]?.signer.external !== true;
@@ -116,7 +117,7 @@ async function decide(directory: string, decision: Decision): Promise<void> {
     throw new ConfigurationError(
       `${join(directory, FILES.key)} does not belong to the card beside it: make a new folder`,
     );
-  const draft = makeDraft(directory, DRAFT);
+  const draft = makeDraft(directory, DRAFT_NAME);
   try {
     if (opened !== undefined)
       await writeFirstStore(
@@ -172,10 +173,10 @@ function renameOnce(draft: string, accepted: string): void {
  * Moves the files from `accepted/` into the replica's folder. First deletes every other copy of the signer's
  * keys, so that no second signer with the same keys and its own counters can ever start.
  */
-function complete(directory: string): void {
+function moveAcceptedFiles(directory: string): void {
   const accepted = join(directory, FILES.accepted);
   syncDirectory(directory);
-  const drafts = readdirSync(directory).filter((name) => name.startsWith(`.${DRAFT}-`));
+  const drafts = readdirSync(directory).filter((name) => name.startsWith(`.${DRAFT_NAME}-`));
   for (const name of [FILES.unboundSigner, ...drafts])
     rmSync(join(directory, name), { recursive: true, force: true });
   if (existsSync(accepted) && !existsSync(join(directory, FILES.genesis))) {

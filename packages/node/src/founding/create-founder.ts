@@ -26,7 +26,7 @@ export interface FounderPlan extends MachinePlace {
 export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
   const { signer, administrator, certificates: kind = signer?.scheme ?? "list" } = plan;
   const protocol = protocolOf(plan.protocol ?? "destiny");
-  if (administrator !== undefined && !isKey(administrator))
+  if (administrator !== undefined && !isValidPublicKey(administrator))
     throw new ConfigurationError(
       "the administrator's id is no public key: destiny key show FILE prints the id",
     );
@@ -47,6 +47,6 @@ export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
   return { card, cardPath: join(directory, CARD_FILE) };
 }
 
-function isKey(text: string): boolean {
+function isValidPublicKey(text: string): boolean {
   return /^[0-9a-f]{64}$/.test(text) && isSoundPoint(Buffer.from(text, "hex"));
 }

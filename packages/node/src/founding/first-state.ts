@@ -50,11 +50,11 @@ function changedTerms(old: Genesis, genesis: Genesis): string[] {
   const kept = Object.entries(parametersFor(old, isRaised));
   return [
     ...(old.service === undefined || isSameService(old.service, service) ? [] : ["service"]),
-    ...(isDeepStrictEqual(plain(old.founding), plain(genesis.founding)) ? [] : ["founding data"]),
+    ...(isDeepStrictEqual(toPlainJson(old.founding), toPlainJson(genesis.founding)) ? [] : ["founding data"]),
     ...kept.filter(([name, value]) => parameters[name as keyof Parameters] !== value).map(([name]) => name),
   ];
 }
 
-function plain(value: Genesis["founding"]): unknown {
+function toPlainJson(value: Genesis["founding"]): unknown {
   return JSON.parse(JSON.stringify({ value }));
 }

@@ -13,7 +13,7 @@ export interface Answer {
 /** The header of a body that is JSON. */
 export const JSON_TYPE: Answer["headers"] = { "Content-Type": "application/json" };
 /** The header of a body that may be any bytes. */
-export const BYTES: Answer["headers"] = { "Content-Type": "application/octet-stream" };
+export const BYTES_TYPE: Answer["headers"] = { "Content-Type": "application/octet-stream" };
 
 /** A response whose body is a value as JSON. */
 export function json(value: unknown, headers: Answer["headers"] = {}, status = 200): Answer {
@@ -26,12 +26,12 @@ export function jsonText(value: unknown): string {
 }
 
 /** Returns `answer` if the request's method is GET or HEAD. Otherwise throws an {@link HttpError}. */
-export function read(request: IncomingMessage, answer: Answer): Answer {
+export function answerIfRead(request: IncomingMessage, answer: Answer): Answer {
   if (request.method === "GET" || request.method === "HEAD") return answer;
-  throw notAllowed("GET, HEAD");
+  throw methodNotAllowedError("GET, HEAD");
 }
 
 /** The error for a method other than those in `allow`. */
-export function notAllowed(allow: string): HttpError {
+export function methodNotAllowedError(allow: string): HttpError {
   return new HttpError(405, "method", `This path takes ${allow}.`, { Allow: allow });
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { encodeJson, PlainDataError } from "@destiny/core/service/canonical-json";
 import { OperationKind } from "@destiny/core/service/operation";
 import { OutcomeCode } from "@destiny/core/wire/reply";
-import { type Answer, JSON_TYPE, notAllowed } from "./answer.ts";
+import { type Answer, JSON_TYPE, methodNotAllowedError } from "./answer.ts";
 import type { RouteContext } from "./backend.ts";
 import { executeOutcome } from "./execute.ts";
 import { HttpError, httpErrorOfOutcome } from "./http-error.ts";
@@ -17,7 +17,7 @@ export async function callRoute(
   name: string,
   context: RouteContext,
 ): Promise<Answer> {
-  if (request.method !== "POST") throw notAllowed("POST");
+  if (request.method !== "POST") throw methodNotAllowedError("POST");
   const service = context.backend.service();
   const called = service.functions.find((each) => each.name === name);
   if (called === undefined) throw new HttpError(404, "no-such-call", describeCalls(service));

@@ -59,13 +59,13 @@ export interface OpenRelay {
 export class ClientRelays {
   readonly #cluster: ClusterDescription;
   readonly #relays = new Map<string, Relay>();
-  readonly #pool: LinkPoolOptions;
+  readonly #poolOptions: LinkPoolOptions;
 
   constructor(
     cluster: ClusterDescription,
     { epochs = new EpochFollower(cluster), locate }: LinkPoolOptions = {},
   ) {
-    this.#pool = { epochs, locate };
+    this.#poolOptions = { epochs, locate };
     this.#cluster = cluster;
   }
 
@@ -85,7 +85,7 @@ export class ClientRelays {
       // Check the limit again: other relays may have started while this response waited for its socket.
       if (this.#relays.size >= RELAYS_MAX) return void response.end();
       const relay: Relay = {
-        pool: new LinkPool(this.#cluster, this.#pool),
+        pool: new LinkPool(this.#cluster, this.#poolOptions),
         user: { client, hello },
         links: new Map(),
         response,
@@ -124,7 +124,7 @@ export class ClientRelays {
     if (relay === undefined) throw new HttpError(404, "no-such-relay", "The relay has ended: open another.");
     if (body.length === 0 || relay.unacknowledged !== null) relay.unacknowledged = 0;
     const parser = new FrameParser(REPLY_BYTES_MAX + RELAYED_OVERHEAD_BYTES, (frame) =>
-      this.#pass(frame, relay),
+      this.#forwardFrame(frame, relay),
     );
     try {
       if (parser.push(body)) return;
@@ -153,7 +153,7 @@ export class ClientRelays {
     return message.client;
   }
 
-  #pass(frame: Uint8Array, relay: Relay): void {
+  #forwardFrame(frame: Uint8Array, relay: Relay): void {
     const { replica, message } = decodeRelayed(frame);
     const link = relay.links.get(replica) ?? this.#dial(replica, relay);
     if (message.length > 0) link?.send(message);

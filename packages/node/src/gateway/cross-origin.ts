@@ -14,15 +14,15 @@ const PREFLIGHT_MAX_AGE = "600";
  * origin, or `*` for all. Browsers enforce the policy through preflight requests and response headers.
  */
 export class CrossOrigin {
-  readonly #allowed: ReadonlySet<string>;
+  readonly #allowedOrigins: ReadonlySet<string>;
 
   constructor(allowed: readonly string[]) {
-    this.#allowed = new Set(allowed);
+    this.#allowedOrigins = new Set(allowed);
   }
 
   /** The CORS headers for a response. `vary` is the response's own `Vary` header, which gains `Origin`. */
   headers({ headers: { origin } }: IncomingMessage, vary?: string): Record<string, string> {
-    if (this.#allowed.size === 0) return {};
+    if (this.#allowedOrigins.size === 0) return {};
     const depends = { Vary: vary === undefined ? "Origin" : `${vary}, Origin` };
     if (origin === undefined || !this.#allows(origin)) return depends;
     return {
@@ -55,7 +55,7 @@ export class CrossOrigin {
     const site = headers["sec-fetch-site"];
     if (!hasBrowserHeaders(headers) || site === "same-origin" || site === "none") return;
     const origin = headers.origin ?? originOf(headers.referer);
-    if (this.#allows(origin) || (site === undefined && isOwn(origin, headers.host))) return;
+    if (this.#allows(origin) || (site === undefined && isOwnOrigin(origin, headers.host))) return;
     const pages =
       origin === HIDDEN_ORIGIN ? "Pages that hide their origin" : `Pages of ${origin.slice(0, 256)}`;
     throw new HttpError(
@@ -66,12 +66,12 @@ export class CrossOrigin {
   }
 
   #allows(origin: string): boolean {
-    return this.#allowed.has(ANY_ORIGIN) || this.#allowed.has(origin);
+    return this.#allowedOrigins.has(ANY_ORIGIN) || this.#allowedOrigins.has(origin);
   }
 }
 
 /** Whether the page came from this gateway. */
-function isOwn(origin: string, host: string | undefined): boolean {
+function isOwnOrigin(origin: string, host: string | undefined): boolean {
   return URL.canParse(origin) && new URL(origin).host === host;
 }
 

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from "node:http";
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import { writeEpochPage } from "@destiny/client/epochs/epoch-page";
-import { type Answer, JSON_TYPE, read } from "./answer.ts";
+import { type Answer, answerIfRead, JSON_TYPE } from "./answer.ts";
 import { HttpError } from "./http-error.ts";
 
-export const EPOCHS = "/epochs";
+export const EPOCHS_PATH = "/epochs";
 
 /**
  * `GET /epochs?after=N`: one page of the handovers that follow epoch N, with the cluster's identity and the
@@ -14,7 +14,7 @@ export function epochsRoute(request: IncomingMessage, source: EpochSource): Answ
   const query = /^[^?]*(?:\?(?:after=(\d{1,10}))?)?$/.exec(request.url ?? "");
   if (query === null)
     throw new HttpError(400, "bad-query", "The only parameter is after, the number of an epoch.");
-  return read(request, {
+  return answerIfRead(request, {
     status: 200,
     headers: JSON_TYPE,
     body: writeEpochPage(source, Number(query[1] ?? 0)),

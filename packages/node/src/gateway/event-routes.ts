@@ -3,7 +3,7 @@ import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import { type Answer, notAllowed } from "./answer.ts";
+import { type Answer, methodNotAllowedError } from "./answer.ts";
 import type { RouteContext } from "./backend.ts";
 import { lastEventIdOf } from "./event-streams.ts";
 import { requireApplications } from "./execute.ts";
@@ -13,11 +13,11 @@ import { queryOf } from "./target.ts";
  * `GET /events`: the service's events as server-sent events, from the oldest, after a cursor, or from now on.
  */
 export async function eventsRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
-  if (request.method !== "GET") throw notAllowed("GET");
+  if (request.method !== "GET") throw methodNotAllowedError("GET");
   requireApplications(context, "Events");
   const { events, streams } = context.backend;
   const query = queryOf(request, ["after"]);
-  const after = await startOf(lastEventIdOf(request) ?? query.after, context);
+  const after = await startingEventNumber(lastEventIdOf(request) ?? query.after, context);
   const present = ({ type, data, number }: NumberedEvent) => ({
     type,
     ...dataPart(data),
@@ -29,7 +29,10 @@ export async function eventsRoute(request: IncomingMessage, context: RouteContex
   });
 }
 
-async function startOf(after: string | undefined, context: RouteContext): Promise<number | undefined> {
+async function startingEventNumber(
+  after: string | undefined,
+  context: RouteContext,
+): Promise<number | undefined> {
   const { events } = context.backend;
   if (after === undefined) return undefined;
   return after === "now" ? events.newest(context.deadlineMillis) : numberOfCursor(events, after);

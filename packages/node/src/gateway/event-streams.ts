@@ -18,7 +18,7 @@ const STALL_MILLIS = 60_000;
  */
 const OPENING_MILLIS = 250;
 // `X-Accel-Buffering` stops nginx from buffering the stream.
-const HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
+const STREAM_HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
 
 /** An event of a stream. The whole object is sent as JSON, and its cursor is also sent as the event's id. */
 export interface StreamedEvent {
@@ -67,7 +67,7 @@ export function lastEventIdOf({ headers }: IncomingMessage): string | undefined 
  */
 export class EventStreams {
   readonly #options: Required<StreamOptions>;
-  #count = 0;
+  #reservationCount = 0;
 
   constructor(options: StreamOptions) {
     const usual = { streamsMax: STREAMS_MAX, heartbeatMillis: HEARTBEAT_MILLIS, stallMillis: STALL_MILLIS };
@@ -94,7 +94,7 @@ export class EventStreams {
       response.write(`retry: 1000\n${feed.after === undefined ? "" : `id: ${feed.after}\n`}\n`);
       void this.#send(opened, response);
     };
-    return { status: 200, headers: HEADERS, body: "", stream };
+    return { status: 200, headers: STREAM_HEADERS, body: "", stream };
   }
 
   /**
@@ -104,18 +104,18 @@ export class EventStreams {
   reserve({ socket }: IncomingMessage): Reservation {
     const { streamsMax } = this.#options;
     if (socket.destroyed) throw new HttpError(400, "aborted", "The request broke off.");
-    if (this.#count >= streamsMax) {
+    if (this.#reservationCount >= streamsMax) {
       const message = `The gateway has reached its limit of ${streamsMax} streams of events and waits for locks.`;
       throw new HttpError(503, "busy", message, { "Retry-After": "1" });
     }
     const controller = new AbortController();
     const end = (): void => {
       if (controller.signal.aborted) return;
-      this.#count -= 1;
+      this.#reservationCount -= 1;
       socket.off("close", end);
       controller.abort();
     };
-    this.#count += 1;
+    this.#reservationCount += 1;
     // Also free the reservation when the connection closes: a pipelined response that never gets the socket
     // emits no `close`.
     socket.once("close", end);
@@ -129,10 +129,10 @@ export class EventStreams {
     try {
       for (let next = await first; next.done !== true && !signal.aborted; next = await events.next()) {
         const isTaken = write(`id: ${next.value.cursor}\ndata: ${JSON.stringify(next.value)}\n\n`);
-        if (!isTaken) await this.#drained(response, signal);
+        if (!isTaken) await this.#awaitDrain(response, signal);
       }
     } catch (error) {
-      if (!signal.aborted) write(`event: failure\ndata: ${JSON.stringify(this.#describe(error))}\n\n`);
+      if (!signal.aborted) write(`event: failure\ndata: ${JSON.stringify(this.#describeError(error))}\n\n`);
     } finally {
       clearInterval(heartbeats);
       end();
@@ -140,7 +140,7 @@ export class EventStreams {
     }
   }
 
-  async #drained(response: ServerResponse, signal: AbortSignal): Promise<void> {
+  async #awaitDrain(response: ServerResponse, signal: AbortSignal): Promise<void> {
     const stalled = setTimeout(() => response.destroy(), this.#options.stallMillis);
     try {
       await once(response, "drain", { signal });
@@ -149,7 +149,7 @@ export class EventStreams {
     }
   }
 
-  #describe(error: unknown): object {
+  #describeError(error: unknown): object {
     const known = httpErrorOf(error);
     if (known === undefined) this.#options.unexpected(error);
     const { code, message } = known ?? new HttpError(500, "internal", "The gateway failed.");

@@ -1,17 +1,17 @@
 import type { ServiceFacts } from "./service-facts.ts";
 
-const KEYS = `  PUT    /kv/KEY    sets the value to the body, any bytes up to 262080     201 new, 204 replaced
+const KEY_ROUTES_HELP = `  PUT    /kv/KEY    sets the value to the body, any bytes up to 262080     201 new, 204 replaced
   GET    /kv/KEY    the value, as of all commands answered before          200, or 404 if there is none
   DELETE /kv/KEY    removes it                                             204, or 404 if there was none
   GET    /proof/KEY the value after the last checkpoint, proven            200, or 503 if there is none yet
 `;
-const STATUS = `  GET    /status    how this replica is, as JSON
+const STATUS_ROUTES_HELP = `  GET    /status    how this replica is, as JSON
   GET    /metrics   for Prometheus
   GET    /livez     whether the process runs                               200
   GET    /readyz    whether the replica can serve                          200, or 503 with the reasons
   POST   /relay     for pages that verify answers themselves: import "destiny/browser"
 `;
-const MORE_OF_STORE = `  GET    /kv/KEY?revisions                   the value with its revisions, as JSON
+const FURTHER_STORE_ROUTES_HELP = `  GET    /kv/KEY?revisions                   the value with its revisions, as JSON
   GET    /kv?prefix=&from=&to=&limit=&after= one page of a range; also &keysOnly and &reverse
   DELETE /kv?prefix=&from=&to=               removes a range
   POST   /txn                                {"compare":[...],"success":[...],"failure":[...]}
@@ -23,37 +23,37 @@ const MORE_OF_STORE = `  GET    /kv/KEY?revisions                   the value wi
 /kv/KEY gives an ETag, and obeys If-Match and If-None-Match: 412 if the condition fails.
 
 `;
-const ERRORS = `Answers carry Destiny-Seq, the command's place in the common order. An error is JSON: {"error":{"code":...,"message":...}}.
+const ERRORS_HELP = `Answers carry Destiny-Seq, the command's place in the common order. An error is JSON: {"error":{"code":...,"message":...}}.
 504 with the code "unknown-outcome" means that the command may have executed: look before you repeat it.
 `;
 
 /** The response text of `GET /`. */
 export function helpText(service: ServiceFacts): string {
-  const what = service.kind === "store" ? "a replicated key-value store" : nameOf(service);
+  const what = service.kind === "store" ? "a replicated key-value store" : formatServiceName(service);
   return `Destiny: ${what}. This is one replica's gateway; all replicas give the same answers.
 GET /openapi.json describes the routes for data as OpenAPI 3.1.
 
-${service.kind === "store" ? storeRoutes(service) : serviceRoutes(service)}
+${service.kind === "store" ? storeRoutesHelp(service) : serviceRoutesHelp(service)}
 The gateway verifies every answer, but you trust this one replica to pass it on. Use the client library to verify
 answers yourself. The gateway asks nobody who they are: whoever reaches this port may do all that the gateway may.
 The caller of every command sent here is the gateway's own key, not yours: ${service.caller}
 `;
 }
 
-function nameOf({ name, version }: ServiceFacts): string {
+function formatServiceName({ name, version }: ServiceFacts): string {
   return version === "" ? "a replicated service" : `the replicated service ${name}, version ${version}`;
 }
 
-function storeRoutes({ hasApplications }: ServiceFacts): string {
-  return `${KEYS}${STATUS}
-${hasApplications ? MORE_OF_STORE : ""}KEY is percent-encoded UTF-8 of up to 1024 bytes; it may contain slashes.
-${ERRORS}
+function storeRoutesHelp({ hasApplications }: ServiceFacts): string {
+  return `${KEY_ROUTES_HELP}${STATUS_ROUTES_HELP}
+${hasApplications ? FURTHER_STORE_ROUTES_HELP : ""}KEY is percent-encoded UTF-8 of up to 1024 bytes; it may contain slashes.
+${ERRORS_HELP}
   curl -X PUT --data-binary hello http://ADDRESS/kv/greeting
   curl http://ADDRESS/kv/greeting
 `;
 }
 
-function serviceRoutes({ functions, hasApplications }: ServiceFacts): string {
+function serviceRoutesHelp({ functions, hasApplications }: ServiceFacts): string {
   const paths = functions.map(({ name }) => `/call/${encodeURIComponent(name)}`);
   const width = Math.max(0, ...paths.map(({ length }) => length));
   const calls = functions.map(({ kind }, index) => `  POST   ${paths[index]?.padEnd(width)}  a ${kind}\n`);
@@ -62,6 +62,6 @@ function serviceRoutes({ functions, hasApplications }: ServiceFacts): string {
 service's own error.
 `;
   return `${calls.join("")}  GET    /call      the name, the version and the calls, with their schemas
-${hasApplications ? events : ""}${STATUS}
-${calls.length > 0 ? usage : ""}${ERRORS}${calls.length > 0 ? `\n  curl -d 'JSON' http://ADDRESS${paths[0]}\n` : ""}`;
+${hasApplications ? events : ""}${STATUS_ROUTES_HELP}
+${calls.length > 0 ? usage : ""}${ERRORS_HELP}${calls.length > 0 ? `\n  curl -d 'JSON' http://ADDRESS${paths[0]}\n` : ""}`;
 }

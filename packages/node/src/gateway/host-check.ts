@@ -23,7 +23,7 @@ export interface HostOptions {
  * browser then treats the gateway as that site. Such a request has the foreign name in its `Host` header.
  */
 export class HostCheck {
-  readonly #names: ReadonlySet<string>;
+  readonly #allowedNames: ReadonlySet<string>;
   /**
    * Whether non-browser clients may use any host name. True for a non-loopback listener without `hostNames`,
    * which may be reached under names that it cannot know, such as a load balancer's.
@@ -32,14 +32,16 @@ export class HostCheck {
 
   constructor({ listen, origins, hostNames = [], genesisNames = [] }: HostOptions) {
     const sites = origins.filter((origin) => URL.canParse(origin)).map((origin) => new URL(origin).hostname);
-    this.#names = new Set(["localhost", listen.host, ...sites, ...hostNames, ...genesisNames].map(canonical));
+    this.#allowedNames = new Set(
+      ["localhost", listen.host, ...sites, ...hostNames, ...genesisNames].map(normaliseHostName),
+    );
     this.#servesProgramsByAnyName = !isLoopback(listen.host) && hostNames.length === 0;
   }
 
   /** Throws an {@link HttpError} if the request may come from a page with a rebound name. */
   check({ headers }: IncomingMessage): void {
-    const name = canonical((headers.host ?? "").replace(/:\d{1,5}$/, "").replace(/^\[(.*)\]$/, "$1"));
-    if (isIP(name) !== 0 || this.#names.has(name)) return;
+    const name = normaliseHostName((headers.host ?? "").replace(/:\d{1,5}$/, "").replace(/^\[(.*)\]$/, "$1"));
+    if (isIP(name) !== 0 || this.#allowedNames.has(name)) return;
     if (this.#servesProgramsByAnyName && !mayBeBrowser(headers)) return;
     throw new HttpError(
       421,
@@ -49,6 +51,6 @@ export class HostCheck {
   }
 }
 
-function canonical(name: string): string {
+function normaliseHostName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
 }

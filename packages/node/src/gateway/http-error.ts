@@ -34,7 +34,7 @@ export class HttpError extends Error {
   }
 }
 
-const RETRY = { "Retry-After": "1" };
+const RETRY_HEADERS = { "Retry-After": "1" };
 
 /** Maps the error of a failed request to an HTTP error; undefined if the error is unexpected. */
 export function httpErrorOf(error: unknown): HttpError | undefined {
@@ -46,7 +46,7 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
       504,
       error.sent ? "unknown-outcome" : "not-sent",
       `No verified reply in time. ${fate}`,
-      RETRY,
+      RETRY_HEADERS,
     );
   }
   if (error instanceof OverloadedError)
@@ -54,7 +54,7 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
       503,
       "busy",
       `Too many commands wait, and this one had no effect: ${error.message}.`,
-      RETRY,
+      RETRY_HEADERS,
     );
   if (error instanceof ClosedError)
     return new HttpError(
@@ -63,25 +63,25 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
       "The replica is stopping. The command may have executed, or may yet.",
     );
   if (error instanceof SupersededError) return new HttpError(500, "superseded", error.message);
-  if (error instanceof RefusedError) return ofRefusal(error);
-  return ofReadError(error);
+  if (error instanceof RefusedError) return httpErrorOfRefusal(error);
+  return httpErrorOfRead(error);
 }
 
-function ofReadError(error: unknown): HttpError | undefined {
-  if (error instanceof BadCursorError) return new HttpError(400, "bad-cursor", sentence(error.message));
+function httpErrorOfRead(error: unknown): HttpError | undefined {
+  if (error instanceof BadCursorError) return new HttpError(400, "bad-cursor", toSentence(error.message));
   if (error instanceof CursorTooOldError)
-    return new HttpError(410, "cursor-too-old", sentence(error.message));
+    return new HttpError(410, "cursor-too-old", toSentence(error.message));
   if (!(error instanceof ReadRefusedError)) return undefined;
   return error.code === ReadRefusal.Forbidden
     ? new HttpError(403, "access-denied", "The gateway's key may not read these events.")
-    : new HttpError(501, "unsupported", sentence(error.message));
+    : new HttpError(501, "unsupported", toSentence(error.message));
 }
 
-function sentence(message: string): string {
+function toSentence(message: string): string {
   return `${message.charAt(0).toUpperCase()}${message.slice(1)}.`;
 }
 
-function ofRefusal(error: RefusedError): HttpError {
+function httpErrorOfRefusal(error: RefusedError): HttpError {
   switch (error.code) {
     case RefusalCode.NotAdmitted:
       return new HttpError(403, "not-admitted", "The genesis does not let this gateway submit.");
@@ -89,7 +89,7 @@ function ofRefusal(error: RefusedError): HttpError {
       return new HttpError(413, "too-large", error.message);
     case RefusalCode.Busy:
     case RefusalCode.TooManyClients:
-      return new HttpError(503, "busy", error.message, RETRY);
+      return new HttpError(503, "busy", error.message, RETRY_HEADERS);
     default:
       return new HttpError(502, "refused", error.message);
   }
@@ -98,7 +98,7 @@ function ofRefusal(error: RefusedError): HttpError {
 /** The HTTP error for a command that was executed and failed deterministically at every replica. */
 export function httpErrorOfOutcome({ code, text = "" }: Outcome & { readonly ok: false }): HttpError {
   const refusal = readRefusal(text);
-  if (refusal !== null) return ofStoreRefusal(refusal.code, sentence(refusal.reason));
+  if (refusal !== null) return httpErrorOfStoreRefusal(refusal.code, toSentence(refusal.reason));
   switch (code) {
     case OutcomeCode.Malformed:
       return new HttpError(400, "bad-operation", "The service does not know such an operation.");
@@ -115,7 +115,7 @@ export function httpErrorOfOutcome({ code, text = "" }: Outcome & { readonly ok:
   }
 }
 
-function ofStoreRefusal(code: StoreRefusalCode, message: string): HttpError {
+function httpErrorOfStoreRefusal(code: StoreRefusalCode, message: string): HttpError {
   switch (code) {
     case "ACCESS_DENIED":
       return new HttpError(403, "access-denied", message);

@@ -47,10 +47,10 @@ const HEADERS_TIMEOUT_MILLIS = 10_000;
  * first. A request sent on a connection that the gateway is just closing would fail.
  */
 const IDLE_TIMEOUT_MILLIS = 125_000;
-const CHECK_MILLIS = 1_000;
+const TIMEOUT_CHECK_INTERVAL_MILLIS = 1_000;
 /** How long commands under way may take to finish once the gateway closes. */
 const CLOSING_MILLIS = 2_000;
-const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
+const SUPPORTED_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
 const SECURITY_HEADERS = { "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store" };
 
 /**
@@ -62,7 +62,7 @@ export class HttpGateway {
   readonly #options: GatewayOptions;
   readonly #server: Server;
   readonly #hostCheck: HostCheck;
-  readonly #idle: IdleConnections;
+  readonly #idleConnections: IdleConnections;
   readonly #crossOrigin: CrossOrigin;
   /** The last response of each connection. */
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
@@ -90,12 +90,15 @@ export class HttpGateway {
         headersTimeout: Math.min(HEADERS_TIMEOUT_MILLIS, options.limits.requestTimeoutMillis),
         requestTimeout: options.limits.requestTimeoutMillis,
         keepAliveTimeout: IDLE_TIMEOUT_MILLIS,
-        connectionsCheckingInterval: Math.min(CHECK_MILLIS, options.limits.requestTimeoutMillis),
+        connectionsCheckingInterval: Math.min(
+          TIMEOUT_CHECK_INTERVAL_MILLIS,
+          options.limits.requestTimeoutMillis,
+        ),
       },
       (request, response) => void this.#onRequest(request, response),
     );
     this.#server.maxConnections = options.limits.connectionsMax;
-    this.#idle = new IdleConnections(this.#server, options.limits.connectionsMax);
+    this.#idleConnections = new IdleConnections(this.#server, options.limits.connectionsMax);
     this.#server.on("clientError", (error, socket) => this.#onClientError(error, socket));
     this.#server.on("connect", (_request, socket) => refuseTunnel(socket));
     // Without a listener for "upgrade", an offer to speak HTTP/2 is ignored, and its request answered.
@@ -141,8 +144,8 @@ export class HttpGateway {
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const started = performance.now();
     response.on("error", () => undefined); // The user went away.
-    this.#track(request.socket, response);
-    const answer = await this.#answer(request).catch((error: unknown) => this.#failure(error));
+    this.#trackResponse(request.socket, response);
+    const answer = await this.#answer(request).catch((error: unknown) => this.#errorResponse(error));
     const bare = answer.status === 204 || answer.status === 304 || answer.stream !== undefined;
     response.writeHead(answer.status, {
       ...SECURITY_HEADERS,
@@ -155,14 +158,14 @@ export class HttpGateway {
     else this.#stream(response, answer.stream);
     const { method = "" } = request;
     const seconds = (performance.now() - started) / 1_000;
-    this.#options.answered(METHODS.has(method) ? method : "other", answer.status, seconds);
+    this.#options.answered(SUPPORTED_METHODS.has(method) ? method : "other", answer.status, seconds);
   }
 
-  #track(socket: Duplex, response: ServerResponse): void {
+  #trackResponse(socket: Duplex, response: ServerResponse): void {
     this.#responses.set(socket, response);
-    this.#idle.markBusy(socket);
+    this.#idleConnections.markBusy(socket);
     response.once("finish", () => {
-      if (this.#responses.get(socket) === response) this.#idle.markIdle(socket);
+      if (this.#responses.get(socket) === response) this.#idleConnections.markIdle(socket);
     });
   }
 
@@ -213,7 +216,7 @@ export class HttpGateway {
     else setTimeout(drop, delay).unref();
   }
 
-  #failure(error: unknown): Answer {
+  #errorResponse(error: unknown): Answer {
     const known = httpErrorOf(error);
     if (known === undefined) this.#options.unexpected(error);
     const { status, code, message, headers } = known ?? new HttpError(500, "internal", "The gateway failed.");

@@ -8,16 +8,16 @@ import type { Duplex } from "node:stream";
 export class IdleConnections {
   /** The idle connections, in the order in which they became idle. */
   readonly #idle = new Set<Duplex>();
-  #open = 0;
+  #openCount = 0;
 
   constructor(server: Server, connectionsMax: number) {
     server.on("connection", (socket: Duplex) => {
-      this.#open += 1;
+      this.#openCount += 1;
       socket.once("close", () => {
-        this.#open -= 1;
+        this.#openCount -= 1;
         this.#idle.delete(socket);
       });
-      if (this.#open >= connectionsMax) this.#closeOldest();
+      if (this.#openCount >= connectionsMax) this.#closeOldest();
     });
   }
 

@@ -16,8 +16,8 @@ type Request = Pick<IncomingMessage, "headers">;
 /** Bounds the number of HTTP requests under way and the bytes of their bodies. */
 export class LoadLimit {
   readonly #requestsMax: number;
-  #requests = 0;
-  #bytes = 0;
+  #requestCount = 0;
+  #bodyBytes = 0;
 
   constructor(requestsMax: number) {
     this.#requestsMax = requestsMax;
@@ -26,18 +26,18 @@ export class LoadLimit {
   /** Runs `answer`, or rejects at once with a 503 that names the limit. */
   async run<T>(request: Request, answer: () => Promise<T>): Promise<T> {
     const bytes = countedBytes(request);
-    if (this.#requests >= this.#requestsMax) {
-      throw busy(`${this.#requestsMax} requests under way (limits.httpCommandsMax in replica.json)`);
+    if (this.#requestCount >= this.#requestsMax) {
+      throw busyError(`${this.#requestsMax} requests under way (limits.httpCommandsMax in replica.json)`);
     }
-    if (this.#bytes + bytes > BODY_BYTES_MAX)
-      throw busy(`${BODY_BYTES_MAX} bytes of request bodies under way`);
-    this.#requests += 1;
-    this.#bytes += bytes;
+    if (this.#bodyBytes + bytes > BODY_BYTES_MAX)
+      throw busyError(`${BODY_BYTES_MAX} bytes of request bodies under way`);
+    this.#requestCount += 1;
+    this.#bodyBytes += bytes;
     try {
       return await answer();
     } finally {
-      this.#requests -= 1;
-      this.#bytes -= bytes;
+      this.#requestCount -= 1;
+      this.#bodyBytes -= bytes;
     }
   }
 }
@@ -69,6 +69,6 @@ function countedBytes({ headers }: Request): number {
   return bytes > SMALL_BODY_BYTES ? Math.min(bytes, VALUE_BYTES_MAX) : 0;
 }
 
-function busy(limit: string): HttpError {
+function busyError(limit: string): HttpError {
   return new HttpError(503, "busy", `The gateway has reached its limit of ${limit}.`, { "Retry-After": "1" });
 }

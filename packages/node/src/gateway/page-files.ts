@@ -7,7 +7,7 @@ export interface PageFile {
 }
 
 /** The Content Security Policy: the page may load from and connect to its own origin only. */
-const POLICY: string = [
+const CONTENT_SECURITY_POLICY: string = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
@@ -18,7 +18,7 @@ const POLICY: string = [
   "frame-ancestors 'none'",
 ].join("; ");
 
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   "/page.html": "text/html; charset=utf-8",
   "/page.js": "text/javascript; charset=utf-8",
   "/page.css": "text/css; charset=utf-8",
@@ -27,18 +27,18 @@ const TYPES: Readonly<Record<string, string>> = {
 
 /** The folder where `npm run build` puts the page's files. The path is valid from both src and dist. */
 const FOLDER: URL = new URL("../../dist/page/", import.meta.url);
-const bodies = new Map<string, Uint8Array>();
+const cachedBodies = new Map<string, Uint8Array>();
 
 /** Returns a file of the live page, or null if the path is unknown or not built. Files are cached. */
 export async function pageFile(path: string): Promise<PageFile | null> {
-  const type = TYPES[path];
+  const type = CONTENT_TYPES[path];
   if (type === undefined) return null;
-  const body = bodies.get(path) ?? (await readFile(new URL(path.slice(1), FOLDER)).catch(() => null));
+  const body = cachedBodies.get(path) ?? (await readFile(new URL(path.slice(1), FOLDER)).catch(() => null));
   if (body === null) return null;
-  bodies.set(path, body);
+  cachedBodies.set(path, body);
   const headers = {
     "Content-Type": type,
-    "Content-Security-Policy": POLICY,
+    "Content-Security-Policy": CONTENT_SECURITY_POLICY,
     "Referrer-Policy": "no-referrer",
     Vary: "Accept",
   };

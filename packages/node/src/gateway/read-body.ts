@@ -11,20 +11,20 @@ export function readBody(request: IncomingMessage, bytesMax: number, what = "A v
     throw new HttpError(415, "encoded", "Send the value as it is: no Content-Encoding is understood.");
   }
   // Refuse a declared length above the limit before reading the body.
-  if (Number(request.headers["content-length"] ?? 0) > bytesMax) throw tooLarge(what, bytesMax);
+  if (Number(request.headers["content-length"] ?? 0) > bytesMax) throw tooLargeError(what, bytesMax);
   return new Promise((resolve, reject) => {
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     request.on("data", (chunk: Uint8Array) => {
       bytes += chunk.length;
       if (bytes <= bytesMax) chunks.push(chunk);
-      else reject(tooLarge(what, bytesMax));
+      else reject(tooLargeError(what, bytesMax));
     });
     request.on("end", () => resolve(Uint8Array.from(Buffer.concat(chunks))));
     request.on("error", () => reject(new HttpError(400, "aborted", "The request broke off.")));
   });
 }
 
-function tooLarge(what: string, bytesMax: number): HttpError {
+function tooLargeError(what: string, bytesMax: number): HttpError {
   return new HttpError(413, "too-large", `${what} has at most ${bytesMax} bytes.`);
 }

@@ -16,7 +16,7 @@ type Refusal = readonly [status: string, code: GatewayErrorCode, message: string
 
 const NOT_HTTP: Refusal = ["400 Bad Request", "bad-request", "This is not HTTP/1.1."];
 
-const REFUSALS: Readonly<Record<string, Refusal>> = {
+const REFUSALS_BY_ERROR_CODE: Readonly<Record<string, Refusal>> = {
   HPE_HEADER_OVERFLOW: [
     "431 Request Header Fields Too Large",
     "header-too-large",
@@ -32,7 +32,7 @@ const REFUSALS: Readonly<Record<string, Refusal>> = {
 
 /** Answers bytes that are no HTTP, are too many or come too slowly, and ends the connection. */
 export function refuseBytes(error: NodeJS.ErrnoException, socket: Duplex): void {
-  refuse(socket, REFUSALS[error.code ?? ""] ?? NOT_HTTP);
+  refuse(socket, REFUSALS_BY_ERROR_CODE[error.code ?? ""] ?? NOT_HTTP);
 }
 
 /** Refuses a CONNECT request, because the gateway is not a proxy. */

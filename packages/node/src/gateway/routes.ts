@@ -1,10 +1,10 @@
 import type { IncomingMessage } from "node:http";
 import { encodeProvenEntry } from "@destiny/core/replica/proven-entry";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, BYTES, JSON_TYPE, json, notAllowed, read } from "./answer.ts";
+import { type Answer, answerIfRead, BYTES_TYPE, JSON_TYPE, json, methodNotAllowedError } from "./answer.ts";
 import type { GatewayBackend, RouteContext, StatusBackend } from "./backend.ts";
 import { callRoute } from "./call-routes.ts";
-import { EPOCHS, epochsRoute } from "./epochs-route.ts";
+import { EPOCHS_PATH, epochsRoute } from "./epochs-route.ts";
 import { eventsRoute } from "./event-routes.ts";
 import { helpText } from "./help-text.ts";
 import { HttpError } from "./http-error.ts";
@@ -14,49 +14,49 @@ import { readBody } from "./read-body.ts";
 import { isStorePath, storeRoute } from "./store/store-routes.ts";
 import { keyOf, pathOf, refuseQuery } from "./target.ts";
 
-const TEXT = { "Content-Type": "text/plain; charset=utf-8" };
+const TEXT_TYPE = { "Content-Type": "text/plain; charset=utf-8" };
 const METRICS_TYPE = { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" };
-const CALLS = "/call/";
-const EVENTS = "/events";
-const PROOF = "/proof/";
-const RELAY = "/relay";
+const CALL_PREFIX = "/call/";
+const EVENTS_PATH = "/events";
+const PROOF_PREFIX = "/proof/";
+const RELAY_PATH = "/relay";
 /** Maximum body of one request to a relay, which is as much as a client may have in flight. */
 const RELAYED_BYTES_MAX = 8 * 1_048_576;
 const HELLO_BYTES_MAX = 256;
-const SLOTS = "/batches/";
+const SLOT_PREFIX = "/batches/";
 
-type StatusPath = (backend: StatusBackend) => Answer | Promise<Answer>;
+type StatusHandler = (backend: StatusBackend) => Answer | Promise<Answer>;
 
 /** The read-only status endpoints. */
-const STATUS_PATHS: ReadonlyMap<string, StatusPath> = new Map<string, StatusPath>([
-  ["/livez", () => ({ status: 200, headers: TEXT, body: "ok\n" })],
-  ["/readyz", readiness],
-  ["/status", ownStatus],
-  ["/metrics", metrics],
+const STATUS_HANDLERS: ReadonlyMap<string, StatusHandler> = new Map<string, StatusHandler>([
+  ["/livez", () => ({ status: 200, headers: TEXT_TYPE, body: "ok\n" })],
+  ["/readyz", answerReadiness],
+  ["/status", answerStatus],
+  ["/metrics", answerMetrics],
 ]);
 
 /** Answers a request to the status listener, or rejects with an {@link HttpError}. */
 export async function statusRoute(request: IncomingMessage, backend: StatusBackend): Promise<Answer> {
-  const answer = STATUS_PATHS.get(pathOf(request));
+  const answer = STATUS_HANDLERS.get(pathOf(request));
   refuseQuery(request);
-  if (answer !== undefined) return read(request, await answer(backend));
-  throw new HttpError(404, "no-such-path", `There are ${[...STATUS_PATHS.keys()].join(", ")}.`);
+  if (answer !== undefined) return answerIfRead(request, await answer(backend));
+  throw new HttpError(404, "no-such-path", `There are ${[...STATUS_HANDLERS.keys()].join(", ")}.`);
 }
 
-function readiness(backend: StatusBackend): Answer {
+function answerReadiness(backend: StatusBackend): Answer {
   const reasons = backend.unreadiness();
-  if (reasons.length === 0) return { status: 200, headers: TEXT, body: "ok\n" };
-  return { status: 503, headers: TEXT, body: `${reasons.join("\n")}\n` };
+  if (reasons.length === 0) return { status: 200, headers: TEXT_TYPE, body: "ok\n" };
+  return { status: 503, headers: TEXT_TYPE, body: `${reasons.join("\n")}\n` };
 }
 
-function ownStatus(backend: StatusBackend): Answer {
+function answerStatus(backend: StatusBackend): Answer {
   const status = backend.status();
   if (status === null)
     throw new HttpError(503, "starting", "The replica is starting.", { "Retry-After": "1" });
   return json(status);
 }
 
-async function metrics(backend: StatusBackend): Promise<Answer> {
+async function answerMetrics(backend: StatusBackend): Promise<Answer> {
   return { status: 200, headers: METRICS_TYPE, body: await backend.metrics() };
 }
 
@@ -67,15 +67,16 @@ export async function route(request: IncomingMessage, context: RouteContext): Pr
   const { backend } = context;
   const path = pathOf(request);
   if (isStorePath(path)) return storeRoute(request, path, context);
-  if (path === EVENTS && backend.service().kind !== "store") return eventsRoute(request, context);
-  if (path === EPOCHS && backend.epochs !== undefined) return epochsRoute(request, backend.epochs);
+  if (path === EVENTS_PATH && backend.service().kind !== "store") return eventsRoute(request, context);
+  if (path === EPOCHS_PATH && backend.epochs !== undefined) return epochsRoute(request, backend.epochs);
   refuseQuery(request);
-  if (path.startsWith(CALLS)) return callRoute(request, keyOf(path, CALLS), context);
-  if (path.startsWith(PROOF)) return read(request, provenEntry(keyOf(path, PROOF), backend));
-  if (path === RELAY || path.startsWith(`${RELAY}/`)) return relay(request, path, context);
-  if (path.startsWith(SLOTS)) return read(request, json(backend.slot(slotOf(path))));
-  const answer = STATUS_PATHS.get(path);
-  return read(
+  if (path.startsWith(CALL_PREFIX)) return callRoute(request, keyOf(path, CALL_PREFIX), context);
+  if (path.startsWith(PROOF_PREFIX))
+    return answerIfRead(request, provenEntry(keyOf(path, PROOF_PREFIX), backend));
+  if (path === RELAY_PATH || path.startsWith(`${RELAY_PATH}/`)) return relayRoute(request, path, context);
+  if (path.startsWith(SLOT_PREFIX)) return answerIfRead(request, json(backend.slot(parseSlot(path))));
+  const answer = STATUS_HANDLERS.get(path);
+  return answerIfRead(
     request,
     await (answer === undefined ? descriptionRoute(request, path, backend) : answer(backend)),
   );
@@ -92,8 +93,10 @@ async function descriptionRoute(
 ): Promise<Answer> {
   switch (path) {
     case "/": {
-      const html = prefersPage(request.headers.accept) ? await page("/page.html") : null;
-      return html ?? { status: 200, headers: { ...TEXT, Vary: "Accept" }, body: helpText(backend.service()) };
+      const html = prefersPage(request.headers.accept) ? await livePageRoute("/page.html") : null;
+      return (
+        html ?? { status: 200, headers: { ...TEXT_TYPE, Vary: "Accept" }, body: helpText(backend.service()) }
+      );
     }
     case "/live":
       return { status: 200, headers: JSON_TYPE, body: backend.live() };
@@ -102,7 +105,7 @@ async function descriptionRoute(
     case "/openapi.json":
       return json(openApiDocument(backend.service()));
     default:
-      return (await page(path)) ?? notFound(backend);
+      return (await livePageRoute(path)) ?? throwNotFound(backend);
   }
 }
 
@@ -113,29 +116,33 @@ async function descriptionRoute(
 export function touchesData({ method, url = "" }: IncomingMessage): boolean {
   if (method !== "GET" && method !== "HEAD") return true;
   const [path = ""] = url.split("?", 1);
-  return isStorePath(path) || path === EVENTS || path === EPOCHS || path.startsWith(PROOF);
+  return isStorePath(path) || path === EVENTS_PATH || path === EPOCHS_PATH || path.startsWith(PROOF_PREFIX);
 }
 
 /** `POST /relay` with a client's hello opens a relay; `POST /relay/NAME` sends through it. */
-async function relay(request: IncomingMessage, path: string, { backend }: RouteContext): Promise<Answer> {
-  if (request.method !== "POST") throw notAllowed("POST");
+async function relayRoute(
+  request: IncomingMessage,
+  path: string,
+  { backend }: RouteContext,
+): Promise<Answer> {
+  if (request.method !== "POST") throw methodNotAllowedError("POST");
   const { relays } = backend;
-  if (path !== RELAY) {
-    relays.send(path.slice(RELAY.length + 1), await readBody(request, RELAYED_BYTES_MAX));
+  if (path !== RELAY_PATH) {
+    relays.send(path.slice(RELAY_PATH.length + 1), await readBody(request, RELAYED_BYTES_MAX));
     return { status: 204, headers: {}, body: "" };
   }
   const { name, begin } = relays.open(await readBody(request, HELLO_BYTES_MAX));
   // `X-Accel-Buffering` stops nginx from buffering the stream, which would delay small replies.
-  const headers = { ...BYTES, "Destiny-Relay": name, "X-Accel-Buffering": "no" };
+  const headers = { ...BYTES_TYPE, "Destiny-Relay": name, "X-Accel-Buffering": "no" };
   return { status: 200, headers, body: "", stream: begin };
 }
 
-async function page(path: string): Promise<Answer | null> {
+async function livePageRoute(path: string): Promise<Answer | null> {
   const file = await pageFile(path);
   return file && { status: 200, ...file };
 }
 
-function notFound(backend: GatewayBackend): never {
+function throwNotFound(backend: GatewayBackend): never {
   const own =
     backend.service().kind === "store"
       ? "/kv/KEY, /kv, /txn, /watch, /leases, /locks/NAME"
@@ -147,8 +154,8 @@ function notFound(backend: GatewayBackend): never {
   );
 }
 
-function slotOf(path: string): number {
-  const text = path.slice(SLOTS.length);
+function parseSlot(path: string): number {
+  const text = path.slice(SLOT_PREFIX.length);
   if (!/^[1-9]\d{0,15}$/.test(text))
     throw new HttpError(400, "bad-slot", "Give the number of a slot: 1, 2 and so on.");
   return Number(text);
@@ -162,6 +169,6 @@ function provenEntry(key: string, backend: GatewayBackend): Answer {
       "There is no proven checkpoint here yet: ask after some hundred commands, or another replica.";
     throw new HttpError(503, "no-checkpoint", message);
   }
-  const headers = { ...BYTES, "Destiny-Seq": String(proven.checkpoint.seq) };
+  const headers = { ...BYTES_TYPE, "Destiny-Seq": String(proven.checkpoint.seq) };
   return { status: 200, headers, body: encodeProvenEntry(proven) };
 }

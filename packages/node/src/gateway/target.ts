@@ -27,14 +27,14 @@ export function queryOf<Name extends string>(
   for (const pair of pairs.filter((each) => each !== "")) {
     const [given = "", ...value] = pair.split("=").map(decodeParameter);
     const name = names.find((each) => each === given);
-    if (name === undefined) throw unknownParameter(names);
+    if (name === undefined) throw unknownParameterError(names);
     if (name in query) throw badQuery(`The parameter ${name} is given twice.`);
     query[name] = value.join("=");
   }
   return query;
 }
 
-function unknownParameter(names: readonly string[]): HttpError {
+function unknownParameterError(names: readonly string[]): HttpError {
   const message = `This path takes no other parameter than ${names.join(", ")}. Write a ? in a key as %3F.`;
   return new HttpError(400, "bad-path", message);
 }

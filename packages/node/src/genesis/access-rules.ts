@@ -12,7 +12,7 @@ import { type Genesis, type GenesisAccessRule, parametersOf } from "./genesis.ts
 /** The word that stands for all clients in an access rule. */
 export const ANYONE = "anyone";
 
-const prefix = z
+const prefixShape = z
   .string("must be a prefix of keys in quotes")
   .refine(isWellFormed, "has half of a surrogate pair")
   .refine((text) => Buffer.byteLength(text) <= KEY_BYTES_MAX, `is longer than a key, ${KEY_BYTES_MAX} bytes`);
@@ -21,7 +21,7 @@ const prefix = z
 export function accessShape(client: z.ZodType<string>): z.ZodType<readonly GenesisAccessRule[]> {
   const { rulesMax } = STORE_LIMITS;
   const prefixes = z
-    .array(prefix, 'must be a list of prefixes, such as ["app/"]')
+    .array(prefixShape, 'must be a list of prefixes, such as ["app/"]')
     .max(rulesMax, `can have ${rulesMax} prefixes at most`)
     .default([]);
   const clients = z.array(client, "must be a list of clients").min(1, "must name a client");
@@ -38,7 +38,7 @@ export function accessShape(client: z.ZodType<string>): z.ZodType<readonly Genes
 export function checkAccessRules(genesis: Genesis): void {
   const { access, admission, service = KEY_VALUE } = genesis;
   if (access === undefined) return;
-  if (service.name !== KEY_VALUE.name) throw notTheStore();
+  if (service.name !== KEY_VALUE.name) throw notKeyValueStoreError();
   if (!hasFeature(parametersOf(genesis), "applications"))
     throw new ConfigurationError("access rules need a cluster of feature level 3: make a new cluster");
   const admitted = admission.type === "list" ? new Set(admission.clients) : null;
@@ -61,7 +61,7 @@ export function checkAccessRules(genesis: Genesis): void {
  */
 export function applyAccessRules(service: Service, { access }: Genesis): void {
   if (access === undefined) return;
-  if (!(service instanceof KeyValue)) throw notTheStore();
+  if (!(service instanceof KeyValue)) throw notKeyValueStoreError();
   const keysOf = (clients: readonly string[]) => clients.map((key) => toDigest(Buffer.from(key, "hex")));
   service.restrict(
     access.map(({ clients, ...granted }) => ({
@@ -78,7 +78,7 @@ export function mayReadAll({ access }: Genesis, client: string): boolean {
   return access === undefined || access.some(grantsAll);
 }
 
-function notTheStore(): ConfigurationError {
+function notKeyValueStoreError(): ConfigurationError {
   return new ConfigurationError(
     "access rules hold only for the built-in key-value store: leave out --program, or check context.caller in your service",
   );

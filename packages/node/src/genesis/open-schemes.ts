@@ -72,8 +72,8 @@ export function checkSubsystem(genesis: Genesis, self: ReplicaId, found: Subsyst
     found.replica !== self ? "replica" : "",
     found.bootEpoch !== own ? "boot epoch" : "",
     found.instances < instanceCountOf(genesis) ? "number of instances" : "",
-    isExpected && hex(found.identityKey) !== expected.identityKey ? "identity key" : "",
-    isExpected && hex(found.shareKey) !== shareKeysOf(genesis.schemes.commits)[self] ? "share key" : "",
+    isExpected && toHex(found.identityKey) !== expected.identityKey ? "identity key" : "",
+    isExpected && toHex(found.shareKey) !== shareKeysOf(genesis.schemes.commits)[self] ? "share key" : "",
   ].filter((difference) => difference !== "");
   if (differences.length === 0) return;
   throw new ConfigurationError(
@@ -102,6 +102,6 @@ export async function bindSubsystem(
   checkSubsystem(genesis, self, signer.description);
 }
 
-function hex(bytes: Uint8Array): string {
+function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }

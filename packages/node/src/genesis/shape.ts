@@ -17,8 +17,8 @@ import { GENESIS_FORMAT, type Genesis, type GenesisReplica, type HostPort } from
 
 const COUNTER_MAX = 2 ** 48 - 1;
 const EPOCH_NUMBER_MAX = 2 ** 32 - 1;
-const MEMBER_MAX = 65_535;
-const WINDOW_MAX = 65_536;
+const MEMBER_NUMBER_MAX = 65_535;
+const WINDOW_SLOTS_MAX = 65_536;
 const HOUR_MICROS = 3_600_000_000;
 const CLIENTS_MAX = 10_000_000;
 const PEM_LENGTH_MAX = 8_192;
@@ -36,24 +36,24 @@ export function hexOf(bytes: number): z.ZodType<string> {
     .regex(new RegExp(`^[0-9a-f]{${2 * bytes}}$`), `must be ${bytes} bytes in lower-case hex`);
 }
 
-const hostText: z.ZodType<string> = z
+const hostShape: z.ZodType<string> = z
   .string()
   .regex(/^[A-Za-z0-9_.:-]{1,253}$/, "must be a DNS name or an IP address");
 
 /** An address that others dial. */
-export const hostPort: z.ZodType<HostPort> = z.strictObject({ host: hostText, port: whole(1, 65_535) });
+export const hostPort: z.ZodType<HostPort> = z.strictObject({ host: hostShape, port: whole(1, 65_535) });
 
 /** An address to listen on; port 0 takes any free one. */
-export const listenAddress: z.ZodType<HostPort> = z.strictObject({ host: hostText, port: whole(0, 65_535) });
+export const listenAddress: z.ZodType<HostPort> = z.strictObject({ host: hostShape, port: whole(0, 65_535) });
 
-const parameters: z.ZodType<Parameters> = z.strictObject({
-  disseminationWindow: whole(2, WINDOW_MAX),
-  orderWindow: whole(2, WINDOW_MAX),
-  checkpointPeriod: whole(1, WINDOW_MAX),
+const parametersShape: z.ZodType<Parameters> = z.strictObject({
+  disseminationWindow: whole(2, WINDOW_SLOTS_MAX),
+  orderWindow: whole(2, WINDOW_SLOTS_MAX),
+  checkpointPeriod: whole(1, WINDOW_SLOTS_MAX),
   orderEntriesMax: whole(1, LIMITS.evidenceMax),
   referencesPerInstanceMax: whole(1, LIMITS.evidenceMax),
   assignmentsMax: whole(0, LIMITS.evidenceMax),
-  optimisticMax: whole(0, WINDOW_MAX),
+  optimisticMax: whole(0, WINDOW_SLOTS_MAX),
   ordering: z.enum(["optimistic", "pessimistic"], "must be optimistic or pessimistic"),
   orderBatchDelay: whole(0, HOUR_MICROS),
   batchDelay: whole(0, HOUR_MICROS),
@@ -84,31 +84,38 @@ const parameters: z.ZodType<Parameters> = z.strictObject({
   replies: z.enum(["proven", "plain"], "must be proven or plain").optional(),
 } satisfies Record<keyof Parameters, z.ZodType>);
 
-const member = z.strictObject({ publicKey: hexOf(KEY_BYTES), proof: hexOf(SHARE_BYTES) });
-const threshold = whole(1, REPLICAS_MAX);
+const multisigMemberShape = z.strictObject({ publicKey: hexOf(KEY_BYTES), proof: hexOf(SHARE_BYTES) });
+const thresholdShape = whole(1, REPLICAS_MAX);
 
-const scheme: z.ZodType<SchemeKeys> = z.discriminatedUnion("kind", [
+const schemeShape: z.ZodType<SchemeKeys> = z.discriminatedUnion("kind", [
   z.strictObject({
     kind: z.literal("threshold"),
-    threshold,
+    threshold: thresholdShape,
     groupKey: hexOf(KEY_BYTES),
     shareKeys: z.array(hexOf(KEY_BYTES)).max(REPLICAS_MAX),
   }),
-  z.strictObject({ kind: z.literal("multisig"), threshold, members: z.array(member).max(REPLICAS_MAX) }),
+  z.strictObject({
+    kind: z.literal("multisig"),
+    threshold: thresholdShape,
+    members: z.array(multisigMemberShape).max(REPLICAS_MAX),
+  }),
   z.strictObject({
     kind: z.literal("list"),
-    threshold,
+    threshold: thresholdShape,
     keys: z.array(hexOf(PUBLIC_KEY_BYTES)).max(LIST_SIGNERS_MAX),
   }),
 ]);
 
-const ed25519Key = hexOf(PUBLIC_KEY_BYTES);
+const ed25519KeyShape = hexOf(PUBLIC_KEY_BYTES);
 
-const serviceText = z
+const serviceTextShape = z
   .string()
   .regex(/^[^\p{Cc}\p{Cs}]{1,256}$/u, "must be 1 to 256 characters, none of them a control character");
 /** A service's name and version. */
-export const serviceId: z.ZodType<ServiceId> = z.strictObject({ name: serviceText, version: serviceText });
+export const serviceId: z.ZodType<ServiceId> = z.strictObject({
+  name: serviceTextShape,
+  version: serviceTextShape,
+});
 
 type MachineFields = Omit<GenesisReplica, "id" | "member">;
 
@@ -119,18 +126,18 @@ export const replicaShape: { readonly [Field in keyof MachineFields]: z.ZodType<
   http: hostPort.nullable(),
   status: hostPort.nullable().default(null),
   certificate: z.strictObject({ fingerprint: hexOf(32), pem: z.string().max(PEM_LENGTH_MAX) }),
-  hostKey: ed25519Key,
+  hostKey: ed25519KeyShape,
   signer: z.strictObject({
-    identityKey: ed25519Key,
+    identityKey: ed25519KeyShape,
     bootEpoch: whole(0, COUNTER_MAX),
     external: z.literal(true, "must be true or absent").optional(),
   }),
-  gatewayKey: ed25519Key,
+  gatewayKey: ed25519KeyShape,
 };
 
-const replica = z.strictObject({
+const genesisReplicaShape = z.strictObject({
   id: whole(0, REPLICAS_MAX - 1),
-  member: whole(0, MEMBER_MAX).optional(),
+  member: whole(0, MEMBER_NUMBER_MAX).optional(),
   ...replicaShape,
 });
 
@@ -144,7 +151,7 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
     .optional(),
   administrators: z
     .strictObject({
-      keys: z.array(ed25519Key).max(ADMINISTRATORS_MAX),
+      keys: z.array(ed25519KeyShape).max(ADMINISTRATORS_MAX),
       threshold: whole(1, ADMINISTRATORS_MAX),
     })
     .optional(),
@@ -160,16 +167,16 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
       fastPath: z.literal(true).optional(),
     })
     .optional(),
-  parameters,
+  parameters: parametersShape,
   service: serviceId.optional(),
   founding: z.custom<Json>().optional(),
-  replicas: z.array(replica).max(REPLICAS_MAX, `can be ${REPLICAS_MAX} at most`),
-  schemes: z.strictObject({ commits: scheme, replies: scheme, fast: scheme.optional() }),
+  replicas: z.array(genesisReplicaShape).max(REPLICAS_MAX, `can be ${REPLICAS_MAX} at most`),
+  schemes: z.strictObject({ commits: schemeShape, replies: schemeShape, fast: schemeShape.optional() }),
   admission: z.discriminatedUnion("type", [
     z.strictObject({ type: z.literal("anyone") }),
-    z.strictObject({ type: z.literal("list"), clients: z.array(ed25519Key).max(CLIENTS_MAX) }),
+    z.strictObject({ type: z.literal("list"), clients: z.array(ed25519KeyShape).max(CLIENTS_MAX) }),
   ]),
   access: accessShape(
-    z.union([z.literal(ANYONE), ed25519Key], `must be a public key or "${ANYONE}"`),
+    z.union([z.literal(ANYONE), ed25519KeyShape], `must be a public key or "${ANYONE}"`),
   ).optional(),
 });

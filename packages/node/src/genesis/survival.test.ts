@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Genesis } from "./genesis.ts";
-import { intruderAdviceOf, survivalOf } from "./survival.ts";
+import { describeSurvival, intruderAdviceOf } from "./survival.ts";
 
 /** A genesis with a replica for each letter: `x` has an external signer, and `c` has a child signer. */
 function cluster(
@@ -50,15 +50,17 @@ test.each([
     "any behaviour of up to 2 of its 7 replicas, even with intruders there, as long as all other keys stay secret",
   ],
 ] as const)("%j survives %s", ([protocol, signers], expected) => {
-  expect(survivalOf(cluster(protocol, signers))).toBe(`This cluster survives ${expected}.`);
+  expect(describeSurvival(cluster(protocol, signers))).toBe(`This cluster survives ${expected}.`);
 });
 
 test("replicas are named by their member numbers, in ascending order", () => {
-  expect(survivalOf(cluster("destiny", "cxc", { members: [10, 1, 2] }))).toContain("replicas 2 and 10 run");
+  expect(describeSurvival(cluster("destiny", "cxc", { members: [10, 1, 2] }))).toContain(
+    "replicas 2 and 10 run",
+  );
 });
 
 test("the room for slow replicas does not count as faulty replicas", () => {
-  expect(survivalOf(cluster("dqsbft", "ccccccc", { slow: 1 }))).toContain("of 1 of its 7 replicas");
+  expect(describeSurvival(cluster("dqsbft", "ccccccc", { slow: 1 }))).toContain("of 1 of its 7 replicas");
 });
 
 test("the advice names the size of a dqpbft cluster with the same f, unless the cluster survives intruders", () => {

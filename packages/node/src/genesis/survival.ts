@@ -6,12 +6,12 @@ import type { Genesis } from "./genesis.ts";
  * One sentence on what the cluster of this genesis survives. A genesis does not show who has seen the keys,
  * or how well an external signer is protected, so the sentence names both as conditions.
  */
-export function survivalOf(genesis: Genesis): string {
+export function describeSurvival(genesis: Genesis): string {
   const { kind, n, f } = faultsOfGenesis(genesis);
   const some = `${f === 1 ? "1" : `up to ${f}`} of its ${n} replicas`;
   const exposed = exposedMembersOf(genesis);
   if (exposed.length > 0)
-    return `This cluster survives crashes and faults of ${some}, but no intruder, because ${sharedUsers(exposed, n)}.`;
+    return `This cluster survives crashes and faults of ${some}, but no intruder, because ${describeSharedUsers(exposed, n)}.`;
   const intruders = f === 1 ? "an intruder" : "intruders";
   if (kind === "hybrid")
     return `This cluster survives crashes, faults and ${intruders} on ${some}, as long as no signer is compromised and all other keys stay secret.`;
@@ -36,7 +36,7 @@ function exposedMembersOf(genesis: Genesis): number[] {
   return exposed.map(memberOf).sort((a, b) => a - b);
 }
 
-function sharedUsers(members: readonly number[], n: number): string {
+function describeSharedUsers(members: readonly number[], n: number): string {
   if (members.length === n) return "each signer runs under its replica's user";
   if (members.length === 1) return `the signer of replica ${members[0]} runs under that replica's user`;
   return `the signers of replicas ${members.slice(0, -1).join(", ")} and ${members.at(-1)} run under their replicas' users`;

@@ -57,7 +57,7 @@ export async function auditPages(
     for (const page of new PageReader(dir, after + 1).pages()) {
       broken ??= await epochs.read(dir); // A running follower adds handovers.
       await checkCertificate(page, options);
-      await execute(page, options);
+      await executePage(page, options);
       holdsThrough = Math.max(0, page.to.slot - 1);
       certificates += 1;
       onProgress?.(progress());
@@ -71,7 +71,7 @@ export async function auditPages(
     if (finding.kind === "result" || finding.kind === "handover")
       holdsThrough = (finding.slot ?? holdsThrough + 1) - 1;
     if (finding.kind === "state") holdsThrough = replay.checkpoints.last;
-    return { ...progress(), finding: causeOf(finding, broken) };
+    return { ...progress(), finding: chooseFinding(finding, broken) };
   }
 }
 
@@ -79,7 +79,7 @@ export async function auditPages(
  * Chooses the finding to report. An invalid handover (`broken`) makes the next epoch's pages look
  * uncertified, or its own file look missing, so it is reported in place of such a finding.
  */
-function causeOf(finding: Finding, broken: Finding | null): Finding {
+function chooseFinding(finding: Finding, broken: Finding | null): Finding {
   const mayFollow = finding.kind === "uncertified" || finding.file === broken?.file;
   return mayFollow ? (broken ?? finding) : finding;
 }
@@ -92,14 +92,17 @@ async function checkCertificate(page: ReadPage, { epochs, keys }: AuditPagesOpti
   throw new FindingError({ kind: "uncertified", message, ...page.place, slot: page.from.slot });
 }
 
-async function execute(page: ReadPage, { epochs, keys, replay, after }: AuditPagesOptions): Promise<void> {
+async function executePage(
+  page: ReadPage,
+  { epochs, keys, replay, after }: AuditPagesOptions,
+): Promise<void> {
   const records = page.records
-    .map((stored) => ({ stored, record: recordIn(stored) }))
+    .map((stored) => ({ stored, record: decodeStoredRecord(stored) }))
     .filter(({ record }) => record.seq > after);
   const checks = new Map<number, Check[]>();
   for (const { record } of records) {
     const epoch = epochs.epochOf(record.seq);
-    checks.set(epoch, addChecks(record, checks.get(epoch) ?? []));
+    checks.set(epoch, addSignatureChecks(record, checks.get(epoch) ?? []));
   }
   for (const [epoch, ofEpoch] of checks) applyVerdicts(ofEpoch, await keys.verify(epoch, ofEpoch));
   for (const { stored, record } of records) {
@@ -112,7 +115,7 @@ async function execute(page: ReadPage, { epochs, keys, replay, after }: AuditPag
   if (difference !== null) throw new FindingError(difference);
 }
 
-function addChecks(record: HistoryRecord, checks: Check[]): Check[] {
+function addSignatureChecks(record: HistoryRecord, checks: Check[]): Check[] {
   if (record.type === "assignment") checks.push(assignCheck(record.request));
   if (record.type !== "entry") return checks;
   for (const request of requestsOf(record.value, digestOf)) addRequestChecks(request, checks);
@@ -120,7 +123,7 @@ function addChecks(record: HistoryRecord, checks: Check[]): Check[] {
 }
 
 /** Decodes a record. Throws {@link FindingError}. */
-export function recordIn({ body, ...place }: StoredRecord): HistoryRecord {
+export function decodeStoredRecord({ body, ...place }: StoredRecord): HistoryRecord {
   const record = unlessMalformed(() => decodeRecord(body));
   if (record !== null) return record;
   const message =

@@ -87,10 +87,10 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   // `auditPages` reports the handover. An audit from an export stops here.
   const finding = await epochs.read(dir);
   if (finding !== null && options.from !== undefined) return { ...EMPTY_REPORT, cluster, finding };
-  return { cluster, ...(await execute(epochs, beginning, options)) };
+  return { cluster, ...(await executeHistory(epochs, beginning, options)) };
 }
 
-async function execute(
+async function executeHistory(
   epochs: HistoryEpochs,
   { isPartitioned }: GenesisRecord,
   options: AuditOptions,

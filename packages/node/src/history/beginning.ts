@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { recordIn } from "./audit-pages.ts";
+import { decodeStoredRecord } from "./audit-pages.ts";
 import { FindingError } from "./finding.ts";
 import { fileName } from "./page-files.ts";
 import { PageReader } from "./page-reader.ts";
@@ -16,7 +16,7 @@ export function readBeginning(dir: string, cluster: Digest | undefined): Genesis
     const [stored] = records;
     if (stored === undefined) continue;
     const { body: _, ...place } = stored;
-    const record = recordIn(stored);
+    const record = decodeStoredRecord(stored);
     if (record.type !== "genesis") break;
     const identity = digestOf(record.identity);
     if (cluster === undefined || identity === cluster) return record;

@@ -7,7 +7,7 @@ import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { preambleOf } from "../genesis/genesis.ts";
-import { openVerifier, type Verifying } from "../host/from-genesis.ts";
+import { type KeysAndVerifier, openVerifier } from "../host/from-genesis.ts";
 import type { HistoryEpochs } from "./history-epochs.ts";
 import type { Page } from "./page-files.ts";
 import { encodeSpan } from "./questions.ts";
@@ -17,7 +17,7 @@ export class EpochKeys {
   readonly #epochs: HistoryEpochs;
   readonly #backend: BlsBackend;
   readonly #signatures = new SignatureVerifier();
-  readonly #opened = new Map<number, Verifying>();
+  readonly #verifiersByEpoch = new Map<number, KeysAndVerifier>();
 
   /** `log` gets a warning if verification will be slow. */
   constructor(epochs: HistoryEpochs, log: (line: string) => void = () => undefined) {
@@ -45,11 +45,11 @@ export class EpochKeys {
     await Promise.all([this.#backend.close(), this.#signatures.close()]);
   }
 
-  async #open(epoch: number): Promise<Verifying> {
+  async #open(epoch: number): Promise<KeysAndVerifier> {
     const keys =
-      this.#opened.get(epoch) ??
+      this.#verifiersByEpoch.get(epoch) ??
       (await openVerifier(this.#epochs.at(epoch), this.#backend, this.#signatures));
-    this.#opened.set(epoch, keys);
+    this.#verifiersByEpoch.set(epoch, keys);
     return keys;
   }
 }

@@ -50,12 +50,12 @@ export class EpochReplay {
   apply(record: HistoryRecord): Finding | null {
     const difference = this.finish(record.seq - 1);
     if (difference !== null) return difference;
-    if (this.#hasEnded) this.#enter();
+    if (this.#hasEnded) this.#enterNextEpoch();
     const { finalSlot } = this.replay;
     if (finalSlot === null || (record.type === "checkpoint" && record.seq === finalSlot))
       return this.replay.apply(record);
     const file = handoverFile(this.#epoch + 1);
-    if (this.#options.epochs.handovers[this.#epoch] !== undefined) return this.#compareEnd();
+    if (this.#options.epochs.handovers[this.#epoch] !== undefined) return this.#compareEndWithHandover();
     const message = `Epoch ${this.#epoch} has ended in slot ${finalSlot} and the history goes on, but the handover is missing.`;
     return { kind: "missing", message, file, slot: finalSlot + 1 };
   }
@@ -67,15 +67,15 @@ export class EpochReplay {
   finish(slot: SequenceNumber): Finding | null {
     const handoverOf = (epoch: number) => this.#options.epochs.handovers[epoch]?.slot;
     while ((handoverOf(this.unfinished) ?? Number.POSITIVE_INFINITY) <= slot) {
-      if (this.#hasEnded) this.#enter();
-      const difference = this.#compareEnd();
+      if (this.#hasEnded) this.#enterNextEpoch();
+      const difference = this.#compareEndWithHandover();
       if (difference !== null) return difference;
       this.#hasEnded = true;
     }
     return null;
   }
 
-  #compareEnd(): Finding | null {
+  #compareEndWithHandover(): Finding | null {
     const { slot, state, approved } = present(this.#options.epochs.handovers[this.#epoch], "a handover");
     const { finalSlot, change } = this.replay;
     const finding = (what: string): Finding => ({
@@ -89,7 +89,7 @@ export class EpochReplay {
     return this.replay.seal() === state ? null : finding("with another state than the executed history");
   }
 
-  #enter(): void {
+  #enterNextEpoch(): void {
     this.#epoch += 1;
     this.#hasEnded = false;
     this.replay.enter(this.#optionsOfEpoch());

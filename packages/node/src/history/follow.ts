@@ -58,7 +58,7 @@ export async function followHistory(options: FollowOptions): Promise<FollowProgr
   const writer = await PageWriter.open(dir, (last) => epochs.resume(last));
   let reader: CertifiedReader | undefined;
   try {
-    checkFrom(writer.end, options);
+    checkFirstSlot(writer.end, options);
     // A cluster whose replies had no proofs may have been raised to a level that has a history.
     if (epochs.description.replyScheme.kind === "plain") await epochs.look(signal);
     reader = new CertifiedReader({ cluster: epochs.description, seed });
@@ -70,7 +70,7 @@ export async function followHistory(options: FollowOptions): Promise<FollowProgr
   }
 }
 
-function checkFrom(end: Position, { dir, from = 1 }: FollowOptions): void {
+function checkFirstSlot(end: Position, { dir, from = 1 }: FollowOptions): void {
   if (comparePositions(end, FIRST_SLOT) <= 0 || from <= end.slot) return;
   throw new ConfigurationError(
     `${dir} ends with slot ${end.slot - 1}, and a history has no gaps: to begin at slot ${from}, choose a new folder`,
@@ -113,8 +113,8 @@ export async function copyPages(
   },
 ): Promise<FollowProgress> {
   const { once, onProgress } = options;
-  const watch = new Watch(fetcher, options);
-  const signal = AbortSignal.any([options.signal, watch.late]);
+  const watch = new ProgressMonitor(fetcher, options);
+  const signal = AbortSignal.any([options.signal, watch.timeoutSignal]);
   let progress = { slot: lastSlotBefore(writer.end), pages: 0, bytes: 0 };
   const passGenesis = (): void => {
     if (comparePositions(writer.end, FIRST_SLOT) === 0) writer.beginAt(options.firstSlot());
@@ -145,7 +145,7 @@ function lastSlotBefore({ slot }: Position): SequenceNumber {
 }
 
 /** Reports why no pages come, and aborts a run with `once` that gets no page before its deadline. */
-class Watch {
+class ProgressMonitor {
   readonly #timeout = new AbortController();
   readonly #deadline: NodeJS.Timeout | undefined;
   readonly #obstacleTimer: NodeJS.Timeout;
@@ -166,7 +166,7 @@ class Watch {
     }, once.deadlineMillis);
   }
 
-  get late(): AbortSignal {
+  get timeoutSignal(): AbortSignal {
     return this.#timeout.signal;
   }
 

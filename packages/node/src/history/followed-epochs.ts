@@ -55,7 +55,7 @@ export class FollowedEpochs {
    */
   async resume(last: Page): Promise<boolean> {
     try {
-      this.#epochs = this.#fromFolder();
+      this.#epochs = this.#readFromFolder();
     } catch (error) {
       if (!(error instanceof FindingError)) throw error;
       return verifyRead(this.#givenDescription, {
@@ -70,14 +70,15 @@ export class FollowedEpochs {
 
   /** The first slot that the cluster's replicas have recorded. The folder must have the genesis. */
   firstSlot(): SequenceNumber {
-    this.#epochs ??= this.#fromFolder();
+    this.#epochs ??= this.#readFromFolder();
     return slotsBeforeHistory(this.#epochs) + 1;
   }
 
   /** Asks each member once for later epochs, until one has some. */
   async look(signal: AbortSignal): Promise<void> {
     const { replicas, epoch = 0 } = this.description;
-    for (const replica of replicas) if (this.#newestEpoch <= epoch) await this.#ask(replica, signal);
+    for (const replica of replicas)
+      if (this.#newestEpoch <= epoch) await this.#askForHandovers(replica, signal);
   }
 
   /**
@@ -90,7 +91,7 @@ export class FollowedEpochs {
         this.#obstacle = `no replica gives ${this.#epochs === null ? "a genesis whose digest is the cluster's identity, and " : ""}the handover that ends epoch ${this.#newestEpoch}`;
         await sleep(RETRY_MILLIS, undefined, { signal });
       }
-      await this.#ask(replicas[asked % replicas.length] as ReplicaAddress, signal);
+      await this.#askForHandovers(replicas[asked % replicas.length] as ReplicaAddress, signal);
     }
     this.#obstacle = null;
   }
@@ -116,11 +117,14 @@ export class FollowedEpochs {
     return this.#epochs?.handovers.length ?? 0;
   }
 
-  #fromFolder(): HistoryEpochs {
+  #readFromFolder(): HistoryEpochs {
     return new HistoryEpochs(readBeginning(this.#dir, this.#givenDescription.cluster).identity);
   }
 
-  async #ask({ clientHost: host, clientPort: port }: ReplicaAddress, signal: AbortSignal): Promise<void> {
+  async #askForHandovers(
+    { clientHost: host, clientPort: port }: ReplicaAddress,
+    signal: AbortSignal,
+  ): Promise<void> {
     const within = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MILLIS)]);
     // Any machine may answer, because handovers are verified by their signatures. A machine that fails is
     // skipped.

@@ -22,22 +22,22 @@ import type { Span } from "./questions.ts";
 /** The epochs of a history: the genesis, and the epoch that each verified handover begins. */
 export class HistoryEpochs {
   readonly #chain: EpochChain;
-  readonly #all: Genesis[];
+  readonly #configurations: Genesis[];
   readonly #handovers: Handover[] = [];
   /** The epoch that has signed the last page. */
-  #signer = 0;
+  #lastSigningEpoch = 0;
 
   /** `identity` has the bytes whose digest is the cluster's identity. */
   constructor(identity: Uint8Array) {
     // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
     // digest that covers the addresses.
-    this.#all = [{ ...parseIdentity(identity), identity: toHex(digestOf(identity)) }];
+    this.#configurations = [{ ...parseIdentity(identity), identity: toHex(digestOf(identity)) }];
     this.#chain = new EpochChain(describeCluster(this.at(0)));
   }
 
   /** The configuration of each epoch. */
   get all(): readonly Genesis[] {
-    return this.#all;
+    return this.#configurations;
   }
 
   /**
@@ -54,7 +54,7 @@ export class HistoryEpochs {
   }
 
   at(epoch: number): Genesis {
-    return present(this.#all[epoch], "a known epoch");
+    return present(this.#configurations[epoch], "a known epoch");
   }
 
   /** The epoch that has ordered a slot, as far as the handovers tell. */
@@ -70,7 +70,7 @@ export class HistoryEpochs {
     const handover = decodeHandover(bytes, digestOf);
     const approvals = approvalChecks(handover.approved);
     applyVerdicts(approvals, await REAL_CRYPTOGRAPHY.verify(approvals, keys));
-    this.#all.push(genesisAfter(handover));
+    this.#configurations.push(genesisAfter(handover));
     this.#handovers.push(handover);
   }
 
@@ -80,13 +80,13 @@ export class HistoryEpochs {
    */
   async read(dir: string): Promise<Finding | null> {
     for (;;) {
-      const next = this.#all.length;
+      const next = this.#configurations.length;
       const file = handoverFile(next);
       const hasLater = existsSync(join(dir, handoverFile(next + 1)));
       const bytes = readHandover(dir, next);
       if (bytes === "missing")
         return hasLater ? { kind: "missing", message: "The file is missing.", file } : null;
-      const finding = await this.#addStored(bytes);
+      const finding = await this.#addStoredHandover(bytes);
       if (finding !== null) return { ...finding, file };
     }
   }
@@ -97,25 +97,25 @@ export class HistoryEpochs {
    */
   async isVouched({ to }: Span, hasSigned: (epoch: number) => Promise<boolean>): Promise<boolean> {
     const first = this.epochOf(to.offset === 0 ? to.slot - 1 : to.slot);
-    const epochs = [...this.#all.keys()].slice(first);
+    const epochs = [...this.#configurations.keys()].slice(first);
     // A follower moves from epoch to epoch, so the signer of the last page is tried first.
-    const likely = Math.max(0, this.#signer - first);
+    const likely = Math.max(0, this.#lastSigningEpoch - first);
     for (const epoch of [...epochs.slice(likely), ...epochs.slice(0, likely)]) {
       if (!(await hasSigned(epoch))) continue;
-      this.#signer = epoch;
+      this.#lastSigningEpoch = epoch;
       return true;
     }
     return false;
   }
 
-  async #addStored(bytes: Uint8Array | "damaged"): Promise<Finding | null> {
+  async #addStoredHandover(bytes: Uint8Array | "damaged"): Promise<Finding | null> {
     if (bytes === "damaged") return { kind: "damaged", message: "The file does not match its checksum." };
     try {
       await this.add(bytes);
       return null;
     } catch (error) {
       if (!(error instanceof HandoverError)) throw error;
-      const message = `The checksum matches, but this is no proof of epoch ${this.#all.length}: ${error.message}.`;
+      const message = `The checksum matches, but this is no proof of epoch ${this.#configurations.length}: ${error.message}.`;
       return { kind: "handover", message };
     }
   }

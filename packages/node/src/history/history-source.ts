@@ -54,7 +54,7 @@ export class HistorySource implements ReadSource {
     if (order > 0) return "unknown";
     if (comparePositions(span.to, { slot: this.#options.log.end, offset: 0 }) > 0) return "later";
     if (order === 0) return new Uint8Array(0);
-    return (span.from.slot === 0 ? this.#ofGenesis(span) : this.#ofLog(span)) ?? "unknown";
+    return (span.from.slot === 0 ? this.#readGenesisSpan(span) : this.#readLogSpan(span)) ?? "unknown";
   }
 
   /**
@@ -74,7 +74,7 @@ export class HistorySource implements ReadSource {
     return { slot: next, offset: 0 };
   }
 
-  #ofGenesis({ from, to }: Span): Uint8Array | null {
+  #readGenesisSpan({ from, to }: Span): Uint8Array | null {
     const record = this.#options.genesis();
     const isWhole = to.slot === 1 && to.offset === 0;
     const end = isWhole ? record.length : to.offset;
@@ -82,7 +82,7 @@ export class HistorySource implements ReadSource {
     return isInside && end - from.offset <= this.#pageBytesMax ? record.subarray(from.offset, end) : null;
   }
 
-  #ofLog(span: Span): Uint8Array | null {
+  #readLogSpan(span: Span): Uint8Array | null {
     const pieces = this.#piecesOf(span);
     if (pieces === null) return null;
     const bytes = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));

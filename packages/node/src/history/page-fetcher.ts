@@ -24,9 +24,9 @@ export class HistoryGoneError extends Error {
  * How many times all replicas must refuse a page before the page counts as gone. One round can fail because
  * of an overload.
  */
-const ROUNDS = 2;
+const REFUSAL_ROUNDS = 2;
 /** The most replicas that the text of {@link PageFetcher.obstacle} names. */
-const LISTED_MAX = 3;
+const LISTED_REPLICAS_MAX = 3;
 
 type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
 
@@ -34,7 +34,7 @@ type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
 export class PageFetcher {
   readonly #reader: Reader;
   readonly #refusingReplicas = new Set<ReplicaId>();
-  #slot = 0;
+  #requestedSlot = 0;
 
   constructor(reader: Reader) {
     this.#reader = reader;
@@ -47,11 +47,11 @@ export class PageFetcher {
     const unreachable = [...troubles].map(([id, reason]) => `replica ${id} cannot be reached (${reason})`);
     if (new Set([...troubles.keys(), ...this.#refusingReplicas]).size <= n - oneCorrect) return null;
     const refusing = [...this.#refusingReplicas].map(
-      (id) => `replica ${id} cannot have slot ${this.#slot} certified`,
+      (id) => `replica ${id} cannot have slot ${this.#requestedSlot} certified`,
     );
     const reasons = [...refusing, ...unreachable];
-    const more = reasons.length - LISTED_MAX;
-    return `${oneCorrect} replicas must sign each page, but ${reasons.slice(0, LISTED_MAX).join(", ")}${more > 0 ? `, and ${more} more` : ""}`;
+    const more = reasons.length - LISTED_REPLICAS_MAX;
+    return `${oneCorrect} replicas must sign each page, but ${reasons.slice(0, LISTED_REPLICAS_MAX).join(", ")}${more > 0 ? `, and ${more} more` : ""}`;
   }
 
   /** The end of the history. All replicas are asked, because a replica may be behind. */
@@ -72,10 +72,10 @@ export class PageFetcher {
    * {@link HistoryGoneError}.
    */
   async page(from: Position, signal: AbortSignal): Promise<Page> {
-    this.#slot = from.slot;
-    for (let rounds = 0; rounds < ROUNDS; ) {
+    this.#requestedSlot = from.slot;
+    for (let rounds = 0; rounds < REFUSAL_ROUNDS; ) {
       const { epoch } = this.#reader.cluster;
-      const page = await this.#unlessAllRefuse(from, signal);
+      const page = await this.#fetchUnlessAllRefuse(from, signal);
       this.#refusingReplicas.clear();
       if (page !== null) return page;
       // Replicas also refuse when they cannot reach each other. Reading the end of the history succeeds only
@@ -88,7 +88,7 @@ export class PageFetcher {
     throw new HistoryGoneError(from.slot);
   }
 
-  async #unlessAllRefuse(from: Position, signal: AbortSignal): Promise<Page | null> {
+  async #fetchUnlessAllRefuse(from: Position, signal: AbortSignal): Promise<Page | null> {
     signal.throwIfAborted();
     const stop = new AbortController();
     const abort = (): void => stop.abort(signal.reason);

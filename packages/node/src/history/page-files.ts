@@ -7,8 +7,8 @@ import { type Position, readPosition, type Span, writePosition } from "./questio
 
 /** The file that says how far a follower has written, so that the loss of the last pages is noticed. */
 export const HEAD_FILE = "head";
-const FORMAT = 1;
-const FILE_NAME = /^(\d{6,})\.pages$/;
+const FORMAT_VERSION = 1;
+const FILE_NAME_PATTERN = /^(\d{6,})\.pages$/;
 
 /** The bytes of the history in a span, with the certificate of f + 1 replicas. */
 export interface Page extends Span {
@@ -16,12 +16,14 @@ export interface Page extends Span {
   readonly certificate: Uint8Array;
 }
 
-/** A page in a file. If it is not `isWhole`, its answer is cut short or does not match its checksum. */
+/** A page as it was read from a file. */
 export interface StoredPage extends Page {
+  /** The offset in the file at which `answer` begins. */
   readonly answerOffset: number;
   /** The offset after the page. */
   readonly end: number;
-  readonly isWhole: boolean;
+  /** False if the page's bytes (`answer`) are truncated or do not match their checksum. */
+  readonly isIntact: boolean;
 }
 
 /**
@@ -42,7 +44,7 @@ export function fileName(number: number): string {
 export function fileNumbersIn(dir: string): number[] {
   return readdirSync(dir)
     .flatMap((name) => {
-      const number = Number(FILE_NAME.exec(name)?.[1]);
+      const number = Number(FILE_NAME_PATTERN.exec(name)?.[1]);
       return number > 0 && fileName(number) === name ? [number] : [];
     })
     .sort((a, b) => a - b);
@@ -65,8 +67,8 @@ export function pageAt(bytes: Buffer, offset: number): StoredPage | null {
     const [length, checksum, certificate] = [input.u32(), input.u32(), input.raw(input.remaining)];
     const answerOffset = frameEnd(bytes, offset);
     const answer = bytes.subarray(answerOffset, answerOffset + length);
-    const isWhole = answer.length === length && crc32(answer) === checksum;
-    return { ...span, answer, certificate, answerOffset, end: answerOffset + length, isWhole };
+    const isIntact = answer.length === length && crc32(answer) === checksum;
+    return { ...span, answer, certificate, answerOffset, end: answerOffset + length, isIntact };
   });
 }
 
@@ -75,7 +77,7 @@ export function pageAt(bytes: Buffer, offset: number): StoredPage | null {
  * atomically.
  */
 export function encodeHead({ end, file }: Head): Buffer {
-  return Buffer.concat(frameOf(writePosition(end, new Writer(15).u8(FORMAT)).u32(file).finish()));
+  return Buffer.concat(frameOf(writePosition(end, new Writer(15).u8(FORMAT_VERSION)).u32(file).finish()));
 }
 
 /** Decodes the head file; null if its checksum, format or length is wrong. */
@@ -83,7 +85,7 @@ export function decodeHead(bytes: Buffer): Head | null {
   return decodeFrame(bytes, 0, (input) => {
     const [format, end, file] = [input.u8(), readPosition(input), input.u32()];
     input.end();
-    return format === FORMAT && frameEnd(bytes, 0) === bytes.length ? { end, file } : null;
+    return format === FORMAT_VERSION && frameEnd(bytes, 0) === bytes.length ? { end, file } : null;
   });
 }
 

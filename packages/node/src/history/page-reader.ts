@@ -60,7 +60,7 @@ export class PageReader {
   *pages(): Generator<ReadPage> {
     const numbers = fileNumbersIn(this.#dir);
     for (const [index, number] of numbers.entries()) {
-      if (number !== index + 1) throw this.#missingFile(fileName(index + 1));
+      if (number !== index + 1) throw this.#missingFileError(fileName(index + 1));
       yield* this.#pagesOf(fileName(number), number === numbers.length);
     }
     this.#checkHead(numbers.length);
@@ -73,17 +73,17 @@ export class PageReader {
     do {
       const page = pageAt(bytes, offset);
       const rest = { file, offset, length: bytes.length - offset };
-      if (page?.isWhole !== true) {
+      if (page?.isIntact !== true) {
         const isTail = isLast && this.#head !== null && comparePositions(this.#position, this.#head.end) >= 0;
         if (isTail && wasFollowed) return;
-        throw new FindingError(isTail ? this.#tornTail(rest) : this.#damage(page, rest));
+        throw new FindingError(isTail ? this.#tornTailFinding(rest) : this.#damageFinding(page, rest));
       }
-      yield this.#take(page, { file, offset, length: page.end - offset });
+      yield this.#acceptPage(page, { file, offset, length: page.end - offset });
       offset = page.end;
     } while (offset < bytes.length);
   }
 
-  #take(page: StoredPage, place: FilePlace): ReadPage {
+  #acceptPage(page: StoredPage, place: FilePlace): ReadPage {
     const { slot } = this.#position;
     const order = comparePositions(page.from, this.#position);
     const beginsLate =
@@ -98,7 +98,7 @@ export class PageReader {
       const message = `The page after this place begins in slot ${page.from.slot}: pages are missing, repeated or in the wrong order.`;
       throw new FindingError({ kind: "missing", message, ...this.#lastPageEnd, slot });
     }
-    const { records, rest, bad } = this.#split(page, place.file);
+    const { records, rest, bad } = this.#splitIntoRecords(page, place.file);
     if (bad !== null) throw new FindingError(bad);
     this.#partialRecord = rest;
     this.#position = page.to;
@@ -107,9 +107,14 @@ export class PageReader {
   }
 
   /**
-   * Cuts an answer into records. In a page that is not whole, the first record that is not intact is `bad`.
+   * Splits a page's bytes (`page.answer`) into records. `rest` is the beginning of a record that continues in
+   * the next page. `bad` reports the damage if a record does not match its checksum, or if the page itself is
+   * truncated or does not match its checksum.
    */
-  #split(page: StoredPage, file: string): { records: StoredRecord[]; rest: Buffer; bad: Finding | null } {
+  #splitIntoRecords(
+    page: StoredPage,
+    file: string,
+  ): { records: StoredRecord[]; rest: Buffer; bad: Finding | null } {
     const bytes = Buffer.concat([this.#partialRecord, page.answer]);
     const placeOf = (start: number, end: number): FilePlace => {
       const from = Math.max(start, this.#partialRecord.length);
@@ -123,28 +128,28 @@ export class PageReader {
       at = frameEnd(bytes, at);
     }
     const rest = bytes.subarray(at);
-    if (page.isWhole && body === "short") return { records, rest, bad: null };
+    if (page.isIntact && body === "short") return { records, rest, bad: null };
     const end = body === "short" ? bytes.length : frameEnd(bytes, at);
     const message = `A record does not match its checksum. ${CHANGED_BYTE_TEXT}`;
     const slot = slotOf(rest, records.at(-1)?.body, page);
     return { records, rest, bad: { kind: "damaged", message, ...placeOf(at, end), slot } };
   }
 
-  #damage(page: StoredPage | null, rest: FilePlace): Finding {
-    const inAnswer = page === null ? null : this.#split(page, rest.file).bad;
+  #damageFinding(page: StoredPage | null, rest: FilePlace): Finding {
+    const inAnswer = page === null ? null : this.#splitIntoRecords(page, rest.file).bad;
     const message = `The beginning of a page does not match its checksum. ${CHANGED_BYTE_TEXT}`;
     const length = Math.min(rest.length, PAGE_FRAME_BYTES_MAX);
     return inAnswer ?? { kind: "damaged", message, ...rest, length, slot: this.#position.slot };
   }
 
-  #tornTail(rest: FilePlace): Finding {
+  #tornTailFinding(rest: FilePlace): Finding {
     const message =
       "The last file ends in bytes that are no whole page, as after a crash of the follower. " +
       "destiny follow removes them and continues.";
     return { kind: "torn", message, ...rest, slot: this.#position.slot };
   }
 
-  #missingFile(file: string): FindingError {
+  #missingFileError(file: string): FindingError {
     const { slot } = this.#position;
     return new FindingError({ kind: "missing", message: "The file is missing.", file, slot });
   }
@@ -160,7 +165,7 @@ export class PageReader {
       throw new FindingError({ kind: "damaged", message, file: HEAD_FILE });
     }
     if (comparePositions(this.#position, head.end) >= 0) return;
-    if (files < head.file) throw this.#missingFile(fileName(files + 1));
+    if (files < head.file) throw this.#missingFileError(fileName(files + 1));
     const message = `The file ends here, but the follower had written up to slot ${head.end.slot - 1}.`;
     throw new FindingError({ kind: "missing", message, ...this.#lastPageEnd, slot: this.#position.slot });
   }

@@ -86,7 +86,8 @@ export class PageWriter {
   append(page: Page): void {
     const bytes = encodePage(page);
     try {
-      const file = this.#file !== null && this.#file.bytes < this.#fileBytes ? this.#file : this.#nextFile();
+      const file =
+        this.#file !== null && this.#file.bytes < this.#fileBytes ? this.#file : this.#startNextFile();
       writeAll(file.fd, bytes, file.bytes);
       fdatasyncSync(file.fd);
       file.bytes += bytes.length;
@@ -111,14 +112,14 @@ export class PageWriter {
     this.#headAtOpening = decodeHead(readFileSync(this.#headFd));
     const numbers = fileNumbersIn(this.#dir);
     const gap = numbers.findIndex((number, index) => number !== index + 1);
-    if (gap >= 0) throw this.#refusal(gap + 1, "is missing");
+    if (gap >= 0) throw this.#damagedFolderError(gap + 1, "is missing");
     let number = numbers.length;
     let last = this.#lastPageOf(number);
     // A crash can leave a new file without a whole page.
     if (last === null && number > 0) {
       number -= 1;
       last = this.#lastPageOf(number);
-      if (last === null && number > 0) throw this.#refusal(number, "is damaged");
+      if (last === null && number > 0) throw this.#damagedFolderError(number, "is damaged");
     }
     if (last !== null && !(await isOurs(last)))
       throw new ConfigurationError(`${this.#dir} has the history of another cluster: choose another folder`);
@@ -144,21 +145,21 @@ export class PageWriter {
     if (number === 0) return null;
     const bytes = readFileSync(join(this.#dir, fileName(number)));
     let last: StoredPage | null = null;
-    for (let page = pageAt(bytes, 0); page?.isWhole === true; page = pageAt(bytes, page.end)) last = page;
+    for (let page = pageAt(bytes, 0); page?.isIntact === true; page = pageAt(bytes, page.end)) last = page;
     const head = this.#headAtOpening;
     if ((last?.end ?? 0) === bytes.length || head === null || number > head.file) return last;
     if (last !== null && comparePositions(last.to, head.end) >= 0) return last;
-    throw this.#refusal(number, `is damaged after byte ${last?.end ?? 0}`);
+    throw this.#damagedFolderError(number, `is damaged after byte ${last?.end ?? 0}`);
   }
 
-  #refusal(number: number, what: string): ConfigurationError {
+  #damagedFolderError(number: number, what: string): ConfigurationError {
     return new ConfigurationError(
       `${join(this.#dir, fileName(number))} ${what}. Restore the file from a copy. Or move this file and all later ones away: ` +
         "the follower then fetches their slots again, if the replicas still have them",
     );
   }
 
-  #nextFile(): { readonly number: number; readonly fd: number; bytes: number } {
+  #startNextFile(): { readonly number: number; readonly fd: number; bytes: number } {
     const number = (this.#file?.number ?? 0) + 1;
     const fd = openSync(join(this.#dir, fileName(number)), "wx", 0o600);
     if (this.#file !== null) closeSync(this.#file.fd);

@@ -59,7 +59,7 @@ export class Recorder implements HistoryObserver {
   }
 
   onCheckpoint(seq: SequenceNumber, part: Uint8Array): void {
-    this.#slot(seq).part = part;
+    this.#openSlot(seq).part = part;
     this.onFinished(seq);
   }
 
@@ -86,10 +86,10 @@ export class Recorder implements HistoryObserver {
   }
 
   #add(record: HistoryRecord): void {
-    this.#slot(record.seq).parts.push(...encodeRecord(record));
+    this.#openSlot(record.seq).parts.push(...encodeRecord(record));
   }
 
-  #slot(seq: SequenceNumber): OpenSlot {
+  #openSlot(seq: SequenceNumber): OpenSlot {
     const last = this.#openSlots.at(-1);
     if (last?.seq === seq) return last;
     const slot = { seq, parts: [], part: null };

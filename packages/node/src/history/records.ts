@@ -9,7 +9,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { frameOf, frameWith } from "../store/audit/frame.ts";
 import { CHECKPOINT_KIND } from "../store/audit/segments.ts";
 
-const Kind = { Genesis: 0, Entry: 1, Assignment: 2, Checkpoint: CHECKPOINT_KIND } as const;
+const RecordKind = { Genesis: 0, Entry: 1, Assignment: 2, Checkpoint: CHECKPOINT_KIND } as const;
 /** The buffer size for the fixed-length fields of any record. */
 const FIELDS_BYTES = 120;
 
@@ -69,19 +69,19 @@ export function encodeRecord(record: HistoryRecord): Uint8Array[] {
   const out = new Writer(FIELDS_BYTES).u48(record.seq);
   switch (record.type) {
     case "genesis":
-      return frameOf(out.u8(Kind.Genesis).u8(Number(record.isPartitioned)).finish(), record.identity);
+      return frameOf(out.u8(RecordKind.Genesis).u8(Number(record.isPartitioned)).finish(), record.identity);
     case "entry": {
       const { entry, coordinator, root, checksums, value } = record;
-      out.u8(Kind.Entry).u16(entry).u16(coordinator);
+      out.u8(RecordKind.Entry).u16(entry).u16(coordinator);
       if (root === null) out.u8(0);
       else out.u8(1).digest(root);
       return frameWith(out.reserve(4 + checksums.length + DIGEST_BYTES).bytes(checksums), value);
     }
     case "assignment":
-      ASSIGNMENT.write(record.request, out.u8(Kind.Assignment));
+      ASSIGNMENT.write(record.request, out.u8(RecordKind.Assignment));
       return frameOf(out.finish());
     case "checkpoint":
-      return frameOf(out.u8(Kind.Checkpoint).digest(record.root).finish(), record.part);
+      return frameOf(out.u8(RecordKind.Checkpoint).digest(record.root).finish(), record.part);
   }
 }
 
@@ -92,17 +92,17 @@ export function decodeRecord(body: Uint8Array): HistoryRecord {
   // A copy, because a service may keep views of its commands, which would keep the whole page in memory.
   const rest = (): Uint8Array => input.raw(input.remaining).slice();
   switch (input.u8()) {
-    case Kind.Genesis:
+    case RecordKind.Genesis:
       return { type: "genesis", seq, isPartitioned: input.flag(), identity: rest() };
-    case Kind.Entry: {
+    case RecordKind.Entry: {
       const [entry, coordinator, root] = [input.u16(), input.u16(), input.flag() ? input.digest() : null];
       const checksums = input.bytes(body.length);
       input.digest(); // The digest of the batch, which the frame has verified.
       return { type: "entry", seq, entry, coordinator, root, checksums, value: Value.of(rest(), digestOf) };
     }
-    case Kind.Assignment:
+    case RecordKind.Assignment:
       return { type: "assignment", seq, request: ASSIGNMENT.read(input) };
-    case Kind.Checkpoint:
+    case RecordKind.Checkpoint:
       return { type: "checkpoint", seq, root: input.digest(), part: rest() };
     default:
       throw new DecodeError("a record of an unknown kind");

@@ -9,13 +9,13 @@ import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import { savedTree, TreeForm } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { toHex } from "@destiny/core/wire/hex";
-import { checksumsOf, describeAll, describeOperation, describeResult } from "../host/replay-check.ts";
+import { checksumsOf, describeOperation, describeOperations, describeResult } from "../host/replay-check.ts";
 import type { Finding } from "./finding.ts";
 import { type CheckpointRecord, type EntryRecord, type HistoryRecord, shortChecksumsOf } from "./records.ts";
 import type { ScratchNodes } from "./scratch-nodes.ts";
 
-const NO_PART: Uint8Array = new Uint8Array(0);
-const CAUSES = "The service is not the one that the replicas ran, or is not deterministic.";
+const EMPTY_ORDERER_PART: Uint8Array = new Uint8Array(0);
+const LIKELY_CAUSES_TEXT = "The service is not the one that the replicas ran, or is not deterministic.";
 
 export type ReplayOptions = Omit<ExecutionStateOptions, "self" | "replies" | "push" | "onResults">;
 
@@ -39,17 +39,17 @@ export class Replay {
   readonly #nodes: ScratchNodes;
   readonly #nodeCache: HotNodes;
   #state: ExecutionState;
-  #form: TreeForm;
-  #executed: readonly ExecutedRequest[] = [];
-  #checkpoint: SequenceNumber;
-  #checkpoints = 0;
+  #treeForm: TreeForm;
+  #executedRequests: readonly ExecutedRequest[] = [];
+  #lastCheckpointSlot: SequenceNumber;
+  #checkpointCount = 0;
   #commandsBefore = 0;
 
   constructor(options: ReplayOptions, nodes: ScratchNodes, start: ReplayStart | null = null) {
     this.#nodes = nodes;
     this.#nodeCache = new HotNodes(options.hash, nodes);
-    this.#checkpoint = start?.slot ?? 0;
-    [this.#state, this.#form] = this.#open(options, start);
+    this.#lastCheckpointSlot = start?.slot ?? 0;
+    [this.#state, this.#treeForm] = this.#open(options, start);
   }
 
   get commands(): number {
@@ -68,7 +68,7 @@ export class Replay {
 
   /** The slot of the last checkpoint whose root was equal, and the number of such checkpoints. */
   get checkpoints(): { readonly last: number; readonly count: number } {
-    return { last: this.#checkpoint, count: this.#checkpoints };
+    return { last: this.#lastCheckpointSlot, count: this.#checkpointCount };
   }
 
   /**
@@ -76,22 +76,22 @@ export class Replay {
    */
   apply(record: HistoryRecord): Finding | null {
     if (record.type === "entry") return this.#execute(record);
-    if (record.type === "checkpoint") return this.#take(record);
+    if (record.type === "checkpoint") return this.#compareCheckpoint(record);
     if (record.type === "assignment") this.#state.executor.assign(record.request);
     return null;
   }
 
   /** Writes all changes to the tree, and returns the tree's digest. */
   seal(): Digest {
-    this.#rootWith(NO_PART);
-    return present(this.#form.saved?.digest ?? undefined, "a sealed tree");
+    this.#rootWith(EMPTY_ORDERER_PART);
+    return present(this.#treeForm.saved?.digest ?? undefined, "a sealed tree");
   }
 
   /** Begins the next epoch on the tree that {@link seal} has written. */
   enter(options: ReplayOptions): void {
-    const rootId = present(this.#form.saved?.id, "a sealed tree");
+    const rootId = present(this.#treeForm.saved?.id, "a sealed tree");
     this.#commandsBefore = this.commands;
-    [this.#state, this.#form] = this.#open(options, { rootId, opensEpoch: true });
+    [this.#state, this.#treeForm] = this.#open(options, { rootId, opensEpoch: true });
   }
 
   #open(options: ReplayOptions, start: Omit<ReplayStart, "slot"> | null): [ExecutionState, TreeForm] {
@@ -101,12 +101,12 @@ export class Replay {
       ...{ self: 0, replies: "proven" },
       push: () => undefined,
       onResults: (_, executed) => {
-        this.#executed = executed;
+        this.#executedRequests = executed;
       },
     });
     const form = new TreeForm(this.#nodeCache, state);
     if (start === null) return [state, form];
-    const { pages } = savedTree(NO_PART, start.rootId, { end: this.#nodeCache.end, dropped: [] });
+    const { pages } = savedTree(EMPTY_ORDERER_PART, start.rootId, { end: this.#nodeCache.end, dropped: [] });
     const restore = (): void => void form.restore(pages.map(({ bytes }) => bytes));
     if (start.opensEpoch) state.enterEpoch(restore);
     else restore();
@@ -114,27 +114,27 @@ export class Replay {
   }
 
   #rootWith(part: Uint8Array): Digest {
-    const taken = present(this.#form.take(part).advance(Number.POSITIVE_INFINITY), "a whole checkpoint");
+    const taken = present(this.#treeForm.take(part).advance(Number.POSITIVE_INFINITY), "a whole checkpoint");
     this.#nodes.drop(taken.saved.nodes?.dropped ?? []);
     return taken.root;
   }
 
   #execute(record: EntryRecord): Finding | null {
     const root = this.#state.executor.execute(record)?.root ?? null;
-    this.#form.writeEarly(Number.POSITIVE_INFINITY);
-    return root === record.root ? null : describeDifference(record, this.#executed);
+    this.#treeForm.writeEarly(Number.POSITIVE_INFINITY);
+    return root === record.root ? null : describeDifference(record, this.#executedRequests);
   }
 
-  #take({ seq, part, root }: CheckpointRecord): Finding | null {
+  #compareCheckpoint({ seq, part, root }: CheckpointRecord): Finding | null {
     if (this.#rootWith(part) !== root) {
       const message =
         "The state after this slot is not the certified one, although all results are. " +
-        `A command in the slots ${this.#checkpoint + 1} to ${seq} has changed the state or emitted events differently` +
-        `${this.#checkpoint === 0 ? ", or the initial state differs" : ""}. ${CAUSES}`;
+        `A command in the slots ${this.#lastCheckpointSlot + 1} to ${seq} has changed the state or emitted events differently` +
+        `${this.#lastCheckpointSlot === 0 ? ", or the initial state differs" : ""}. ${LIKELY_CAUSES_TEXT}`;
       return { kind: "state", message, slot: seq };
     }
-    this.#checkpoint = seq;
-    this.#checkpoints += 1;
+    this.#lastCheckpointSlot = seq;
+    this.#checkpointCount += 1;
     return null;
   }
 }
@@ -147,13 +147,16 @@ function describeDifference(record: EntryRecord, executed: readonly ExecutedRequ
   const checksums = shortChecksumsOf(checksumsOf(executed));
   const found = commands[checksums.findIndex((byte, at) => byte !== record.checksums[at]) >> 1];
   if (checksums.length !== record.checksums.length || found?.operation === undefined) {
-    const among = describeAll(executed.flatMap(({ request }) => request.operations));
+    const among = describeOperations(executed.flatMap(({ request }) => request.operations));
     const counts = `${commands.length} commands have results, and ${record.checksums.length / 2} had at the replicas`;
-    return { ...place, message: `The results of ${among} are not the certified ones: ${counts}. ${CAUSES}` };
+    return {
+      ...place,
+      message: `The results of ${among} are not the certified ones: ${counts}. ${LIKELY_CAUSES_TEXT}`,
+    };
   }
   const { request, index, operation, result } = found;
   const client = toHex(request.client);
   const text = describeOperation(operation);
-  const message = `A result is not the certified one: ${text} of the client ${client} ${describeResult(result)}. ${CAUSES}`;
+  const message = `A result is not the certified one: ${text} of the client ${client} ${describeResult(result)}. ${LIKELY_CAUSES_TEXT}`;
   return { ...place, message, command: { client, timestamp: request.timestamp, index, text } };
 }

@@ -10,14 +10,16 @@ import { open, type RootDatabase } from "lmdb";
  */
 const MEMORY_BYTES_MAX = 67_108_864;
 /** Estimated memory of a node beside its bytes. */
-const NODE_OVERHEAD = 200;
+const NODE_OVERHEAD_BYTES = 200;
 
 /**
  * Stores the nodes of an audit's state tree, which is discarded afterwards. Nodes beyond the memory limit go
  * to a database in the temporary folder.
  */
 export class ScratchNodes implements NodeStore {
+  /** The nodes that an earlier process has left behind: none, because each audit has its own store. */
   readonly left: readonly number[] = [];
+  /** Whether a backlog of writes should delay other work: never, because writes are synchronous. */
   readonly isBehind: boolean = false;
   readonly #memoryBytesMax: number;
   readonly #memoryNodes = new Map<number, Uint8Array>();
@@ -51,8 +53,8 @@ export class ScratchNodes implements NodeStore {
 
   write(id: number, bytes: Uint8Array): void {
     this.#memoryNodes.set(id, bytes);
-    this.#memoryBytes += bytes.length + NODE_OVERHEAD;
-    if (this.#memoryBytes > this.#memoryBytesMax) this.#spill();
+    this.#memoryBytes += bytes.length + NODE_OVERHEAD_BYTES;
+    if (this.#memoryBytes > this.#memoryBytesMax) this.#spillToDisk();
   }
 
   /** Frees nodes that the state no longer has. */
@@ -60,7 +62,7 @@ export class ScratchNodes implements NodeStore {
     for (const id of ids) {
       const bytes = this.#memoryNodes.get(id);
       if (bytes === undefined) this.#dropped.push(id);
-      else this.#memoryBytes -= bytes.length + NODE_OVERHEAD;
+      else this.#memoryBytes -= bytes.length + NODE_OVERHEAD_BYTES;
       this.#memoryNodes.delete(id);
     }
   }
@@ -72,7 +74,7 @@ export class ScratchNodes implements NodeStore {
     rmSync(this.#disk.folder, { recursive: true, force: true });
   }
 
-  #spill(): void {
+  #spillToDisk(): void {
     if (this.#disk === null) {
       const folder = mkdtempSync(join(tmpdir(), "destiny-audit-"));
       const path = join(folder, "nodes.mdb");

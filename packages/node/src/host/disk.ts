@@ -21,7 +21,7 @@ import { StopList } from "./stop-list.ts";
 import type { HostOptions } from "./types.ts";
 
 /** The file with the member number for which a new machine has fetched the state. */
-const JOINED_AS = "joined-as";
+const JOINED_AS_FILE = "joined-as";
 
 interface OpenedSigner {
   readonly signer: TrustedSubsystem & RecordKeeper;
@@ -50,8 +50,8 @@ export async function openDisk(
   let opened: OpenedSigner | undefined;
   const keeper = async (): Promise<RecordKeeper | undefined> => {
     opened = await (externalSigner
-      ? reachExternal(configuration, options, failed)
-      : startChild(configuration, options));
+      ? reachExternalSigner(configuration, options, failed)
+      : startChildSigner(configuration, options));
     const { signer } = opened;
     parts.onStop(() => signer.close());
     // An attested signer (tier T3) has no journal to keep records in, so the store syncs each write by
@@ -77,17 +77,24 @@ export async function openDisk(
   }
 }
 
-async function startChild(configuration: ReplicaConfiguration, { log }: HostOptions): Promise<OpenedSigner> {
+async function startChildSigner(
+  configuration: ReplicaConfiguration,
+  { log }: HostOptions,
+): Promise<OpenedSigner> {
   const { genesis, id, signerDirectory, signerSocketPath: socketPath } = configuration;
   const past = pastOfSigner(configuration);
   const onLog = (text: string): void => log("warn", "signer", { text: text.trimEnd() });
   return {
-    signer: await spawnSigner(signerDirectory, { socketPath, birth: birthOf(genesis, id), onLog }),
+    signer: await spawnSigner(signerDirectory, {
+      socketPath,
+      birth: replacementSignerParameters(genesis, id),
+      onLog,
+    }),
     past,
   };
 }
 
-async function reachExternal(
+async function reachExternalSigner(
   configuration: ReplicaConfiguration,
   options: HostOptions,
   failed: (error: Error) => void,
@@ -105,7 +112,7 @@ async function reachExternal(
  * one number only.
  */
 function claimData({ directory, dataDirectory, member, epochs, genesis }: ReplicaConfiguration): void {
-  const path = join(directory, JOINED_AS);
+  const path = join(directory, JOINED_AS_FILE);
   const before = existsSync(path) ? Number(readFileSync(path, "utf8")) : null;
   if (before === member || (before === null && epochs.includes(genesis))) return;
   if (before !== null) rmSync(dataPath(dataDirectory), { force: true });
@@ -145,7 +152,7 @@ export async function enterAsMember(disk: Disk, configuration: ReplicaConfigurat
 /**
  * The parameters for creating a signer that replaces a lost one; undefined if the cluster has no readmission.
  */
-function birthOf(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined {
+function replacementSignerParameters(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined {
   if (!canReadmit(genesis)) return undefined;
   const cluster = Buffer.from(fromDigest(preambleOf(genesis).cluster)).toString("hex");
   const birth = {

@@ -30,7 +30,7 @@ import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import type { Disk } from "./disk.ts";
-import { executionOptionsOf, openVerifier, type Verifying } from "./from-genesis.ts";
+import { executionOptionsOf, type KeysAndVerifier, openVerifier } from "./from-genesis.ts";
 import { confirmSigner, refusalOfOldFolder } from "./old-folder.ts";
 import { openClientServer } from "./open-client-server.ts";
 import { withHistory } from "./open-history.ts";
@@ -97,24 +97,24 @@ export class EpochRun {
   readonly configuration: ReplicaConfiguration;
   readonly shared: SharedParts;
   readonly #options: EpochRunOptions;
-  readonly #previous: Genesis | undefined;
-  readonly #parts = new StopList();
-  #verifying: Verifying | undefined;
+  readonly #previousEpoch: Genesis | undefined;
+  readonly #stopList = new StopList();
+  #verifying: KeysAndVerifier | undefined;
   #driver: ReplicaDriver<Replica | Learner> | undefined;
   #mesh: Mesh | undefined;
   #clients: ClientServer | undefined;
   #standbyKey: MultisigMember | undefined;
-  #next: Genesis | undefined;
+  #nextEpoch: Genesis | undefined;
   #approvals: OwnApprovals | undefined;
 
   constructor(shared: SharedParts, options: EpochRunOptions) {
     this.shared = shared;
     this.#options = options;
     this.epoch = shared.known.current;
-    this.#previous = shared.known.all.at(-2);
+    this.#previousEpoch = shared.known.all.at(-2);
     this.role = options.role;
     this.configuration = options.configuration;
-    this.#next = options.role === "joining" ? options.configuration.genesis : undefined;
+    this.#nextEpoch = options.role === "joining" ? options.configuration.genesis : undefined;
   }
 
   get driver(): ReplicaDriver<Replica | Learner> {
@@ -166,23 +166,23 @@ export class EpochRun {
   async start(): Promise<void> {
     const { configuration, epoch } = this;
     const { backend, signatures, disk, port, refusals, log } = this.shared;
-    const self = this.#self();
+    const self = this.#ownId();
     this.#verifying = await openVerifier(epoch, backend, signatures);
-    const create = this.role === "member" ? await this.#replicaMaker() : this.#learnerMaker(self);
+    const create = this.role === "member" ? await this.#replicaFactory() : this.#learnerFactory(self);
     const driver = this.#createDriver(self, create, this.#verifying);
     this.#driver = driver;
-    this.#parts.onStop(() => driver.stop());
+    this.#stopList.onStop(() => driver.stop());
     await driver.recover();
 
     const mesh = await openMesh({
       ...{ ...this.#options, epoch, self, driver, log },
       openSocket: this.shared.openSocket,
-      isChangePending: () => this.#next !== undefined || this.role !== "member",
+      isChangePending: () => this.#nextEpoch !== undefined || this.role !== "member",
       report: (peer, fault) => refusals.report(peer, fault),
     });
     this.#mesh = mesh;
-    this.#parts.onStop(() => mesh.close());
-    this.expect(this.#next);
+    this.#stopList.onStop(() => mesh.close());
+    this.expect(this.#nextEpoch);
     driver.start();
     const { replica } = driver;
     if (!(replica instanceof Replica)) return;
@@ -191,7 +191,7 @@ export class EpochRun {
     const exports = new ExportServer({ configuration, store: disk.store, log });
     const clients = await openClientServer(configuration, { driver, replica, port, refusals, exports });
     this.#clients = clients;
-    this.#parts.onStop(() => clients.close());
+    this.#stopList.onStop(() => clients.close());
   }
 
   /**
@@ -199,9 +199,9 @@ export class EpochRun {
    * change is pending.
    */
   expect(next: Genesis | undefined): void {
-    this.#next = next;
+    this.#nextEpoch = next;
     if (this.role === "member" || this.role === "fetching")
-      this.#mesh?.setGuests(guestsOf(this.epoch, this.#previous, next));
+      this.#mesh?.setGuests(guestsOf(this.epoch, this.#previousEpoch, next));
   }
 
   /**
@@ -216,7 +216,7 @@ export class EpochRun {
   }
 
   stop(): Promise<void> {
-    return this.#parts.stop();
+    return this.#stopList.stop();
   }
 
   /**
@@ -233,18 +233,18 @@ export class EpochRun {
     };
     look();
     const timer = setInterval(look, APPROVALS_MILLIS).unref();
-    this.#parts.onStop(async () => clearInterval(timer));
+    this.#stopList.onStop(async () => clearInterval(timer));
   }
 
-  #self(): ReplicaId {
+  #ownId(): ReplicaId {
     const { id, self } = this.configuration;
     if (this.role === "member" || this.role === "fetching") return id;
-    const guests = guestsOf(this.epoch, this.#previous, this.#next);
+    const guests = guestsOf(this.epoch, this.#previousEpoch, this.#nextEpoch);
     const own = guests.find(({ fingerprint }) => fingerprint === self.certificate.fingerprint);
     return present(own, "a machine that is no member is a guest").id;
   }
 
-  async #replicaMaker(): Promise<(outbox: Outbox) => Replica> {
+  async #replicaFactory(): Promise<(outbox: Outbox) => Replica> {
     const { configuration, epoch } = this;
     const { disk, known, services, observerOf, log, fail, hasFailed } = this.shared;
     const { store, signer } = disk;
@@ -254,7 +254,7 @@ export class EpochRun {
       ? { genesis: membersOf(epoch), own: await introduce(signer), approved: this.#approvals?.approved }
       : undefined;
     const life = {
-      onStop: (stop: () => Promise<void>) => this.#parts.onStop(stop),
+      onStop: (stop: () => Promise<void>) => this.#stopList.onStop(stop),
       fail,
       get hasFailed() {
         return hasFailed();
@@ -275,14 +275,14 @@ export class EpochRun {
     return (outbox) => new Replica({ ...options, outbox });
   }
 
-  #learnerMaker(self: ReplicaId): (outbox: Outbox) => Learner {
+  #learnerFactory(self: ReplicaId): (outbox: Outbox) => Learner {
     const { epoch } = this;
     const options = {
       ...{ self, hash: digestOf, memory: this.#options.memory, firstState: firstStateOf(epoch) },
       role: LEARNER_ROLES[this.role as keyof typeof LEARNER_ROLES],
       faults: faultsOfGenesis(epoch),
       parameters: parametersOf(epoch),
-      leavers: outsidersOf(epoch, this.#previous).length,
+      leavers: outsidersOf(epoch, this.#previousEpoch).length,
     };
     return (outbox) => new Learner({ ...options, outbox });
   }
@@ -290,7 +290,7 @@ export class EpochRun {
   #createDriver(
     self: ReplicaId,
     create: (outbox: Outbox) => Replica | Learner,
-    { verifier, ...keys }: Verifying,
+    { verifier, ...keys }: KeysAndVerifier,
   ): ReplicaDriver<Replica | Learner> {
     const { configuration, epoch } = this;
     const { disk, backend, recorder, refusals, fail } = this.shared;

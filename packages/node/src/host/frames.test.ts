@@ -2,10 +2,10 @@ import { decodeFrame } from "@destiny/core/frames";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { Frames } from "./frames.ts";
+import { FrameCache } from "./frames.ts";
 
 test("a long message is encoded once for an instance, and again for another one", () => {
-  const frames = new Frames();
+  const frames = new FrameCache();
   const message = new StatePages({ seq: 1, ticket: 2, pieces: [new Uint8Array(300)] });
   const first = frames.of(3, message);
   expect(frames.of(3, message)).toBe(first);

@@ -3,13 +3,13 @@ import type { InstanceId } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
 
 /** Shorter frames are not cached: encoding them again is faster than caching them. */
-const SHORT_BYTES = 256;
+const CACHED_BYTES_MIN = 256;
 
 /**
  * Caches the encoding of each message, since a proposal is stored, sent and sent again on request. A received
  * message is stored with the bytes it arrived in, which is valid because the encoding is canonical.
  */
-export class Frames {
+export class FrameCache {
   readonly #encodings: WeakMap<Message, Uint8Array> = new WeakMap();
 
   of(instance: InstanceId, message: Message): Uint8Array {
@@ -22,6 +22,6 @@ export class Frames {
 
   /** Caches `bytes` as the encoding of `message`, unless the frame is short. */
   remember(message: Message, bytes: Uint8Array): void {
-    if (bytes.length >= SHORT_BYTES) this.#encodings.set(message, bytes);
+    if (bytes.length >= CACHED_BYTES_MIN) this.#encodings.set(message, bytes);
   }
 }

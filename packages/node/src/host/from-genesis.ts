@@ -17,7 +17,7 @@ import { KeyTables } from "./key-tables.ts";
 import { admissionVerifier } from "./subsystems.ts";
 import { Verifier } from "./verifier.ts";
 
-type FromGenesis =
+type OptionsFromGenesis =
   | "epoch"
   | "faults"
   | "parameters"
@@ -27,7 +27,7 @@ type FromGenesis =
   | "hostKeys";
 
 /** The options of execution that follow from the genesis. A replica and an audit must use the same ones. */
-export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions, FromGenesis> {
+export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions, OptionsFromGenesis> {
   const parameters = parametersOf(genesis);
   return {
     faults: faultsOfGenesis(genesis),
@@ -49,9 +49,11 @@ export function clientPolicyOf(genesis: Genesis): ClientPolicy {
 }
 
 /** A cluster's public keys, and the verifier that uses them. */
-export interface Verifying {
+export interface KeysAndVerifier {
   readonly keys: KeyTables;
+  /** The scheme of the certificates on results and checkpoints. */
   readonly pi: CertificateScheme;
+  /** The scheme of the fast path's certificates; undefined if the protocol has no fast path. */
   readonly sigma: CertificateScheme | undefined;
   readonly verifier: Verifier;
 }
@@ -61,11 +63,11 @@ export async function openVerifier(
   genesis: Genesis,
   backend: BlsBackend,
   signatures: SignatureVerifier,
-): Promise<Verifying> {
+): Promise<KeysAndVerifier> {
   const queue = new CheckQueue(backend);
   const { commits: tau, replies: pi, fast: sigma } = await openSchemes(genesis, backend, queue);
   const keys = new KeyTables({
-    ...{ tau, identities: identitiesOf(genesis) },
+    ...{ tau, identities: signerIdentitiesOf(genesis) },
     replaced: (replaced) => replaceKeys({ backend, queue }, genesis.schemes.commits, replaced),
   });
   const admission = canReadmit(genesis) ? admissionVerifier(genesis, { backend, queue }) : undefined;
@@ -73,7 +75,7 @@ export async function openVerifier(
   return { keys, pi, sigma, verifier };
 }
 
-function identitiesOf(genesis: Genesis): { bootEpoch: number; publicKey: Uint8Array }[] {
+function signerIdentitiesOf(genesis: Genesis): { bootEpoch: number; publicKey: Uint8Array }[] {
   return genesis.replicas.map(({ signer: { bootEpoch, identityKey } }) => {
     return { bootEpoch, publicKey: Uint8Array.from(Buffer.from(identityKey, "hex")) };
   });

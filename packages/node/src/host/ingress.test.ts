@@ -4,7 +4,7 @@ import type { Check } from "@destiny/core/wire/check";
 import { Pull } from "@destiny/core/wire/messages";
 import { expect, test } from "vitest";
 import type { HostRecorder } from "../observability/host-recorder.ts";
-import { Frames } from "./frames.ts";
+import { FrameCache } from "./frames.ts";
 import { Ingress, UNVERIFIED_BYTES_MAX } from "./ingress.ts";
 import type { Verifier } from "./verifier.ts";
 
@@ -35,7 +35,7 @@ function open(
   const ingress = new Ingress({
     verifier: { verify } as unknown as Verifier,
     recorder: { verified: () => undefined } as unknown as HostRecorder,
-    frames: new Frames(),
+    frames: new FrameCache(),
     admits,
     checks: () => needed,
     deliver: (from) => void witness.done.push(from),

@@ -8,7 +8,7 @@ import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { HostRecorder } from "../observability/host-recorder.ts";
 import { FairQueue } from "./fair-queue.ts";
-import type { Frames } from "./frames.ts";
+import type { FrameCache } from "./frames.ts";
 import type { Verifier } from "./verifier.ts";
 
 /** Bytes of one peer's frames that may wait for verification before the peer is paused: 16 MiB. */
@@ -24,24 +24,24 @@ const FRAME_COST = 2_048;
 const CHECK_COST = 16_384;
 
 /** One peer's unverified bytes and pending checks, and whether reading from the peer is paused. */
-interface Load {
+interface PeerLoad {
   bytes: number;
   checks: number;
   paused: boolean;
 }
 
 /** A message that is not known to be authentic. */
-interface Unverified {
+interface UnverifiedMessage {
   readonly instance: InstanceId;
   readonly message: Message;
   readonly bytes: number;
-  readonly needed: readonly Check[];
+  readonly neededChecks: readonly Check[];
 }
 
 export interface IngressOptions {
   readonly verifier: Verifier;
   readonly recorder: HostRecorder;
-  readonly frames: Frames;
+  readonly frames: FrameCache;
   /** Whether a message should be verified at all. Other messages are dropped silently. */
   readonly admits: (from: ReplicaId, instance: InstanceId, message: Message) => boolean;
   readonly checks: (instance: InstanceId, message: Message) => readonly Check[] | null;
@@ -64,12 +64,12 @@ export interface IngressOptions {
  */
 export class Ingress {
   readonly #options: IngressOptions;
-  readonly #loads = new Map<ReplicaId, Load>();
+  readonly #loads = new Map<ReplicaId, PeerLoad>();
   readonly #queue = new FairQueue();
-  readonly #may = (from: ReplicaId): boolean => this.#of(from).checks < CHECKS_MAX;
+  readonly #hasRoomForChecks = (from: ReplicaId): boolean => this.#loadOf(from).checks < CHECKS_MAX;
   #scheduled = false;
   /** Whether frames wait until the replica has caught up. */
-  #waiting = false;
+  #waitsForReplica = false;
   #closed = false;
 
   constructor(options: IngressOptions) {
@@ -78,7 +78,7 @@ export class Ingress {
 
   /** Queues a frame, and pauses a peer with too many unverified bytes. Never throws for malformed input. */
   onFrame(from: ReplicaId, bytes: Uint8Array): void {
-    const load = this.#of(from);
+    const load = this.#loadOf(from);
     load.bytes += bytes.length;
     this.#queue.push(from, bytes);
     this.#schedule();
@@ -89,8 +89,8 @@ export class Ingress {
 
   /** Resumes processing frames if the replica is no longer behind. */
   wake(): void {
-    if (!this.#waiting || this.#options.behind()) return;
-    this.#waiting = false;
+    if (!this.#waitsForReplica || this.#options.behind()) return;
+    this.#waitsForReplica = false;
     this.#schedule();
   }
 
@@ -102,29 +102,29 @@ export class Ingress {
   #schedule(): void {
     if (this.#scheduled || this.#closed) return;
     this.#scheduled = true;
-    setImmediate(this.#turn);
+    setImmediate(this.#processSlice);
   }
 
   /**
    * Processes frames for one time slice. Runs by `setImmediate`, after pending network input has been queued.
    */
-  readonly #turn = (): void => {
+  readonly #processSlice = (): void => {
     this.#scheduled = false;
     const end = performance.now() + TURN_MILLIS;
     while (!this.#closed) {
-      this.#waiting = this.#options.behind();
-      if (this.#waiting) return;
-      const next = this.#queue.take(this.#may);
+      this.#waitsForReplica = this.#options.behind();
+      if (this.#waitsForReplica) return;
+      const next = this.#queue.take(this.#hasRoomForChecks);
       if (next === null) return;
-      this.#take(next.from, next.frame);
+      this.#processFrame(next.from, next.frame);
       if (performance.now() > end) return this.#schedule();
     }
   };
 
-  #take(from: ReplicaId, bytes: Uint8Array): void {
+  #processFrame(from: ReplicaId, bytes: Uint8Array): void {
     const { admits, checks, deliver, report, frames } = this.#options;
     this.#queue.charge(from, FRAME_COST + bytes.length);
-    const frame = decode(bytes);
+    const frame = tryDecodeFrame(bytes);
     if (frame !== null && !admits(from, frame.instance, frame.message))
       return this.#release(from, bytes.length, 0);
     const needed = frame === null ? null : checks(frame.instance, frame.message);
@@ -134,7 +134,7 @@ export class Ingress {
         instance: frame.instance,
         message: frame.message,
         bytes: bytes.length,
-        needed,
+        neededChecks: needed,
       });
     }
     this.#release(from, bytes.length, 0);
@@ -143,10 +143,10 @@ export class Ingress {
     else deliver(from, frame.instance, frame.message);
   }
 
-  #verify(from: ReplicaId, { instance, message, bytes, needed }: Unverified): void {
+  #verify(from: ReplicaId, { instance, message, bytes, neededChecks: needed }: UnverifiedMessage): void {
     const { verifier, recorder, deliver, report } = this.#options;
     this.#queue.charge(from, needed.length * CHECK_COST);
-    this.#of(from).checks += needed.length;
+    this.#loadOf(from).checks += needed.length;
     const start = performance.now();
     void verifier.verify(needed).then((verdicts) => {
       recorder.verified(needed.length, (performance.now() - start) / 1_000);
@@ -158,7 +158,7 @@ export class Ingress {
   }
 
   #release(from: ReplicaId, bytes: number, checks: number): void {
-    const load = this.#of(from);
+    const load = this.#loadOf(from);
     load.bytes -= bytes;
     load.checks -= checks;
     if (!load.paused || load.bytes > UNVERIFIED_BYTES_MAX / 2) return;
@@ -166,7 +166,7 @@ export class Ingress {
     this.#options.resume(from);
   }
 
-  #of(from: ReplicaId): Load {
+  #loadOf(from: ReplicaId): PeerLoad {
     let load = this.#loads.get(from);
     if (load === undefined) {
       load = { bytes: 0, checks: 0, paused: false };
@@ -176,7 +176,7 @@ export class Ingress {
   }
 }
 
-function decode(bytes: Uint8Array): ReturnType<typeof decodeFrame> | null {
+function tryDecodeFrame(bytes: Uint8Array): ReturnType<typeof decodeFrame> | null {
   try {
     return decodeFrame(bytes, digestOf);
   } catch (error) {

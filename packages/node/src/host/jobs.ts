@@ -18,10 +18,12 @@ import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { KeyTables } from "./key-tables.ts";
 
 export interface JobRunnerOptions {
+  /** The prefix of all statements that are signed in this epoch. */
   readonly preamble: Preamble;
   readonly keys: KeyTables;
+  /** The scheme of the certificates on results and checkpoints. */
   readonly pi: CertificateScheme;
-  /** Absent if the protocol has no fast path. */
+  /** The scheme of the fast path's certificates. Absent if the protocol has no fast path. */
   readonly sigma?: CertificateScheme | undefined;
   /** Makes the host's own shares of scheme pi. */
   readonly shareSigner: ShareSigner;
@@ -53,7 +55,7 @@ export class JobRunner {
   /** Shares made by this replica, which need no verification. */
   readonly #ownShares = new WeakSet<Uint8Array>();
   #scheduled = false;
-  #underWay = 0;
+  #runningCount = 0;
 
   constructor(options: JobRunnerOptions) {
     this.#options = options;
@@ -61,24 +63,24 @@ export class JobRunner {
 
   /** Number of jobs that have not completed. */
   get underWay(): number {
-    return this.#underWay;
+    return this.#runningCount;
   }
 
   certify({ job, claim }: Effect & { type: "certify" }): void {
-    this.#underWay += 1;
+    this.#runningCount += 1;
     if (claim.type === "request") return this.#signRequest(job, claim);
     if (isTrusted(claim)) {
       this.#trustedRequests.push({ job, request: requestOfClaim(claim) });
-    } else this.#hostShares.push({ job, signer: this.#signerOf(claim), statement: this.#statement(claim) });
+    } else this.#hostShares.push({ job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) });
     this.#schedule();
   }
 
   combine({ job, claim, shares }: Effect & { type: "combine" }): void {
-    this.#underWay += 1;
+    this.#runningCount += 1;
     const scheme = this.#schemeFor(claim);
     const start = performance.now();
     this.#failOnRejection(
-      scheme.combine(this.#statement(claim), this.#markOwn(shares)).then((combined) => {
+      scheme.combine(this.#statementOf(claim), this.#markOwnShares(shares)).then((combined) => {
         this.#options.recorder.combined((performance.now() - start) / 1_000);
         const { certificate: aggregate = null, culprits = [] } = combined;
         this.#complete(job, { type: "combined", aggregate, culprits });
@@ -86,7 +88,7 @@ export class JobRunner {
     );
   }
 
-  #markOwn(shares: readonly Share[]): readonly Share[] {
+  #markOwnShares(shares: readonly Share[]): readonly Share[] {
     return shares.map(({ signer, share }) => ({ signer, share, own: this.#ownShares.has(share) }));
   }
 
@@ -98,7 +100,7 @@ export class JobRunner {
 
   /** Signs a request with the host key. Readmission requests are rare, so they are not batched. */
   #signRequest(job: Job, claim: RequestClaim): void {
-    const certificate = present(this.#options.hostKey, "a host key").sign(this.#statement(claim));
+    const certificate = present(this.#options.hostKey, "a host key").sign(this.#statementOf(claim));
     queueMicrotask(() => this.#complete(job, { type: "certified", share: NO_BYTES, certificate }));
   }
 
@@ -147,7 +149,7 @@ export class JobRunner {
   }
 
   #complete(job: Job, result: JobResult): void {
-    this.#underWay -= 1;
+    this.#runningCount -= 1;
     this.#options.complete(job, result);
   }
 
@@ -156,7 +158,7 @@ export class JobRunner {
     return claim.type === "fast" ? present(fastSigner, "a key of the fast path") : shareSigner;
   }
 
-  #statement(claim: Claim): Uint8Array {
+  #statementOf(claim: Claim): Uint8Array {
     return statementOf(claim, this.#options.preamble, digestOf);
   }
 

@@ -29,12 +29,12 @@ export class KeyTables {
   readonly #options: KeyTablesOptions;
   readonly #schemes = new Map<Configuration, CertificateScheme>();
   /** Each genesis identity as a one-element list, allocated once because most replicas keep that identity. */
-  readonly #genesis: readonly (readonly TrustedIdentity[])[];
+  readonly #genesisIdentities: readonly (readonly TrustedIdentity[])[];
   #roster: Roster = GENESIS_ROSTER;
 
   constructor(options: KeyTablesOptions) {
     this.#options = options;
-    this.#genesis = options.identities.map((identity) => [identity]);
+    this.#genesisIdentities = options.identities.map((identity) => [identity]);
   }
 
   /** The roster that was installed last. */
@@ -53,7 +53,7 @@ export class KeyTables {
    * first.
    */
   identitiesOf(signer: ReplicaId, claim: Claim): readonly TrustedIdentity[] {
-    const alone = present(this.#genesis[signer], "every replica has a trusted subsystem");
+    const alone = present(this.#genesisIdentities[signer], "every replica has a trusted subsystem");
     const admitted = this.#roster.of(signer)?.identities ?? [];
     const [genesis] = alone;
     if (admitted.length === 0 || genesis === undefined) return alone;
@@ -68,10 +68,10 @@ export class KeyTables {
   tauOf(claim: Claim): CertificateScheme {
     if (this.#roster.configuration === 0) return this.#options.tau;
     const configuration = this.#configurationOf(viewNamedBy(claim) ?? 0);
-    return this.#schemes.get(configuration) ?? this.#open(configuration);
+    return this.#schemes.get(configuration) ?? this.#openScheme(configuration);
   }
 
-  #open(configuration: Configuration): CertificateScheme {
+  #openScheme(configuration: Configuration): CertificateScheme {
     const keys = new Map<ReplicaId, Uint8Array>();
     for (const { replica } of this.#roster.members) {
       const identity = this.#roster.identity(replica, configuration);

@@ -7,7 +7,7 @@ import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, onTestFinished, test } from "vitest";
 import { Store } from "../store/store.ts";
-import { Frames } from "./frames.ts";
+import { FrameCache } from "./frames.ts";
 import { MessageLog } from "./message-log.ts";
 
 const INSTANCE = 2;
@@ -33,12 +33,12 @@ async function logged(prepares: readonly Proposal[], separatesCertificates = tru
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   const options = { dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 1 << 26, failed: () => {} };
   const first = await Store.open(options);
-  const writer = new MessageLog(first, new Frames(), separatesCertificates);
+  const writer = new MessageLog(first, new FrameCache(), separatesCertificates);
   for (const message of prepares) writer.append({ instance: INSTANCE, seq: SEQ, message }, false);
   const bytes = first.statistics().pendingBytes;
   await first.close();
   const second = await Store.open(options);
-  const reader = new MessageLog(second, new Frames(), separatesCertificates);
+  const reader = new MessageLog(second, new FrameCache(), separatesCertificates);
   const recovered = [...reader.records()].map(({ instance, message }) => encodeFrame(instance, message));
   const served = [...reader.history({ instance: INSTANCE, to: 1, first: SEQ, last: SEQ })];
   await second.close();

@@ -4,7 +4,7 @@ import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Store } from "../store/store.ts";
-import type { Frames } from "./frames.ts";
+import type { FrameCache } from "./frames.ts";
 
 /** Bytes of history that one request is answered with, at most: 1 MiB. */
 const HISTORY_BYTES_MAX = 1_048_576;
@@ -23,12 +23,12 @@ type LogStore = Pick<Store, "append" | "records" | "range" | "retire">;
  */
 export class MessageLog {
   readonly #store: LogStore;
-  readonly #frames: Frames;
+  readonly #frames: FrameCache;
   readonly #separatesCertificates: boolean;
   /** The headers of large drafts that are the newest Prepare record of their slot. */
   readonly #drafts = new Map<InstanceId, Map<SequenceNumber, Proposal>>();
 
-  constructor(store: LogStore, frames: Frames, separatesCertificates: boolean) {
+  constructor(store: LogStore, frames: FrameCache, separatesCertificates: boolean) {
     this.#store = store;
     this.#frames = frames;
     this.#separatesCertificates = separatesCertificates;
@@ -48,7 +48,8 @@ export class MessageLog {
     for (const { key, value } of this.#store.records()) {
       if (key.kind === MessageKind.PrepareCertificate) continue;
       const { instance, message } = decodeFrame(value, digestOf);
-      const certified = key.kind === MessageKind.Prepare ? this.#certified(instance, key.seq, value) : null;
+      const certified =
+        key.kind === MessageKind.Prepare ? this.#joinWithCertificate(instance, key.seq, value) : null;
       yield { instance, seq: key.seq, message: certified ?? message };
     }
   }
@@ -57,7 +58,8 @@ export class MessageLog {
   *history({ instance, first, last }: HistoryRequest): Generator<Uint8Array> {
     for (const kind of SERVED_KINDS) {
       for (const { seq, value } of this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX)) {
-        const certified = kind === MessageKind.Prepare ? this.#certified(instance, seq, value) : null;
+        const certified =
+          kind === MessageKind.Prepare ? this.#joinWithCertificate(instance, seq, value) : null;
         yield certified === null ? value : encodeFrame(instance, certified);
       }
     }
@@ -93,7 +95,7 @@ export class MessageLog {
    * The stored draft joined with its separate certificate; null if the slot has no certificate for this
    * frame.
    */
-  #certified(instance: InstanceId, seq: SequenceNumber, frame: Uint8Array): Proposal | null {
+  #joinWithCertificate(instance: InstanceId, seq: SequenceNumber, frame: Uint8Array): Proposal | null {
     const [record] = this.#store.range({ instance, kind: MessageKind.PrepareCertificate }, seq, seq, 0);
     if (record === undefined) return null;
     const header = decodeFrame(record.value, digestOf).message;

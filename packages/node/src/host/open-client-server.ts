@@ -22,7 +22,7 @@ export function openClientPort(
   return ClientPort.open({ ...portOptionsOf(configuration, refusals), epochs });
 }
 
-interface Parts {
+interface ClientServerParts {
   readonly driver: ReplicaDriver<Driven>;
   /** The replica that the driver drives. */
   readonly replica: Replica;
@@ -34,7 +34,7 @@ interface Parts {
 /** Begins to serve the clients of one epoch. */
 export function openClientServer(
   configuration: ReplicaConfiguration,
-  { driver, replica, port, refusals, exports }: Parts,
+  { driver, replica, port, refusals, exports }: ClientServerParts,
 ): Promise<ClientServer> {
   const clientPolicy = clientPolicyOf(configuration.genesis);
   const overload = new OverloadDetector();

@@ -12,7 +12,7 @@ import { encodeRecord } from "../history/records.ts";
 import type { Store } from "../store/store.ts";
 import type { CheckedService } from "./open-replay-check.ts";
 
-type Hooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "readSources">;
+type HistoryHooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "readSources">;
 
 /**
  * Whether the replicas of an epoch record the history. They do so only if the state is a tree from the
@@ -23,7 +23,7 @@ export function hasHistory(genesis: Genesis): boolean {
   return hasFeature(parameters, "applications") && parameters.treeFrom === 0;
 }
 
-interface Parts {
+interface HistoryParts {
   readonly store: Pick<Store, "openAuditLog">;
   /** The bytes whose digest is the cluster's identity: `identityOf` the genesis of epoch 0. */
   readonly identity: Uint8Array;
@@ -37,8 +37,8 @@ interface Parts {
 export function withHistory(
   { service, onResults }: CheckedService,
   { genesis, limits }: Pick<ReplicaConfiguration, "genesis" | "limits">,
-  { store, identity }: Parts,
-): Hooks {
+  { store, identity }: HistoryParts,
+): HistoryHooks {
   if (!hasHistory(genesis)) return { service, onResults };
   const log = store.openAuditLog(limits.auditBytesMax, epochOf(genesis).slotsBefore);
   const recorder = new Recorder(log);

@@ -14,7 +14,7 @@ const DELAY_MILLIS_MIN = 100;
  */
 const DELAY_PER_COST = 100;
 
-interface Parts {
+interface ReplayCheckParts {
   readonly store: Store;
   readonly service: Service;
   readonly log: HostLog;
@@ -40,7 +40,7 @@ export interface CheckedService {
 export function openReplayCheck(
   node: ReplicaLifetime,
   { dataDirectory, acceptsChangedResults, genesis }: ReplicaConfiguration,
-  { store, service, log }: Parts,
+  { store, service, log }: ReplayCheckParts,
 ): CheckedService {
   const { slotsBefore } = epochOf(genesis);
   const results = new ResultLog(dataDirectory, () => slotsBefore + (store.loadCheckpoint()?.seq ?? 0));
@@ -69,13 +69,13 @@ export function openReplayCheck(
  */
 class StateRecorder {
   readonly #check: ReplayCheck;
-  readonly #node: ReplicaLifetime;
+  readonly #lifetime: ReplicaLifetime;
   #timer: NodeJS.Timeout | undefined;
   #delayMillis = DELAY_MILLIS_MIN;
 
   constructor(check: ReplayCheck, node: ReplicaLifetime) {
     this.#check = check;
-    this.#node = node;
+    this.#lifetime = node;
   }
 
   schedule(): void {
@@ -85,12 +85,12 @@ class StateRecorder {
   record(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    if (this.#node.hasFailed) return; // The failure may have interrupted an entry.
+    if (this.#lifetime.hasFailed) return; // The failure may have interrupted an entry.
     const start = performance.now();
     try {
       this.#check.recordState();
     } catch (error) {
-      this.#node.fail(error instanceof Error ? error : new Error(String(error)));
+      this.#lifetime.fail(error instanceof Error ? error : new Error(String(error)));
     }
     this.#delayMillis = Math.max(DELAY_MILLIS_MIN, DELAY_PER_COST * (performance.now() - start));
   }

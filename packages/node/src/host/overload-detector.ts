@@ -4,10 +4,10 @@ import { performance } from "node:perf_hooks";
 const PERIOD_MILLIS = 2_000;
 /**
  * Processor utilisation above which a replica becomes crowded; it stays crowded until it falls to
- * `FREE_BELOW`.
+ * `UNCROWDED_UTILISATION`.
  */
-const CROWDED_ABOVE = 0.85;
-const FREE_BELOW = 0.6;
+const CROWDED_UTILISATION = 0.85;
+const UNCROWDED_UTILISATION = 0.6;
 
 /** Clocks for measuring load, in milliseconds: elapsed time, and the processor time of this process. */
 export interface LoadSource {
@@ -17,7 +17,7 @@ export interface LoadSource {
   active(): number;
 }
 
-const PROCESS: LoadSource = {
+const PROCESS_CLOCKS: LoadSource = {
   elapsed: () => performance.now(),
   processor: () => {
     const { user, system } = process.cpuUsage();
@@ -38,7 +38,7 @@ export class OverloadDetector {
   #activeMillis: number;
   #crowded = false;
 
-  constructor(source: LoadSource = PROCESS) {
+  constructor(source: LoadSource = PROCESS_CLOCKS) {
     this.#source = source;
     this.#measuredAt = source.elapsed();
     this.#processorMillis = source.processor();
@@ -53,7 +53,7 @@ export class OverloadDetector {
     const [processor, active] = [this.#source.processor(), this.#source.active()];
     const busy = Math.min(processor - this.#processorMillis, active - this.#activeMillis) / span;
     [this.#measuredAt, this.#processorMillis, this.#activeMillis] = [at, processor, active];
-    this.#crowded = busy > (this.#crowded ? FREE_BELOW : CROWDED_ABOVE);
+    this.#crowded = busy > (this.#crowded ? UNCROWDED_UTILISATION : CROWDED_UTILISATION);
     return this.#crowded;
   }
 }

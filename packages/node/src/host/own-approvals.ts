@@ -36,7 +36,7 @@ export class OwnApprovals {
   constructor(configuration: ReplicaConfiguration, signer: SubsystemDescription) {
     const { tier, bootEpoch, identityKey, shareKey } = signer;
     const card = { tier, bootEpoch, identityKey: toHex(identityKey), shareKey: toHex(shareKey) };
-    const found = approvalsIn(configuration, card);
+    const found = readValidApprovals(configuration, card);
     this.#approvalsOrReason = found;
     this.#bootEpoch = card.bootEpoch;
     this.approved = typeof found === "string" ? undefined : admissionApprovalsOf(found, card);
@@ -55,7 +55,10 @@ export class OwnApprovals {
   }
 }
 
-function approvalsIn(configuration: ReplicaConfiguration, card: ApprovedSigner): ApprovalFile | string {
+function readValidApprovals(
+  configuration: ReplicaConfiguration,
+  card: ApprovedSigner,
+): ApprovalFile | string {
   const { externalSigner, genesis, preamble, self } = configuration;
   const { approvalsPath } = present(externalSigner, "an external signer");
   const file = readOrExplain(approvalsPath);

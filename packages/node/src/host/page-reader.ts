@@ -5,7 +5,8 @@ import type { Store } from "../store/store.ts";
 /** Reads pieces of saved pages for peers. The last page is cached, as one page may span many pieces. */
 export class PageReader {
   readonly #store: Pick<Store, "page">;
-  #last: { readonly seq: SequenceNumber; readonly index: number; readonly bytes: Uint8Array } | null = null;
+  #cachedPage: { readonly seq: SequenceNumber; readonly index: number; readonly bytes: Uint8Array } | null =
+    null;
 
   constructor(store: Pick<Store, "page">) {
     this.#store = store;
@@ -21,13 +22,13 @@ export class PageReader {
       const page = this.#page(seq, index);
       if (page === undefined || page.length < offset + length) return null;
       found.push(page.subarray(offset, offset + length));
-      this.#last = length < page.length ? { seq, index, bytes: page } : null;
+      this.#cachedPage = length < page.length ? { seq, index, bytes: page } : null;
     }
     return found;
   }
 
   #page(seq: SequenceNumber, index: number): Uint8Array | undefined {
-    const last = this.#last;
+    const last = this.#cachedPage;
     if (last !== null && last.seq === seq && last.index === index) return last.bytes;
     return this.#store.page(seq, index);
   }

@@ -15,9 +15,9 @@ export interface ReplayCheckOptions {
 }
 
 /** Characters of an operation or of an error's text that a message shows. */
-const SHOWN_MAX = 120;
+const SHOWN_CHARACTERS_MAX = 120;
 /** Operations of a batch that a message names. */
-const NAMED_MAX = 3;
+const NAMED_OPERATIONS_MAX = 3;
 const REMEDY =
   "The service or the runtime was changed, or the service is not deterministic. The stored data is unchanged. " +
   "To keep what clients were told, start the replica with the previous code; destiny up then saves a checkpoint " +
@@ -29,7 +29,7 @@ export class ReplayCheck {
   readonly #options: ReplayCheckOptions;
   /** The record of the entry executed last; null before the first entry and after a rejected difference. */
   #lastRecord: EntryResults | null = null;
-  #loadsAtLast = 0;
+  #stateLoadsAtLastRecord = 0;
 
   constructor(options: ReplayCheckOptions) {
     this.#options = options;
@@ -57,7 +57,7 @@ export class ReplayCheck {
     }
     if (recorded === undefined || difference !== null) log.append(now);
     this.#lastRecord = now;
-    this.#loadsAtLast = checksums.loads;
+    this.#stateLoadsAtLastRecord = checksums.loads;
     return now.results;
   }
 
@@ -67,7 +67,11 @@ export class ReplayCheck {
    */
   recordState(): void {
     const { log, checksums } = this.#options;
-    if (this.#lastRecord === null || this.#lastRecord.state !== null || this.#loadsAtLast !== checksums.loads)
+    if (
+      this.#lastRecord === null ||
+      this.#lastRecord.state !== null ||
+      this.#stateLoadsAtLastRecord !== checksums.loads
+    )
       return;
     const state = checksums.ofWholeState();
     if (state === null) return;
@@ -104,9 +108,10 @@ function describeDifference(
     return `${describeOperation(operation)} ${describeResult(result)}`;
   if (now.results.length !== recorded.results.length)
     return `${now.results.length} operations are executed instead of ${recorded.results.length}`;
-  if (differ(recorded.writes, now.writes)) return `other data is written by ${describeAll(operations)}`;
+  if (differ(recorded.writes, now.writes))
+    return `other data is written by ${describeOperations(operations)}`;
   if (!differ(recorded.state, now.state)) return null;
-  return `the state after ${describeAll(operations)} is not the recorded one; an earlier command may be the cause`;
+  return `the state after ${describeOperations(operations)} is not the recorded one; an earlier command may be the cause`;
 }
 
 function differ(recorded: number | null, now: number | null): boolean {
@@ -114,10 +119,12 @@ function differ(recorded: number | null, now: number | null): boolean {
 }
 
 /** Names the first few operations. */
-export function describeAll(operations: readonly Uint8Array[]): string {
+export function describeOperations(operations: readonly Uint8Array[]): string {
   if (operations.length === 0) return "this slot";
-  const named = operations.slice(0, NAMED_MAX).map(describeOperation).join(", ");
-  return operations.length > NAMED_MAX ? `${named} and ${operations.length - NAMED_MAX} more` : named;
+  const named = operations.slice(0, NAMED_OPERATIONS_MAX).map(describeOperation).join(", ");
+  return operations.length > NAMED_OPERATIONS_MAX
+    ? `${named} and ${operations.length - NAMED_OPERATIONS_MAX} more`
+    : named;
 }
 
 /**
@@ -126,18 +133,18 @@ export function describeAll(operations: readonly Uint8Array[]): string {
  */
 export function describeOperation(operation: Uint8Array): string {
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
-  return `the ${kind} ${shown(Buffer.from(operation.subarray(1, 4 * SHOWN_MAX)).toString("utf8"))}`;
+  return `the ${kind} ${shortenForMessage(Buffer.from(operation.subarray(1, 4 * SHOWN_CHARACTERS_MAX)).toString("utf8"))}`;
 }
 
 /** Says in a few words what has become of an operation whose result has changed. */
 export function describeResult(result: Uint8Array): string {
   const outcome = decodeOutcome(result);
   if (outcome.ok) return "now has another result";
-  return outcome.text === undefined ? "now fails" : `now fails with "${shown(outcome.text)}"`;
+  return outcome.text === undefined ? "now fails" : `now fails with "${shortenForMessage(outcome.text)}"`;
 }
 
 /** Shortens a text for a message, and replaces its control characters, because clients choose the text. */
-export function shown(text: string): string {
-  const printable = text.slice(0, SHOWN_MAX).replaceAll(/\p{C}/gu, "?");
-  return text.length > SHOWN_MAX ? `${printable}…` : printable;
+export function shortenForMessage(text: string): string {
+  const printable = text.slice(0, SHOWN_CHARACTERS_MAX).replaceAll(/\p{C}/gu, "?");
+  return text.length > SHOWN_CHARACTERS_MAX ? `${printable}…` : printable;
 }

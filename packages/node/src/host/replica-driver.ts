@@ -24,7 +24,7 @@ import type { HostRecorder } from "../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../store/state/checkpoint.ts";
 import type { Store } from "../store/store.ts";
 import { EffectGate } from "./effect-gate.ts";
-import { Frames } from "./frames.ts";
+import { FrameCache } from "./frames.ts";
 import { Ingress } from "./ingress.ts";
 import { JobRunner, type JobRunnerOptions } from "./jobs.ts";
 import { MessageLog } from "./message-log.ts";
@@ -90,7 +90,8 @@ export interface ReplicaDriverOptions<R extends Driven> {
  * The production driver of one replica. Every event (a message from `Ingress`, a client request, a timer, a
  * completed job) runs in `#step`, one at a time, and its effects are then performed in order. Local effects,
  * such as store writes and timers, are performed at once. Messages, replies and `certify` jobs pass through
- * the `EffectGate`, which holds them until earlier `persist` records are durable, and then reach `#leave`.
+ * the `EffectGate`, which holds them until earlier `persist` records are durable, and then reach
+ * `#performReleased`.
  * The result of a job returns from the `JobRunner` as a new event.
  */
 export class ReplicaDriver<R extends Driven> {
@@ -101,12 +102,12 @@ export class ReplicaDriver<R extends Driven> {
   readonly #timers: Timers;
   readonly #jobs: JobRunner;
   readonly #ingress: Ingress;
-  readonly #frames: Frames = new Frames();
+  readonly #frames: FrameCache = new FrameCache();
   readonly #log: MessageLog;
   readonly #pages: PageReader;
-  readonly #unlisten: () => void;
+  readonly #stopListeningToStore: () => void;
   #effects: Effect[] = [];
-  #stepping = false;
+  #isInStep = false;
   #started = false;
   #stopped = false;
   #failure: Error | null = null;
@@ -116,8 +117,8 @@ export class ReplicaDriver<R extends Driven> {
     const { store, verifier, links } = options;
     const outbox = { push: (effect: Effect) => void this.#effects.push(effect), nodes: store.nodes };
     this.replica = options.create(outbox);
-    this.#gate = new EffectGate(store, (effect) => this.#leave(effect));
-    this.#unlisten = store.onDurable(() => {
+    this.#gate = new EffectGate(store, (effect) => this.#performReleased(effect));
+    this.#stopListeningToStore = store.onDurable(() => {
       this.#gate.open();
       this.#ingress.wake();
     });
@@ -227,7 +228,7 @@ export class ReplicaDriver<R extends Driven> {
   /** Stops the driver: later events are ignored and no further effect leaves. */
   stop(): void {
     this.#stopped = true;
-    this.#unlisten();
+    this.#stopListeningToStore();
     this.#timers.close();
     this.#ingress.close();
   }
@@ -250,8 +251,8 @@ export class ReplicaDriver<R extends Driven> {
    */
   #step(event: () => void): void {
     if (this.#stopped) return;
-    if (this.#stepping) return queueMicrotask(() => this.#step(event));
-    this.#stepping = true;
+    if (this.#isInStep) return queueMicrotask(() => this.#step(event));
+    this.#isInStep = true;
     try {
       event();
       const effects = this.#effects;
@@ -260,7 +261,7 @@ export class ReplicaDriver<R extends Driven> {
     } catch (error) {
       this.#fail(error instanceof Error ? error : new Error(String(error)));
     } finally {
-      this.#stepping = false;
+      this.#isInStep = false;
     }
   }
 
@@ -292,7 +293,7 @@ export class ReplicaDriver<R extends Driven> {
   }
 
   /** Performs an effect that the gate has released. */
-  #leave(effect: Effect): void {
+  #performReleased(effect: Effect): void {
     if (this.#stopped) return;
     const { links, reply } = this.#options;
     switch (effect.type) {

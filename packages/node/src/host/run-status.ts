@@ -7,7 +7,7 @@ import { epochReportOf, fromGenesis } from "../observability/epoch-facts.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { EpochRun } from "./epoch-run.ts";
 
-const NO_CLIENTS: ClientServerStatistics = {
+const EMPTY_CLIENT_STATISTICS: ClientServerStatistics = {
   ...{ connections: 0, clients: 0, underWayBytes: 0, accepted: 0 },
   ...newTraffic(),
 };
@@ -31,7 +31,7 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
     epoch: epochReportOf(epoch),
     core: { ...core, commands: commandsBefore + core.commands },
     peers: mesh.statistics().filter(({ peer }) => peer < n),
-    clients: clients?.statistics() ?? NO_CLIENTS,
+    clients: clients?.statistics() ?? EMPTY_CLIENT_STATISTICS,
     store: disk.store.statistics(),
     held: driver.held,
     misbehaviour: refusals.counts,

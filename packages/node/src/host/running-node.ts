@@ -43,7 +43,7 @@ const OWN_END_MILLIS = 400;
  */
 const QUIET_MILLIS = 5_000;
 
-const ROLE_EVENTS: Record<Role, string> = {
+const LOG_MESSAGES_BY_ROLE: Record<Role, string> = {
   member: "serving",
   fetching: "fetching the state of this epoch before serving",
   joining: "a pending change names this machine: fetching the state",
@@ -60,11 +60,11 @@ export class RunningNode implements RunningReplica {
   readonly ended: Promise<Ending>;
   readonly epochs: EpochSource;
   readonly #options: HostOptions;
-  readonly #known: KnownEpochs;
+  readonly #knownEpochs: KnownEpochs;
   readonly #backend: BlsBackend;
   readonly #signatures = new SignatureVerifier(openEd25519());
   readonly #startedAt: number = performance.now();
-  readonly #parts = new StopList();
+  readonly #stopList = new StopList();
   readonly #stopping = new AbortController();
   #configuration: ReplicaConfiguration;
   #refusals: Refusals;
@@ -77,14 +77,14 @@ export class RunningNode implements RunningReplica {
    * rejects.
    */
   #steps: Promise<unknown> = Promise.resolve();
-  #onRun: (() => Promise<void>) | undefined;
+  #runListener: (() => Promise<void>) | undefined;
   #ignoreHandshakesUntil = 0;
   /** The commands that earlier runs of this process have executed. */
   #commandsBefore = 0;
   #isOver = false;
   #hasFailed = false;
-  #fail: (error: Error) => void = () => {};
-  #end: (ending: Ending) => void = () => {};
+  #resolveFailed: (error: Error) => void = () => {};
+  #resolveEnded: (ending: Ending) => void = () => {};
 
   constructor(configuration: ReplicaConfiguration, options: HostOptions) {
     this.#configuration = configuration;
@@ -95,12 +95,12 @@ export class RunningNode implements RunningReplica {
     this.#options = { ...options, stopping };
     this.#refusals = new Refusals(options.log);
     const known = new KnownEpochs(configuration.directory, configuration.epochs);
-    this.#known = known;
+    this.#knownEpochs = known;
     this.failed = new Promise((resolve) => {
-      this.#fail = resolve;
+      this.#resolveFailed = resolve;
     });
     this.ended = new Promise((resolve) => {
-      this.#end = resolve;
+      this.#resolveEnded = resolve;
     });
     this.epochs = {
       identity: known.identity,
@@ -111,12 +111,12 @@ export class RunningNode implements RunningReplica {
           : this.#reportBetweenRuns(),
     };
     this.#backend = openBls((line) => options.log("warn", "bls", { line }));
-    this.#parts.onStop(() => this.#backend.close());
-    this.#parts.onStop(() => this.#signatures.close());
-    this.#parts.onStop(() => this.#disk?.close());
-    this.#parts.onStop(() => this.#port?.open.close());
-    this.#parts.onStop(() => this.#current?.run.stop());
-    this.#parts.onStop(() => this.#current?.follower.stop());
+    this.#stopList.onStop(() => this.#backend.close());
+    this.#stopList.onStop(() => this.#signatures.close());
+    this.#stopList.onStop(() => this.#disk?.close());
+    this.#stopList.onStop(() => this.#port?.open.close());
+    this.#stopList.onStop(() => this.#current?.run.stop());
+    this.#stopList.onStop(() => this.#current?.follower.stop());
   }
 
   get configuration(): ReplicaConfiguration {
@@ -140,13 +140,13 @@ export class RunningNode implements RunningReplica {
 
   async watchRuns(listener: () => Promise<void>): Promise<() => Promise<void>> {
     const first = this.#steps.then(() => {
-      this.#onRun = listener;
+      this.#runListener = listener;
       return listener();
     });
     this.#steps = first.catch(() => undefined);
     await first;
     return async () => {
-      this.#onRun = undefined;
+      this.#runListener = undefined;
       await this.#steps;
     };
   }
@@ -165,7 +165,7 @@ export class RunningNode implements RunningReplica {
     this.#isOver = true;
     this.#stopping.abort();
     await this.#steps;
-    await this.#parts.stop();
+    await this.#stopList.stop();
   }
 
   get #run(): EpochRun {
@@ -174,13 +174,13 @@ export class RunningNode implements RunningReplica {
 
   #reportBetweenRuns(): MachineReport {
     const { hostKey } = this.#configuration.self;
-    const { current: epoch } = this.#known;
+    const { current: epoch } = this.#knownEpochs;
     return idleReportOf({ hostKey, role: "fetching", epoch, services: this.#options.services.versions });
   }
 
   readonly #onFailure = (error: unknown): void => {
     this.#hasFailed = true;
-    this.#fail(error instanceof Error ? error : new Error(String(error)));
+    this.#resolveFailed(error instanceof Error ? error : new Error(String(error)));
   };
 
   /** Queues a step. It is dropped if another run has started meanwhile. */
@@ -192,27 +192,27 @@ export class RunningNode implements RunningReplica {
   #onNews(run: EpochRun, follower: ChangeFollower, news: EpochNews): void {
     if (news.type === "change") follower.onChange(news.pending);
     else if (news.type === "handover")
-      this.#queueStep(run, () => this.#advance([encodeHandover(news.handover)]));
-    else if (news.type === "leave") this.#queueStep(run, () => this.#remove());
+      this.#queueStep(run, () => this.#applyHandovers([encodeHandover(news.handover)]));
+    else if (news.type === "leave") this.#queueStep(run, () => this.#leaveCluster());
     else if (run.role === "joining") follower.onCaughtUp();
     else this.#queueStep(run, () => this.#restart());
   }
 
   /** Takes handovers that another machine has sent. */
   async #onHandovers(run: EpochRun, unverified: readonly Uint8Array[]): Promise<void> {
-    const handovers = await this.#known.verified(unverified);
+    const handovers = await this.#knownEpochs.verified(unverified);
     if (handovers.length === 0) return;
     const { replica } = run.driver;
     const isNear = handovers.length === 1 && replica instanceof Replica && replica.status().epoch.pending;
     if (isNear) await sleep(OWN_END_MILLIS);
-    this.#queueStep(run, () => this.#advance(handovers));
+    this.#queueStep(run, () => this.#applyHandovers(handovers));
   }
 
-  async #advance(handovers: readonly Uint8Array[]): Promise<void> {
-    const ended = this.#known.number;
-    if (!this.#known.append(handovers)) return;
-    const slot = this.#known.all[ended + 1]?.start?.slot ?? 0;
-    this.#options.log("info", "the epoch has ended", { epoch: ended, slot, next: this.#known.number });
+  async #applyHandovers(handovers: readonly Uint8Array[]): Promise<void> {
+    const ended = this.#knownEpochs.number;
+    if (!this.#knownEpochs.append(handovers)) return;
+    const slot = this.#knownEpochs.all[ended + 1]?.start?.slot ?? 0;
+    this.#options.log("info", "the epoch has ended", { epoch: ended, slot, next: this.#knownEpochs.number });
     this.#refusals = new Refusals(this.#options.log);
     this.#ignoreHandshakesUntil = performance.now() + QUIET_MILLIS;
     await this.#restart();
@@ -225,13 +225,13 @@ export class RunningNode implements RunningReplica {
   async #restart(pending?: Genesis): Promise<void> {
     const { directory, member } = this.#configuration;
     await this.#finishRun();
-    if (areNextKeysInForce(directory, this.#known.all)) {
+    if (areNextKeysInForce(directory, this.#knownEpochs.all)) {
       await this.#disk?.close();
       this.#disk = undefined;
       promoteNextKeys(directory);
       this.#options.log("info", "the next keys are in force, and the former keys are deleted", {});
     }
-    const configuration = configurationIn(directory, this.#known.all, { pending });
+    const configuration = configurationIn(directory, this.#knownEpochs.all, { pending });
     if (configuration?.member === member) await this.#enter(configuration);
     else this.#finishAs("unnamed");
   }
@@ -242,9 +242,9 @@ export class RunningNode implements RunningReplica {
 
   async #enter(configuration: ReplicaConfiguration): Promise<void> {
     this.#configuration = configuration;
-    const { current: epoch, number } = this.#known;
+    const { current: epoch, number } = this.#knownEpochs;
     const distance = (configuration.genesis.epoch ?? 0) - number;
-    if (leftBeforePreviousEpoch(configuration)) return this.#remove();
+    if (leftBeforePreviousEpoch(configuration)) return this.#leaveCluster();
     this.#disk ??= await openDisk(configuration, this.#options, this.#onFailure);
     const disk = this.#disk;
     const memory = distance === 0 ? await enterAsMember(disk, configuration) : undefined;
@@ -253,7 +253,7 @@ export class RunningNode implements RunningReplica {
     const role = distance === 0 ? roleOfMember(epoch, disk.store) : asGuest;
     const port = await this.#openPort(configuration);
     const shared = {
-      ...{ ...this.#options, known: this.#known, disk, port, refusals: this.#refusals },
+      ...{ ...this.#options, known: this.#knownEpochs, disk, port, refusals: this.#refusals },
       ...{ backend: this.#backend, signatures: this.#signatures },
       ...{ fail: this.#onFailure, hasFailed: () => this.#hasFailed },
     };
@@ -281,8 +281,12 @@ export class RunningNode implements RunningReplica {
     follower.start();
     const { member, self } = run.configuration;
     const client = `${self.client.host}:${this.ports.client}`;
-    this.#options.log("info", ROLE_EVENTS[run.role], { member, epoch: this.#known.number, client });
-    await this.#onRun?.();
+    this.#options.log("info", LOG_MESSAGES_BY_ROLE[run.role], {
+      member,
+      epoch: this.#knownEpochs.number,
+      client,
+    });
+    await this.#runListener?.();
   }
 
   /**
@@ -312,7 +316,7 @@ export class RunningNode implements RunningReplica {
     return this.#restart(nextOf(change));
   }
 
-  async #remove(): Promise<void> {
+  async #leaveCluster(): Promise<void> {
     await this.#finishRun();
     await this.#disk?.close();
     removeMachine(this.#configuration);
@@ -321,7 +325,7 @@ export class RunningNode implements RunningReplica {
 
   #finishAs(ending: Ending): void {
     this.#isOver = true;
-    this.#end(ending);
+    this.#resolveEnded(ending);
   }
 }
 

@@ -13,8 +13,8 @@ export class StateChecksums {
   /** The service for the replica to run. Its writes are observed if its state is a map. */
   readonly service: Service;
   /** The sum of the checksums of the writes since it was last taken; null while writes are not observed. */
-  #writes: number | null = null;
-  #loads = 0;
+  #writesChecksum: number | null = null;
+  #loadCount = 0;
 
   constructor(service: Service) {
     // The built-in store has no code that a user can edit, so it does not pay for checksums of its writes.
@@ -23,13 +23,13 @@ export class StateChecksums {
 
   /** How often the pages of the state were replaced as a whole, as by a state transfer. */
   get loads(): number {
-    return this.#loads;
+    return this.#loadCount;
   }
 
   /** A checksum of the writes to a map since the last call, in any order; null for other states. */
   takeWrites(): number | null {
-    const writes = this.#writes;
-    if (writes !== null) this.#writes = 0;
+    const writes = this.#writesChecksum;
+    if (writes !== null) this.#writesChecksum = 0;
     return writes;
   }
 
@@ -38,7 +38,8 @@ export class StateChecksums {
     const { state } = this.service;
     if (state.moveInto !== undefined) return null;
     let checksum = 0;
-    for (let index = 0; index < state.pageCount; index += 1) checksum = extend(checksum, state.page(index));
+    for (let index = 0; index < state.pageCount; index += 1)
+      checksum = extendCrc(checksum, state.page(index));
     return checksum;
   }
 
@@ -66,7 +67,7 @@ export class StateChecksums {
       takeDirty: () => state.takeDirty(),
       page: (index) => state.page(index),
       load: (pages) => {
-        this.#loads += 1;
+        this.#loadCount += 1;
         state.load(pages);
       },
       ...(state.moveInto !== undefined && this.#observeMap(state)),
@@ -83,25 +84,25 @@ export class StateChecksums {
       copyInto: (entries, count) => state.copyInto?.(observe(entries), count) ?? false,
       moveInto: (entries) => {
         state.moveInto?.(observe(entries));
-        this.#writes = 0;
+        this.#writesChecksum = 0;
       },
     };
   }
 
   #observeEntries(entries: Entries): Entries {
     const add = (checksum: number): void => {
-      if (this.#writes !== null) this.#writes = (this.#writes + checksum) >>> 0;
+      if (this.#writesChecksum !== null) this.#writesChecksum = (this.#writesChecksum + checksum) >>> 0;
     };
     return {
       tree: entries.tree,
       get: (key) => entries.get(key),
       entries: () => entries.entries(),
       put: (key, value) => {
-        add(extend(extend(0, key), value));
+        add(extendCrc(extendCrc(0, key), value));
         return entries.put(key, value);
       },
       delete: (key) => {
-        add(extend(1, key));
+        add(extendCrc(1, key));
         return entries.delete(key);
       },
     };
@@ -109,6 +110,6 @@ export class StateChecksums {
 }
 
 /** Extends a CRC-32. Empty input is skipped, because zlib would reset the checksum. */
-function extend(checksum: number, bytes: Uint8Array): number {
+function extendCrc(checksum: number, bytes: Uint8Array): number {
   return bytes.length === 0 ? checksum : crc32(bytes, checksum);
 }

@@ -24,10 +24,10 @@ const NO_NONCE: Uint8Array = new Uint8Array(0);
 export function membersOf(genesis: Genesis): readonly GenesisMember[] {
   const shareKeys = shareKeysOf(genesis.schemes.commits);
   return genesis.replicas.map(({ id, hostKey, signer }) => ({
-    hostKey: toDigest(bytes(hostKey)),
+    hostKey: toDigest(fromHex(hostKey)),
     bootEpoch: signer.bootEpoch,
-    identityKey: bytes(signer.identityKey),
-    shareKey: bytes(shareKeys[id] ?? ""),
+    identityKey: fromHex(signer.identityKey),
+    shareKey: fromHex(shareKeys[id] ?? ""),
     isExternal: signer.external,
   }));
 }
@@ -75,6 +75,6 @@ export function admissionVerifier(
   };
 }
 
-function bytes(hex: string): Uint8Array {
+function fromHex(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex, "hex"));
 }

@@ -1,13 +1,13 @@
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { HostLog } from "../observability/host-log.ts";
-import { shown } from "./replay-check.ts";
+import { shortenForMessage } from "./replay-check.ts";
 
 /**
  * The most failures of scheduled commands that are logged in one second. The next line that is logged says
  * how many were omitted.
  */
-const FAILURES_PER_SECOND = 10;
+const LOGGED_FAILURES_PER_SECOND = 10;
 /** The bytes of a command that are decoded for a log line. This is more than the line shows. */
 const COMMAND_BYTES = 512;
 
@@ -22,7 +22,9 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
   return {
     clock,
     onClocksDisagree: (readings) => {
-      const shownReadings = [...readings].map(([replica, millis]) => `replica ${replica}: ${dateOf(millis)}`);
+      const shownReadings = [...readings].map(
+        ([replica, millis]) => `replica ${replica}: ${formatDate(millis)}`,
+      );
       const advice = "commands that need the time wait until the clocks are set right, for example by NTP";
       log("warn", "clocks disagree", { readings: shownReadings.sort().join(", "), advice });
     },
@@ -33,12 +35,12 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       const now = Math.floor(clock() / 1_000);
       if (now !== second) [second, logged] = [now, 0];
       logged += 1;
-      omitted += Number(logged > FAILURES_PER_SECOND);
-      if (logged > FAILURES_PER_SECOND) return;
+      omitted += Number(logged > LOGGED_FAILURES_PER_SECOND);
+      if (logged > LOGGED_FAILURES_PER_SECOND) return;
       log("warn", "scheduled command failed", {
-        command: shown(Buffer.from(command.subarray(0, COMMAND_BYTES)).toString("utf8")),
-        due: dateOf(at),
-        error: shown(
+        command: shortenForMessage(Buffer.from(command.subarray(0, COMMAND_BYTES)).toString("utf8")),
+        due: formatDate(at),
+        error: shortenForMessage(
           outcome.text ||
             (outcome.code === OutcomeCode.Malformed ? "the service has no such command" : "unknown"),
         ),
@@ -49,6 +51,6 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
   };
 }
 
-function dateOf(millis: number): string {
+function formatDate(millis: number): string {
   return new Date(millis).toISOString();
 }

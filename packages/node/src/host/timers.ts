@@ -7,7 +7,7 @@ import { Countdown } from "@destiny/system/time/running-time";
  */
 export class Timers {
   readonly #fire: (instance: InstanceId, timer: TimerId) => void;
-  readonly #running = new Map<number, Countdown>();
+  readonly #countdowns = new Map<number, Countdown>();
 
   constructor(fire: (instance: InstanceId, timer: TimerId) => void) {
     this.#fire = fire;
@@ -15,23 +15,23 @@ export class Timers {
 
   set(instance: InstanceId, timer: TimerId, delay: Micros): void {
     const key = keyOf(instance, timer);
-    this.#running.get(key)?.stop();
+    this.#countdowns.get(key)?.stop();
     const countdown = new Countdown(delay / 1_000, () => {
-      this.#running.delete(key);
+      this.#countdowns.delete(key);
       this.#fire(instance, timer);
     });
-    this.#running.set(key, countdown);
+    this.#countdowns.set(key, countdown);
   }
 
   cancel(instance: InstanceId, timer: TimerId): void {
     const key = keyOf(instance, timer);
-    this.#running.get(key)?.stop();
-    this.#running.delete(key);
+    this.#countdowns.get(key)?.stop();
+    this.#countdowns.delete(key);
   }
 
   close(): void {
-    for (const countdown of this.#running.values()) countdown.stop();
-    this.#running.clear();
+    for (const countdown of this.#countdowns.values()) countdown.stop();
+    this.#countdowns.clear();
   }
 }
 

@@ -37,9 +37,10 @@ const CACHE_MAX = 4_096;
  * Client signatures of one message that are verified at a time (10 ms of work), so that other checks can
  * interleave.
  */
-const CLIENTS_MAX = 256;
+const CLIENT_SIGNATURES_MAX = 256;
 
 export interface VerifierOptions {
+  /** The prefix of all statements that are signed in this epoch. */
   readonly preamble: Preamble;
   /** The trusted subsystems' keys, for commit certificates and individual certificates. */
   readonly keys: KeyTables;
@@ -56,7 +57,7 @@ export interface VerifierOptions {
 export class Verifier {
   readonly #options: VerifierOptions;
   readonly #cache: VerifiedCache = new VerifiedCache(CACHE_MAX);
-  readonly #requests: RequestVerdicts = new RequestVerdicts();
+  readonly #requestVerdicts: RequestVerdicts = new RequestVerdicts();
 
   constructor(options: VerifierOptions) {
     this.#options = options;
@@ -69,7 +70,7 @@ export class Verifier {
    */
   async verify(checks: readonly Check[]): Promise<Verdicts> {
     const ofReplicas: Promise<boolean>[] = [];
-    for (const check of checks) if (!hasSubject(check)) ofReplicas.push(this.#carryOut(check));
+    for (const check of checks) if (!hasSubject(check)) ofReplicas.push(this.#runCheck(check));
     const verdicts = await Promise.all(ofReplicas);
     if (verdicts.includes(false)) return checks.map(() => false);
     return verdicts.length === checks.length ? verdicts : await this.verifyClients(checks);
@@ -90,7 +91,7 @@ export class Verifier {
       if (known !== null) verdicts[index] = known;
       else if (check.type === "admission")
         verdicts[index] = (await this.#options.admission?.(check)) === true;
-      else (isOfRequest(check) ? requests : others).push(index);
+      else (isRequestCheck(check) ? requests : others).push(index);
     }
     if (others.length > 0) await this.#verifyOthers(checks, others, verdicts);
     await this.#verifyRequests(checks, requests, verdicts);
@@ -110,15 +111,15 @@ export class Verifier {
     indexes: readonly number[],
     verdicts: boolean[],
   ): Promise<void> {
-    for (let first = 0; first < indexes.length; first += CLIENTS_MAX) {
-      const some = indexes.slice(first, first + CLIENTS_MAX);
-      const signed = some.map((index) => this.#signedOf(checks[index] as ClientCheck));
+    for (let first = 0; first < indexes.length; first += CLIENT_SIGNATURES_MAX) {
+      const some = indexes.slice(first, first + CLIENT_SIGNATURES_MAX);
+      const signed = some.map((index) => this.#signatureToVerify(checks[index] as ClientCheck));
       const found = await this.#options.signatures.verifyMany(signed);
       for (const [at, index] of some.entries()) {
         const { statement, signature } = checks[index] as ClientCheck;
         const good = found[at] === true;
         verdicts[index] = good;
-        if (statement.type === "request") this.#requests.set(statement.digest, signature, good);
+        if (statement.type === "request") this.#requestVerdicts.set(statement.digest, signature, good);
       }
     }
   }
@@ -134,38 +135,40 @@ export class Verifier {
     verdicts: boolean[],
   ): Promise<void> {
     const pending = indexes.map(async (index) => {
-      const signed = this.#signedOf(checks[index] as ClientCheck);
+      const signed = this.#signatureToVerify(checks[index] as ClientCheck);
       const about = [signed.message, signed.publicKey, signed.signature];
       verdicts[index] = await this.#cache.answer(about, () => this.#options.signatures.verify(signed));
     });
     await Promise.all(pending);
   }
 
-  #carryOut(check: Exclude<Check, ClientCheck | AdmissionCheck>): Promise<boolean> {
+  #runCheck(check: Exclude<Check, ClientCheck | AdmissionCheck>): Promise<boolean> {
     switch (check.type) {
       case "identity":
-        return this.#identity(check);
+        return this.#verifyIdentity(check);
       case "certificate":
-        return this.#certificate(check);
+        return this.#verifyCertificate(check);
       case "share":
-        return this.#share(check);
+        return this.#verifyShare(check);
       case "later":
         return Promise.resolve(false);
     }
   }
 
-  #identity(check: IdentityCheck): Promise<boolean> {
+  #verifyIdentity(check: IdentityCheck): Promise<boolean> {
     const [identity, ...others] = this.#options.keys.identitiesOf(check.signer, check.claim);
     if (identity === undefined) return Promise.resolve(false);
-    return others.length === 0 ? this.#isBy(identity, check) : this.#isByAny([identity, ...others], check);
+    return others.length === 0
+      ? this.#isSignedBy(identity, check)
+      : this.#isSignedByAny([identity, ...others], check);
   }
 
-  async #isByAny(identities: readonly TrustedIdentity[], check: IdentityCheck): Promise<boolean> {
-    for (const identity of identities) if (await this.#isBy(identity, check)) return true;
+  async #isSignedByAny(identities: readonly TrustedIdentity[], check: IdentityCheck): Promise<boolean> {
+    for (const identity of identities) if (await this.#isSignedBy(identity, check)) return true;
     return false;
   }
 
-  #isBy({ bootEpoch, publicKey }: TrustedIdentity, check: IdentityCheck): Promise<boolean> {
+  #isSignedBy({ bootEpoch, publicKey }: TrustedIdentity, check: IdentityCheck): Promise<boolean> {
     const { preamble, signatures } = this.#options;
     const claim = statementOf(check.claim, preamble, digestOf);
     const message = identityStatement(preamble, { replica: check.signer, bootEpoch }, claim);
@@ -175,20 +178,20 @@ export class Verifier {
     );
   }
 
-  #certificate(check: CertificateCheck): Promise<boolean> {
+  #verifyCertificate(check: CertificateCheck): Promise<boolean> {
     const statement = statementOf(check.claim, this.#options.preamble, digestOf);
     return this.#cache.answer([statement, check.aggregate], async () => {
-      const [good] = await this.#scheme(check.claim).verify([{ statement, certificate: check.aggregate }]);
+      const [good] = await this.#schemeFor(check.claim).verify([{ statement, certificate: check.aggregate }]);
       return good === true;
     });
   }
 
-  #share({ claim, signer, share }: ShareCheck): Promise<boolean> {
+  #verifyShare({ claim, signer, share }: ShareCheck): Promise<boolean> {
     const statement = statementOf(claim, this.#options.preamble, digestOf);
-    return this.#scheme(claim).verifyShare(statement, signer, share);
+    return this.#schemeFor(claim).verifyShare(statement, signer, share);
   }
 
-  #scheme(claim: Claim): CertificateScheme {
+  #schemeFor(claim: Claim): CertificateScheme {
     const scheme = schemeOf(claim);
     if (scheme === "tau") return this.#options.keys.tauOf(claim);
     return present(this.#options[scheme], "a scheme that the protocol asks for");
@@ -198,15 +201,15 @@ export class Verifier {
   #knownVerdict(check: ClientCheck | AdmissionCheck): boolean | null {
     if (check.subject.valid !== null) return check.subject.valid;
     if (check.type !== "client" || check.statement.type !== "request") return null;
-    return this.#requests.get(check.statement.digest, check.signature);
+    return this.#requestVerdicts.get(check.statement.digest, check.signature);
   }
 
-  #signedOf({ client, statement, signature }: ClientCheck): Signed {
+  #signatureToVerify({ client, statement, signature }: ClientCheck): Signed {
     const message = clientStatementOf(statement, this.#options.preamble);
     return { publicKey: fromDigest(client), message, signature };
   }
 }
 
-function isOfRequest(check: Check): boolean {
+function isRequestCheck(check: Check): boolean {
   return check.type === "client" && check.statement.type === "request";
 }

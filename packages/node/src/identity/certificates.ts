@@ -39,7 +39,7 @@ const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as con
 // alike.
 const VALID_FROM = new Date("1950-01-01T00:00:00Z");
 const VALID_TO = new Date("9999-12-31T23:59:59Z");
-const CLUSTER_LENGTH_MAX = 64; // X.520's upper bound of an organization name.
+const CLUSTER_NAME_LENGTH_MAX = 64; // X.520's upper bound of an organization name.
 
 /**
  * A new P-256 key and its self-signed certificate, fit for both ends of a mesh link and for the port that
@@ -86,9 +86,9 @@ function checkSubject({ replica = 0, cluster, hosts }: CertificateSubject): void
   if (!Number.isInteger(replica) || replica < 0 || replica >= REPLICAS_MAX) {
     throw new ConfigurationError(`replica ids go from 0 to ${REPLICAS_MAX - 1}, not ${replica}`);
   }
-  if (cluster.length > CLUSTER_LENGTH_MAX || !/^[\x20-\x7e]+$/.test(cluster)) {
+  if (cluster.length > CLUSTER_NAME_LENGTH_MAX || !/^[\x20-\x7e]+$/.test(cluster)) {
     throw new ConfigurationError(
-      `name the cluster with 1 to ${CLUSTER_LENGTH_MAX} printable ASCII characters`,
+      `name the cluster with 1 to ${CLUSTER_NAME_LENGTH_MAX} printable ASCII characters`,
     );
   }
   const wrong = hosts.find((host) => isIP(host) === 0 && !/^[A-Za-z0-9_.-]{1,253}$/.test(host));

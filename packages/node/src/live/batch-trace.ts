@@ -10,8 +10,8 @@ import { wallClock } from "./wall-clock.ts";
 const BATCHES_MAX = 2_048;
 /** Maximum number of latencies kept between calls of `takeLatencies`. */
 const LATENCIES_MAX = 4_096;
-/** Exceeds every instance id, so that `slot * INSTANCES + instance` is a unique key. */
-const INSTANCES = 65_536;
+/** Exceeds every instance id, so that `slot * INSTANCE_ID_LIMIT + instance` is a unique key. */
+const INSTANCE_ID_LIMIT = 65_536;
 
 type Trace = { -readonly [Key in keyof BatchTimes]: BatchTimes[Key] };
 
@@ -34,14 +34,14 @@ export interface BatchTraceOptions {
 export class BatchTrace implements BatchObserver {
   readonly #options: BatchTraceOptions;
   readonly #now: () => number;
-  /** The times of the latest batches, under the key `slot * INSTANCES + instance`. */
+  /** The times of the latest batches, under the key `slot * INSTANCE_ID_LIMIT + instance`. */
   readonly #traces = new BoundedMap<number, Trace>(BATCHES_MAX);
   /** Ring buffer of the traces of executed batches. */
-  readonly #executed: Trace[] = [];
-  #count = 0;
+  readonly #executedTraces: Trace[] = [];
+  #executedCount = 0;
   #latencies: number[] = [];
   /** Commands executed since the last call of `takeCounts`, by coordinator. */
-  #counts: number[] = [];
+  #commandsByCoordinator: number[] = [];
 
   constructor(options: BatchTraceOptions) {
     this.#options = options;
@@ -59,10 +59,11 @@ export class BatchTrace implements BatchObserver {
     trace.coordinator = this.#memberAt(delivery.coordinator);
     trace.executed = this.#now();
     for (const { operations } of requestsOf(delivery.value, digestOf)) trace.commands += operations.length;
-    while (this.#counts.length <= delivery.coordinator) this.#counts.push(0);
-    this.#counts[delivery.coordinator] = (this.#counts[delivery.coordinator] ?? 0) + trace.commands;
-    this.#executed[this.#count % BATCHES_MAX] = trace;
-    this.#count += 1;
+    while (this.#commandsByCoordinator.length <= delivery.coordinator) this.#commandsByCoordinator.push(0);
+    this.#commandsByCoordinator[delivery.coordinator] =
+      (this.#commandsByCoordinator[delivery.coordinator] ?? 0) + trace.commands;
+    this.#executedTraces[this.#executedCount % BATCHES_MAX] = trace;
+    this.#executedCount += 1;
     if (!this.#options.proven) this.#onDone(trace, trace.executed);
   }
 
@@ -87,7 +88,7 @@ export class BatchTrace implements BatchObserver {
 
   /** The batches in one slot of the global order; none if they are forgotten, or have not executed here. */
   slot(seq: SequenceNumber): readonly BatchTimes[] {
-    return this.#executed.filter((trace) => trace.seq === seq).sort((a, b) => a.entry - b.entry);
+    return this.#executedTraces.filter((trace) => trace.seq === seq).sort((a, b) => a.entry - b.entry);
   }
 
   /**
@@ -105,8 +106,8 @@ export class BatchTrace implements BatchObserver {
    * coordinator.
    */
   takeCounts(): number[] {
-    const taken = this.#counts;
-    this.#counts = [];
+    const taken = this.#commandsByCoordinator;
+    this.#commandsByCoordinator = [];
     return taken;
   }
 
@@ -120,13 +121,13 @@ export class BatchTrace implements BatchObserver {
   }
 
   *#newestFirst(): Generator<Trace> {
-    for (let age = 1; age <= this.#executed.length; age += 1) {
-      yield this.#executed[(this.#count - age) % BATCHES_MAX] as Trace;
+    for (let age = 1; age <= this.#executedTraces.length; age += 1) {
+      yield this.#executedTraces[(this.#executedCount - age) % BATCHES_MAX] as Trace;
     }
   }
 
   #traceOf(instance: InstanceId, slot: SequenceNumber): Trace {
-    const key = slot * INSTANCES + instance;
+    const key = slot * INSTANCE_ID_LIMIT + instance;
     const known = this.#traces.get(key);
     if (known !== undefined) return known;
     const trace: Trace = {

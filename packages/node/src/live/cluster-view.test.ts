@@ -1,7 +1,7 @@
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import { expect, test } from "vitest";
 import type { PeerReport, StatusReport } from "../observability/status-report.ts";
-import { clusterView, type Known, unreadinessOf } from "./cluster-view.ts";
+import { type ClusterReports, clusterView, unreadinessOf } from "./cluster-view.ts";
 import { divergences } from "./divergences.ts";
 import type { ProcessReport } from "./live-report.ts";
 
@@ -32,7 +32,7 @@ function withSilentPeers(replica: number, silentSeconds: number): StatusReport {
   return status(replica, { peers: status(replica).peers.map((peer) => ({ ...peer, silentSeconds })) });
 }
 
-function view({ statuses = [0, 1, 2].map((id) => status(id)), ...known }: Partial<Known>) {
+function view({ statuses = [0, 1, 2].map((id) => status(id)), ...known }: Partial<ClusterReports>) {
   const cluster = { protocol: "destiny", n: N, f: 1, quorum: 2, keyValue: true };
   const seen = clusterView({
     cluster,

@@ -52,7 +52,7 @@ export interface ClusterView {
  * The input of {@link clusterView}: the statuses of the replicas that answered, and their process states if
  * they run locally.
  */
-export interface Known {
+export interface ClusterReports {
   /** Without `epoch`, the newest epoch among the statuses counts. */
   readonly cluster: Pick<ClusterFacts, "n" | "f" | "quorum" | "epoch">;
   readonly statuses: readonly StatusReport[];
@@ -65,7 +65,7 @@ export interface Known {
  * Combines the replicas' reports about themselves and their peers into one assessment, which `/readyz`,
  * `destiny status` and the live page all use.
  */
-export function clusterView(all: Known): ClusterView {
+export function clusterView(all: ClusterReports): ClusterView {
   // Only the statuses of one epoch are combined, because they name replicas by position, and positions differ
   // between epochs.
   const members = all.statuses.filter((status) => !isGuest(status));
@@ -116,7 +116,7 @@ function orderOf(statuses: readonly StatusReport[], n: number): InstanceStatus |
 
 function replicaView(
   id: ReplicaId,
-  known: Known & { readonly elsewhere: readonly StatusReport[] },
+  known: ClusterReports & { readonly elsewhere: readonly StatusReport[] },
   { instances, order }: Pick<ClusterView, "instances" | "order">,
 ): ReplicaView {
   const status = known.statuses.find(({ replica }) => replica === id) ?? null;
@@ -130,8 +130,8 @@ function replicaView(
     id,
     member,
     ...(stateOfProcess(process, known.at) ??
-      stateByItself(status) ??
-      stateByEpoch(known.elsewhere.find((each) => ownMemberOf(each) === member)) ??
+      stateFromOwnStatus(status) ??
+      stateInOtherEpoch(known.elsewhere.find((each) => ownMemberOf(each) === member)) ??
       stateByDigest(id, known.statuses) ??
       stateByPeers(said, process !== null)),
     executed: status?.executed ?? most(said.map(({ executed }) => executed)),
@@ -150,27 +150,32 @@ function stateOfProcess(process: ProcessReport | null, at: number): State | null
   if (process.state === "starting") return { condition: "recovering", state: "starting" };
   const since = Math.max(0, Math.round((at - process.since) / 1_000));
   const state =
-    process.state === "frozen" ? `frozen for ${duration(since)}` : `${process.state} ${duration(since)} ago`;
+    process.state === "frozen"
+      ? `frozen for ${formatDuration(since)}`
+      : `${process.state} ${formatDuration(since)} ago`;
   return { condition: "away", state };
 }
 
-function stateByItself(status: StatusReport | null): State | null {
+function stateFromOwnStatus(status: StatusReport | null): State | null {
   if (status === null) return null;
   const [obstacle] = obstaclesOf(status);
   if (obstacle === undefined) return { condition: "working", state: "working" };
-  return { condition: BLOCKING.has(obstacle.kind) ? "blocked" : "recovering", state: obstacle.state };
+  return {
+    condition: BLOCKING_OBSTACLES.has(obstacle.kind) ? "blocked" : "recovering",
+    state: obstacle.state,
+  };
 }
 
-function stateByEpoch(status: StatusReport | undefined): State | null {
+function stateInOtherEpoch(status: StatusReport | undefined): State | null {
   return status === undefined
     ? null
     : { condition: "recovering", state: `in epoch ${epochNumberOf(status)}` };
 }
 
 /** Obstacles that the replica cannot overcome by catching up. */
-const BLOCKING: ReadonlySet<Obstacle["kind"]> = new Set(["disagreement", "no-quorum", "stalled"]);
+const BLOCKING_OBSTACLES: ReadonlySet<Obstacle["kind"]> = new Set(["disagreement", "no-quorum", "stalled"]);
 
-function has(status: StatusReport, kind: Obstacle["kind"]): boolean {
+function hasObstacle(status: StatusReport, kind: Obstacle["kind"]): boolean {
   return obstaclesOf(status).some((obstacle) => obstacle.kind === kind);
 }
 
@@ -180,7 +185,7 @@ function has(status: StatusReport, kind: Obstacle["kind"]): boolean {
  */
 function stateByDigest(id: ReplicaId, statuses: readonly StatusReport[]): State | null {
   const differs = statuses.some(
-    (status) => has(status, "disagreement") && status.progress?.differingPeers.includes(id),
+    (status) => hasObstacle(status, "disagreement") && status.progress?.differingPeers.includes(id),
   );
   return differs ? { condition: "blocked", state: "state differs" } : null;
 }
@@ -192,35 +197,35 @@ function stateByDigest(id: ReplicaId, statuses: readonly StatusReport[]): State 
 function stateByPeers(said: readonly StatusReport["peers"][number][], asked: boolean): State {
   const silent = Math.min(...said.map(({ silentSeconds }) => silentSeconds));
   if (silent >= SILENT_SECONDS && Number.isFinite(silent)) {
-    return { condition: "away", state: `silent for ${duration(silent)}` };
+    return { condition: "away", state: `silent for ${formatDuration(silent)}` };
   }
   if (said.some(({ linked }) => linked)) return { condition: "working", state: "working" };
   return { condition: "away", state: asked ? "not answering" : "not linked" };
 }
 
-type RemarkInput = Omit<ClusterView, "remarks"> & Pick<Known, "cluster" | "statuses">;
+type RemarkInput = Omit<ClusterView, "remarks"> & Pick<ClusterReports, "cluster" | "statuses">;
 
 function remarksOn(sight: RemarkInput): readonly Remark[] {
   const { replicas, statuses } = sight;
-  const failures = [disagreementOf(statuses), missingQuorumOf(sight) ?? stallOf(statuses)];
+  const failures = [describeDisagreement(statuses), describeMissingQuorum(sight) ?? describeStall(statuses)];
   const bad = failures.flatMap((text): Remark[] => (text === null ? [] : [{ level: "bad", text }]));
   if (bad.length > 0) return bad;
   const hindered = replicas.filter(({ condition }) => condition === "recovering" || condition === "blocked");
   return [
-    progressOf(sight),
+    progressRemark(sight),
     ...hindered.map(({ member, state }) =>
-      notice(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
+      noticeRemark(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
     ),
-    ...pendingChange(statuses),
-    ...suspicions(sight),
-    ...absentCoordinators(sight),
+    ...pendingChangeRemarks(statuses),
+    ...complaintRemarks(sight),
+    ...absentCoordinatorRemarks(sight),
   ];
 }
 
-function disagreementOf(statuses: readonly StatusReport[]): string | null {
+function describeDisagreement(statuses: readonly StatusReport[]): string | null {
   const agreed = Math.max(0, ...statuses.map(({ stable }) => stable));
   const [first] = divergences(statuses);
-  if (first === undefined && !statuses.some((status) => has(status, "disagreement"))) return null;
+  if (first === undefined && !statuses.some((status) => hasObstacle(status, "disagreement"))) return null;
   const finding = first ?? `no checkpoint after slot ${agreed} can become stable`;
   return (
     `The replicas disagree: ${finding}. If the service is not deterministic, stop all replicas, correct the service, ` +
@@ -232,12 +237,12 @@ function disagreementOf(statuses: readonly StatusReport[]): string | null {
  * A sentence that says that too few replicas can vote; null if there is a quorum. A replica cannot vote while
  * it is away, is cut off from the others, awaits admission, or lacks the state.
  */
-function missingQuorumOf({ replicas, cluster: { n, quorum } }: RemarkInput): string | null {
+function describeMissingQuorum({ replicas, cluster: { n, quorum } }: RemarkInput): string | null {
   const present = replicas.filter(({ condition }) => condition !== "away");
   const voting = present.filter(
-    ({ status }) => status === null || !(has(status, "admission") || status.role === "fetching"),
+    ({ status }) => status === null || !(hasObstacle(status, "admission") || status.role === "fetching"),
   );
-  const connected = voting.filter(({ status }) => status === null || !has(status, "no-quorum"));
+  const connected = voting.filter(({ status }) => status === null || !hasObstacle(status, "no-quorum"));
   if (connected.length >= quorum) return null;
   if (voting.length >= quorum) {
     return `No quorum: fewer than ${quorum} of ${n} replicas reach each other. Commands wait until they do. Nothing is lost.`;
@@ -250,31 +255,31 @@ function missingQuorumOf({ replicas, cluster: { n, quorum } }: RemarkInput): str
  * A sentence that says that the cluster stands still; null if it does not. A stalled replica shows that only
  * if no other replica is known to be further.
  */
-function stallOf(statuses: readonly StatusReport[]): string | null {
+function describeStall(statuses: readonly StatusReport[]): string | null {
   const furthest = Math.max(...statuses.map(({ executed }) => executed));
   const stalled = statuses.find(
-    (status) => has(status, "stalled") && status.executed === furthest && (status.lag ?? 0) === 0,
+    (status) => hasObstacle(status, "stalled") && status.executed === furthest && (status.lag ?? 0) === 0,
   );
   if (stalled === undefined) return null;
-  const time = duration(stalled.progress?.stalledSeconds ?? 0);
+  const time = formatDuration(stalled.progress?.stalledSeconds ?? 0);
   return `Commands wait at replica ${ownMemberOf(stalled)}, and nothing has executed for ${time}. Read the logs of the replicas.`;
 }
 
 /** The remark on whether commands execute, for a cluster that has a quorum. */
-function progressOf(sight: RemarkInput): Remark {
+function progressRemark(sight: RemarkInput): Remark {
   const { replicas, cluster } = sight;
   const { n, f, quorum } = cluster;
   const away = replicas.filter(({ condition }) => condition === "away");
   const voting = replicas.filter(({ condition }) => condition === "working").length;
   const absent = away.map(({ member, state }) => `Replica ${member} ${verbBefore(state)}${state}.`);
-  const interruption = interruptionOf(sight, away);
-  if (interruption !== null) return notice([...absent, interruption].join(" "));
+  const interruption = describeInterruption(sight, away);
+  if (interruption !== null) return noticeRemark([...absent, interruption].join(" "));
   if (away.length > 0) {
     const spare = n - away.length - quorum;
     const rest = spare > 0 ? `, and ${spare} more may fail.` : ". If one more fails, commands wait.";
-    return notice([...absent, `The other ${n - away.length} go on${rest}`].join(" "));
+    return noticeRemark([...absent, `The other ${n - away.length} go on${rest}`].join(" "));
   }
-  if (voting < n) return notice("Commands go on.");
+  if (voting < n) return noticeRemark("Commands go on.");
   return { level: "good", text: `All ${n} replicas work. Any ${f === 1 ? "one" : f} of them may fail.` };
 }
 
@@ -286,7 +291,7 @@ function verbBefore(state: string): string {
 }
 
 /** Explains why commands wait although there is a quorum; null if commands execute. */
-function interruptionOf(
+function describeInterruption(
   { replicas, order, instances }: RemarkInput,
   away: readonly ReplicaView[],
 ): string | null {
@@ -305,27 +310,27 @@ function interruptionOf(
   return active ? null : `Replica ${member} is taking over the ordering: commands wait until it has.`;
 }
 
-function pendingChange(statuses: readonly StatusReport[]): Remark[] {
+function pendingChangeRemarks(statuses: readonly StatusReport[]): Remark[] {
   const change = statuses.find((status) => status.change?.required)?.change;
   if (!change) return [];
   const unready = statuses.flatMap((status) =>
     status.change?.unready
-      ? notice(`Replica ${ownMemberOf(status)} is not ready: ${status.change.unready}.`)
+      ? noticeRemark(`Replica ${ownMemberOf(status)} is not ready: ${status.change.unready}.`)
       : [],
   );
   return [
-    notice(`A change is pending: ${change.ready} of ${change.required} replicas are ready.`),
+    noticeRemark(`A change is pending: ${change.ready} of ${change.required} replicas are ready.`),
     ...unready,
   ];
 }
 
-function suspicions({ order, cluster }: RemarkInput): Remark[] {
+function complaintRemarks({ order, cluster }: RemarkInput): Remark[] {
   if (order === null || order.primary === null || order.complainers.length === 0) return [];
   const complainers = order.complainers.map((id) => memberAt(cluster, id));
   const primary = memberAt(cluster, order.primary);
   return [
-    notice(
-      `${namesOf(complainers)} ${complainers.length === 1 ? "suspects" : "suspect"} replica ${primary}, which orders.`,
+    noticeRemark(
+      `${formatReplicaNames(complainers)} ${complainers.length === 1 ? "suspects" : "suspect"} replica ${primary}, which orders.`,
     ),
   ];
 }
@@ -334,30 +339,32 @@ function suspicions({ order, cluster }: RemarkInput): Remark[] {
  * Remarks on working replicas that do not coordinate. Other replicas are omitted, because their clients move
  * elsewhere anyway.
  */
-function absentCoordinators({ replicas, instances }: RemarkInput): Remark[] {
+function absentCoordinatorRemarks({ replicas, instances }: RemarkInput): Remark[] {
   if (instances.length === 1) return [];
   const idle = replicas.filter(({ condition, coordinates }) => condition === "working" && !coordinates);
   if (idle.length === 0) return [];
   const [its, is] = idle.length === 1 ? ["its", "is"] : ["their", "are"];
-  const names = namesOf(idle.map(({ member }) => member));
+  const names = formatReplicaNames(idle.map(({ member }) => member));
   return [
-    notice(`Others coordinate the clients of ${names.toLowerCase()} until ${its} instance ${is} reinstated.`),
+    noticeRemark(
+      `Others coordinate the clients of ${names.toLowerCase()} until ${its} instance ${is} reinstated.`,
+    ),
   ];
 }
 
-function notice(text: string): Remark {
+function noticeRemark(text: string): Remark {
   return { level: "notice", text };
 }
 
 /** Names replicas in a sentence: "Replica 2", "Replicas 0 and 3", "Replicas 0, 3 and 4". */
-function namesOf(ids: readonly number[]): string {
+function formatReplicaNames(ids: readonly number[]): string {
   const sorted = [...ids].sort((a, b) => a - b);
   const last = sorted.pop();
   return sorted.length === 0 ? `Replica ${last}` : `Replicas ${sorted.join(", ")} and ${last}`;
 }
 
 /** Formats a duration in seconds, minutes or hours, with a non-breaking space before the unit. */
-function duration(seconds: number): string {
+function formatDuration(seconds: number): string {
   if (seconds < 120) return `${seconds}\u00A0s`;
   const minutes = Math.floor(seconds / 60);
   if (minutes < 120) return `${minutes}\u00A0min`;

@@ -11,7 +11,7 @@ const SAMPLES_MAX = 180;
 /** Batches that a report lists. */
 const LISTED_BATCHES = 32;
 /** A report is cached for this long, regardless of how many pages request it. */
-const REPORT_MILLIS = 250;
+const REPORT_CACHE_MILLIS = 250;
 /** The number of the gateway's latest commands whose times are kept. */
 const COMMANDS_MAX = 256;
 
@@ -36,7 +36,7 @@ export class LiveView {
   readonly #startedAt: number;
   #timer: NodeJS.Timeout | undefined;
   readonly #answeredCommands: (GatewayTimes & { readonly seq: SequenceNumber })[] = [];
-  #report: { readonly at: number; readonly text: string } | null = null;
+  #cachedReport: { readonly at: number; readonly text: string } | null = null;
 
   constructor(trace: BatchTrace, now: () => number = wallClock) {
     this.#trace = trace;
@@ -102,7 +102,7 @@ export class LiveView {
   /** A {@link LiveReport} as JSON, no older than a quarter of a second. */
   report(status: () => StatusReport): string {
     const at = this.#now();
-    if (this.#report === null || at - this.#report.at >= REPORT_MILLIS) {
+    if (this.#cachedReport === null || at - this.#cachedReport.at >= REPORT_CACHE_MILLIS) {
       const batches = this.#trace.latest(LISTED_BATCHES);
       const own = status();
       const { protocol, n, f, quorum, keyValue, epoch } = own;
@@ -121,9 +121,9 @@ export class LiveView {
         replicas: [{ status: own, samples: this.#samples, batches }],
         local: null,
       };
-      this.#report = { at, text: JSON.stringify(report) };
+      this.#cachedReport = { at, text: JSON.stringify(report) };
     }
-    return this.#report.text;
+    return this.#cachedReport.text;
   }
 
   slot(replica: ReplicaId, seq: SequenceNumber): SlotReport {

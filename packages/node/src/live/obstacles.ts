@@ -25,7 +25,7 @@ export interface Obstacle {
   readonly reason: string;
 }
 
-const FETCHING: Obstacle = {
+const FETCHING_OBSTACLE: Obstacle = {
   kind: "transfer",
   state: "fetching the state",
   reason: "it fetches the state with which this epoch began",
@@ -34,8 +34,15 @@ const FETCHING: Obstacle = {
 /** Why a replica does not serve commands, the most serious reason first; empty if the replica serves. */
 export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
   // A machine that fetches the state executes nothing, so the other checks do not apply.
-  if (status.role === "fetching") return [transfer(status) ?? FETCHING];
-  return [disagreement, noQuorum, transfer, admission, stall, lag].flatMap((check) => check(status) ?? []);
+  if (status.role === "fetching") return [transferObstacle(status) ?? FETCHING_OBSTACLE];
+  return [
+    disagreementObstacle,
+    quorumObstacle,
+    transferObstacle,
+    admissionObstacle,
+    stallObstacle,
+    lagObstacle,
+  ].flatMap((check) => check(status) ?? []);
 }
 
 function reachablePeers({ peers }: StatusReport): readonly ReplicaId[] {
@@ -48,7 +55,7 @@ function reachablePeers({ peers }: StatusReport): readonly ReplicaId[] {
  * The obstacle that the replicas' states differ. A faulty peer can send any digest, so differing digests
  * count only while too few other replicas are left to confirm a checkpoint.
  */
-function disagreement(status: StatusReport): Obstacle | null {
+function disagreementObstacle(status: StatusReport): Obstacle | null {
   const { progress, quorum, stable } = status;
   if (progress === undefined || progress.unconfirmedSeconds < UNCONFIRMED_SECONDS) return null;
   const reachable = reachablePeers(status);
@@ -58,21 +65,21 @@ function disagreement(status: StatusReport): Obstacle | null {
   return { kind: "disagreement", state: "state differs", reason };
 }
 
-function noQuorum(status: StatusReport): Obstacle | null {
+function quorumObstacle(status: StatusReport): Obstacle | null {
   const reached = reachablePeers(status).length + 1;
   if (reached >= status.quorum) return null;
   const reason = `it reaches ${reached} of the ${status.quorum} replicas that a decision takes`;
   return { kind: "no-quorum", state: "hears too few peers", reason };
 }
 
-function transfer(status: StatusReport): Obstacle | null {
+function transferObstacle(status: StatusReport): Obstacle | null {
   if (status.transfer === null) return null;
   const { seq, pages, pagesDone } = status.transfer;
   const state = pages === 0 ? "fetching the state" : `fetching the state: ${pagesDone} of ${pages} pages`;
   return { kind: "transfer", state, reason: `it fetches the state of slot ${seq} from its peers` };
 }
 
-function admission({ admittedWith, awaitedApproval }: StatusReport): Obstacle | null {
+function admissionObstacle({ admittedWith, awaitedApproval }: StatusReport): Obstacle | null {
   if (admittedWith !== null) return null;
   if (awaitedApproval) {
     const reason = "its new signer awaits the administrators' approval";
@@ -81,7 +88,7 @@ function admission({ admittedWith, awaitedApproval }: StatusReport): Obstacle | 
   return { kind: "admission", state: "awaiting admission", reason: "its trusted signer awaits admission" };
 }
 
-function stall({ progress }: StatusReport): Obstacle | null {
+function stallObstacle({ progress }: StatusReport): Obstacle | null {
   if (progress === undefined || progress.stalledSeconds < STALLED_SECONDS) return null;
   const reason = `commands wait, and nothing has executed for ${progress.stalledSeconds} s`;
   return { kind: "stalled", state: "stalled", reason };
@@ -91,7 +98,10 @@ function stall({ progress }: StatusReport): Obstacle | null {
  * The obstacle that the replica is behind. Less than a checkpoint period is normal, because peers report
  * slots that are still on their way here.
  */
-function lag({ lag: slots, checkpointPeriod = DEFAULT_CHECKPOINT_PERIOD }: StatusReport): Obstacle | null {
+function lagObstacle({
+  lag: slots,
+  checkpointPeriod = DEFAULT_CHECKPOINT_PERIOD,
+}: StatusReport): Obstacle | null {
   if (slots === null) {
     const reason = "it hears too few peers to know how far they are";
     return { kind: "few-peers", state: "hears too few peers", reason };

@@ -31,7 +31,7 @@ export class Dialer {
   #attempt: AbortController | undefined;
   #timer: NodeJS.Timeout | undefined;
   #deadline: Countdown | undefined;
-  #securedMillis = Number.POSITIVE_INFINITY;
+  #lastConnectedAt = Number.POSITIVE_INFINITY;
   #wasUnreachable = false;
   #stopped = false;
 
@@ -48,9 +48,9 @@ export class Dialer {
   /** Schedules the next attempt. Resets the backoff if the last connection outlasted `redialMaxMillis`. */
   retry(): void {
     if (this.#stopped) return;
-    const lasted = performance.now() - this.#securedMillis;
+    const lasted = performance.now() - this.#lastConnectedAt;
     if (lasted > this.#options.limits.redialMaxMillis || this.#options.isExpected()) this.#backoff.reset();
-    this.#securedMillis = Number.POSITIVE_INFINITY;
+    this.#lastConnectedAt = Number.POSITIVE_INFINITY;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#dial(), this.#backoff.next());
   }
@@ -75,7 +75,7 @@ export class Dialer {
       {
         secured: (socket) => {
           this.#deadline?.stop();
-          this.#securedMillis = performance.now();
+          this.#lastConnectedAt = performance.now();
           // Reset the backoff for a peer that was unreachable: after a restart it may close this link again
           // once it has fetched the state, and should be redialled quickly.
           if (this.#wasUnreachable) this.#backoff.reset();

@@ -47,7 +47,7 @@ export class Link {
   readonly #queue: SendQueue;
   readonly #deadline: Countdown;
   /** Whether both ends negotiated heartbeats. A heartbeat is a repeated hello frame. */
-  readonly #heartbeats: boolean;
+  readonly #usesHeartbeats: boolean;
   #opened = false;
   #closed = false;
   #scheduled = false;
@@ -74,7 +74,7 @@ export class Link {
     this.#limits = limits;
     this.#queue = new SendQueue(limits.backlogBytesMax);
     this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#receive(frame));
-    this.#heartbeats = socket.alpnProtocol === HEARTBEAT_PROTOCOL;
+    this.#usesHeartbeats = socket.alpnProtocol === HEARTBEAT_PROTOCOL;
     this.#deadline = new Countdown(limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
@@ -105,7 +105,7 @@ export class Link {
       return;
     }
     if (this.#scheduled || this.#bytesInFlight > 0) return;
-    if (!isUrgent) return this.#linger();
+    if (!isUrgent) return this.#scheduleDelayedFlush();
     this.#scheduled = true;
     setImmediate(this.#flush);
   }
@@ -130,7 +130,7 @@ export class Link {
    * time, so that a pause of this process does not count against the peer.
    */
   beat(heartbeat: Uint8Array): boolean {
-    if (!this.#heartbeats || !this.#opened) return false;
+    if (!this.#usesHeartbeats || !this.#opened) return false;
     if (!this.#hasWritten && this.backlogBytes === 0) this.send(heartbeat);
     this.#hasWritten = false;
     const excused = this.#hasRead || this.#socket.isPaused();
@@ -168,10 +168,10 @@ export class Link {
   }
 
   #isHeartbeat(frame: Uint8Array): boolean {
-    return this.#heartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
+    return this.#usesHeartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
   }
 
-  #linger(): void {
+  #scheduleDelayedFlush(): void {
     if (this.#lingerTimer !== null) return;
     this.#lingerTimer = setTimeout(this.#flush, LINGER_MILLIS);
   }

@@ -33,8 +33,8 @@ export interface ListenerOptions {
  */
 export class Listener {
   readonly #options: ListenerOptions;
-  readonly #tcp: Server;
-  readonly #tls: TlsServer;
+  readonly #tcpServer: Server;
+  readonly #tlsServer: TlsServer;
   /** Connections that have not authenticated, by both ends' addresses. */
   readonly #pending = new Map<string, Socket>();
   readonly #pendingPerAddress = new Map<string, number>();
@@ -45,9 +45,9 @@ export class Listener {
   private constructor(options: ListenerOptions) {
     this.#options = options;
     const ALPNProtocols = [...((options.tls.ALPNProtocols ?? []) as string[]), PROBE_PROTOCOL];
-    this.#tls = createTlsServer({ ...options.tls, ALPNProtocols }, (socket) => this.#onSecure(socket));
-    this.#tls.on("tlsClientError", (error, socket) => this.#onTlsError(error, socket));
-    this.#tcp = createServer((socket) => this.#onConnection(socket));
+    this.#tlsServer = createTlsServer({ ...options.tls, ALPNProtocols }, (socket) => this.#onSecure(socket));
+    this.#tlsServer.on("tlsClientError", (error, socket) => this.#onTlsError(error, socket));
+    this.#tcpServer = createServer((socket) => this.#onConnection(socket));
   }
 
   /** Starts to listen. Throws a {@link ConfigurationError} if the address cannot be bound. */
@@ -63,7 +63,7 @@ export class Listener {
   }
 
   async close(): Promise<void> {
-    const closed = new Promise((resolve) => this.#tcp.close(resolve));
+    const closed = new Promise((resolve) => this.#tcpServer.close(resolve));
     for (const socket of this.#sockets) socket.destroy();
     await closed;
   }
@@ -71,12 +71,12 @@ export class Listener {
   async #listen(): Promise<void> {
     const { listen: at } = this.#options;
     try {
-      this.#port = await listen(this.#tcp, at);
+      this.#port = await listen(this.#tcpServer, at);
     } catch (error) {
       throw listenError(error as NodeJS.ErrnoException, at.host, at.port);
     }
     // A later error is a failed accept, for lack of file descriptors. The peer will dial again.
-    this.#tcp.on("error", () => this.#options.onFault("crowded"));
+    this.#tcpServer.on("error", () => this.#options.onFault("crowded"));
   }
 
   #onConnection(socket: Socket): void {
@@ -93,7 +93,7 @@ export class Listener {
       onFault("crowded");
       return;
     }
-    const key = keyOf(socket);
+    const key = connectionKeyOf(socket);
     this.#pending.set(key, socket);
     this.#pendingPerAddress.set(address, fromAddress + 1);
     this.#sockets.add(socket);
@@ -101,11 +101,11 @@ export class Listener {
       this.#sockets.delete(socket);
       this.#release(key, socket, address);
     });
-    this.#tls.emit("connection", socket);
+    this.#tlsServer.emit("connection", socket);
   }
 
   #onSecure(socket: TLSSocket): void {
-    const key = keyOf(socket);
+    const key = connectionKeyOf(socket);
     const address = socket.remoteAddress ?? "";
     const raw = this.#pending.get(key);
     if (raw === undefined || socket.alpnProtocol === PROBE_PROTOCOL) socket.destroy();
@@ -130,7 +130,7 @@ export class Listener {
   }
 }
 
-function keyOf(socket: Socket): string {
+function connectionKeyOf(socket: Socket): string {
   return `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`;
 }
 

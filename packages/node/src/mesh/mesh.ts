@@ -44,7 +44,7 @@ export class Mesh {
   readonly #onAuthenticated = new WeakMap<Link, () => void>();
   #listener: Listener | undefined;
   #stallTimer: NodeJS.Timeout | undefined;
-  #heartbeat: NodeJS.Timeout | undefined;
+  #heartbeatTimer: NodeJS.Timeout | undefined;
   /**
    * The timer of the first period after opening (`gatherMillis`), in which peers are expected to connect at
    * any moment; undefined afterwards.
@@ -164,7 +164,7 @@ export class Mesh {
     this.#closed = true;
     clearTimeout(this.#gatherTimer);
     clearInterval(this.#stallTimer);
-    clearInterval(this.#heartbeat);
+    clearInterval(this.#heartbeatTimer);
     for (const dialer of this.#dialers.values()) dialer.stop();
     for (const link of [...this.#links]) link.close();
     await this.#listener?.close();
@@ -180,8 +180,8 @@ export class Mesh {
       onSecure: (socket, admitted) => this.#onSecure(socket, undefined, admitted),
       onFault: (fault) => this.#report(undefined, fault),
     });
-    this.#stallTimer = setInterval(() => this.#closeStalled(), Math.ceil(limits.stallTimeoutMillis / 4));
-    this.#heartbeat = setInterval(() => this.#beat(), limits.heartbeatMillis);
+    this.#stallTimer = setInterval(() => this.#closeStalledLinks(), Math.ceil(limits.stallTimeoutMillis / 4));
+    this.#heartbeatTimer = setInterval(() => this.#sendHeartbeats(), limits.heartbeatMillis);
     if (gatherMillis !== undefined) this.#gatherTimer = setTimeout(() => this.#endGathering(), gatherMillis);
     for (const peer of this.#peers.values()) if (peer.id < self) this.#startDialer(peer, tls);
   }
@@ -298,13 +298,13 @@ export class Mesh {
     this.#options.log("peer unreachable, dialling on", { peer: peer.id, address, reason: error.message });
   }
 
-  #closeStalled(): void {
+  #closeStalledLinks(): void {
     const now = runningMillis();
     for (const link of [...this.#links]) if (link.isStalled(now)) link.close("stalled");
   }
 
   /** Sends heartbeats and closes silent links. Without heartbeats a broken connection would look idle. */
-  #beat(): void {
+  #sendHeartbeats(): void {
     const heartbeat = encodeHello(this.#hello);
     for (const link of [...this.#links]) if (link.beat(heartbeat)) link.close("silent");
   }

@@ -23,9 +23,9 @@ export class SendQueue {
   readonly #bytesMax: number;
   readonly #frames: (Uint8Array | undefined)[] = [];
   /** Index of the first frame that is not wholly taken. */
-  #first = 0;
+  #firstIndex = 0;
   /** Bytes of the first frame already taken, including its header. The header is never taken in part. */
-  #taken = 0;
+  #takenBytes = 0;
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -39,7 +39,7 @@ export class SendQueue {
 
   /** Frames that wait, one that was taken in part included. */
   get length(): number {
-    return this.#frames.length - this.#first;
+    return this.#frames.length - this.#firstIndex;
   }
 
   /** Queues a frame. Returns false, and queues nothing, if the frame would take the queue above its limit. */
@@ -60,7 +60,7 @@ export class SendQueue {
     const pieces: Uint8Array[] = [];
     let budget = bytesMax;
     while (this.length > 0 && budget > 0) {
-      const piece = this.#taken > 0 ? this.#takePart(budget) : this.#takeRun(budget);
+      const piece = this.#takenBytes > 0 ? this.#takePart(budget) : this.#takeRun(budget);
       if (piece.length === 0) break;
       pieces.push(piece);
       budget -= piece.length;
@@ -73,18 +73,18 @@ export class SendQueue {
   /** Discards all queued frames. */
   clear(): void {
     this.#frames.length = 0;
-    this.#first = 0;
-    this.#taken = 0;
+    this.#firstIndex = 0;
+    this.#takenBytes = 0;
     this.#bytes = 0;
   }
 
   /** The rest of a large frame, or as much of it as the budget allows. */
   #takePart(budget: number): Uint8Array {
-    const frame = this.#frameAt(this.#first);
-    const start = this.#taken - HEADER_BYTES;
+    const frame = this.#frameAt(this.#firstIndex);
+    const start = this.#takenBytes - HEADER_BYTES;
     const end = Math.min(frame.length, start + budget);
-    if (end === frame.length) this.#drop();
-    else this.#taken = HEADER_BYTES + end;
+    if (end === frame.length) this.#dropFirstFrame();
+    else this.#takenBytes = HEADER_BYTES + end;
     return frame.subarray(start, end);
   }
 
@@ -93,21 +93,21 @@ export class SendQueue {
     const bytes = this.#runBytes(budget);
     const run = Writer.pooled(bytes);
     while (run.length < bytes) {
-      const frame = this.#frameAt(this.#first);
+      const frame = this.#frameAt(this.#firstIndex);
       run.u32(frame.length);
       if (frame.length >= COPY_BELOW_BYTES) {
-        this.#taken = HEADER_BYTES;
+        this.#takenBytes = HEADER_BYTES;
         break;
       }
       run.raw(frame);
-      this.#drop();
+      this.#dropFirstFrame();
     }
     return run.finish();
   }
 
   #runBytes(budget: number): number {
     let bytes = 0;
-    for (let i = this.#first; i < this.#frames.length; i += 1) {
+    for (let i = this.#firstIndex; i < this.#frames.length; i += 1) {
       const { length } = this.#frameAt(i);
       const large = length >= COPY_BELOW_BYTES;
       const next = bytes + HEADER_BYTES + (large ? 0 : length);
@@ -122,15 +122,15 @@ export class SendQueue {
     return present(this.#frames[index], "frames from the first on are there");
   }
 
-  #drop(): void {
-    this.#frames[this.#first] = undefined;
-    this.#first += 1;
-    this.#taken = 0;
+  #dropFirstFrame(): void {
+    this.#frames[this.#firstIndex] = undefined;
+    this.#firstIndex += 1;
+    this.#takenBytes = 0;
   }
 
   #compact(): void {
-    if (this.length > 0 && this.#first < COMPACT_AT) return;
-    this.#frames.splice(0, this.#first);
-    this.#first = 0;
+    if (this.length > 0 && this.#firstIndex < COMPACT_AT) return;
+    this.#frames.splice(0, this.#firstIndex);
+    this.#firstIndex = 0;
   }
 }

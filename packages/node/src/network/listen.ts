@@ -8,14 +8,14 @@ import type { HostPort } from "../genesis/genesis.ts";
 export const ANY_HOST = "::";
 const ANY_IPV4 = "0.0.0.0";
 /** The error codes with which a system without IPv6 refuses to listen on {@link ANY_HOST}. */
-const NO_IPV6: readonly (string | undefined)[] = ["EAFNOSUPPORT", "EADDRNOTAVAIL", "EINVAL"];
+const NO_IPV6_CODES: readonly (string | undefined)[] = ["EAFNOSUPPORT", "EADDRNOTAVAIL", "EINVAL"];
 
 /** Starts a server and returns its port. {@link ANY_HOST} falls back to IPv4 on a machine without IPv6. */
 export async function listen(server: Server, { host, port }: HostPort): Promise<number> {
   try {
     return await listenAt(server, host, port);
   } catch (error) {
-    if (host !== ANY_HOST || !NO_IPV6.includes((error as NodeJS.ErrnoException).code)) throw error;
+    if (host !== ANY_HOST || !NO_IPV6_CODES.includes((error as NodeJS.ErrnoException).code)) throw error;
     return listenAt(server, ANY_IPV4, port);
   }
 }

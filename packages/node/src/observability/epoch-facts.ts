@@ -2,7 +2,7 @@ import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import type { ServiceId } from "@destiny/core/service/service";
 import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
-import { intruderAdviceOf, survivalOf } from "../genesis/survival.ts";
+import { describeSurvival, intruderAdviceOf } from "../genesis/survival.ts";
 
 /** The epoch that a replica is in. */
 export interface EpochReport {
@@ -28,7 +28,7 @@ export function epochReportOf(genesis: Genesis): EpochReport {
     featureLevel: parametersOf(genesis).featureLevel,
     service: genesis.service ?? null,
     members: genesis.replicas.map(memberOf),
-    survives: survivalOf(genesis),
+    survives: describeSurvival(genesis),
     advice: intruderAdviceOf(genesis),
   };
 }

@@ -4,11 +4,13 @@ import type { HostRecorder } from "./host-recorder.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
 /** Histogram buckets in seconds, from the time of a fast signature to that of a very slow disk write. */
-const SECONDS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1, 5];
-const BATCH_BYTES = [512, 4_096, 16_384, 65_536, 131_072, 262_144, 524_288, 1_048_576, 2_097_152];
-const GROUP_RECORDS = [1, 2, 4, 8, 16, 32, 64, 128, 256, 1_024];
+const TIME_BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1, 5];
+/** Histogram buckets for the size of a batch, in bytes. */
+const BATCH_BUCKETS = [512, 4_096, 16_384, 65_536, 131_072, 262_144, 524_288, 1_048_576, 2_097_152];
+/** Histogram buckets for the number of records in one group commit. */
+const GROUP_BUCKETS = [1, 2, 4, 8, 16, 32, 64, 128, 256, 1_024];
 
-const REFUSALS: ReadonlyMap<number, string> = new Map(
+const REFUSAL_LABELS: ReadonlyMap<number, string> = new Map(
   Object.entries(RefusalCode).map(([name, code]) => [code, name]),
 );
 
@@ -67,11 +69,11 @@ function addProcessMetrics(registry: Registry): void {
  */
 class ValueBuffer {
   readonly #values: Float64Array = new Float64Array(64);
-  readonly #take: (value: number) => void;
+  readonly #recordValue: (value: number) => void;
   #count = 0;
 
   constructor(take: (value: number) => void) {
-    this.#take = take;
+    this.#recordValue = take;
   }
 
   add(value: number): void {
@@ -81,7 +83,7 @@ class ValueBuffer {
   }
 
   flush(): void {
-    for (const value of this.#values.subarray(0, this.#count)) this.#take(value);
+    for (const value of this.#values.subarray(0, this.#count)) this.#recordValue(value);
     this.#count = 0;
   }
 }
@@ -103,23 +105,24 @@ function spanRecorders(registry: Registry): SpanRecorders {
     const values: ValueBuffer = new ValueBuffer((value) => made.inc(value));
     return values;
   };
-  const batch = histogram("destiny_batch_bytes", "Size of batches proposed here", BATCH_BYTES);
-  const certify = histogram("destiny_certify_seconds", "Time to sign one group of shares", SECONDS);
+  const timeHistogram = (name: string, help: string): ValueBuffer => histogram(name, help, TIME_BUCKETS);
+  const batch = histogram("destiny_batch_bytes", "Size of batches proposed here", BATCH_BUCKETS);
+  const certify = timeHistogram("destiny_certify_seconds", "Time to sign one group of shares");
   const certifyCount = counter("destiny_certified_total", "Certificate shares that this replica signed");
-  const combine = histogram("destiny_combine_seconds", "Time to combine shares into a certificate", SECONDS);
-  const verify = histogram("destiny_verify_seconds", "Time to check a message, queueing included", SECONDS);
+  const combine = timeHistogram("destiny_combine_seconds", "Time to combine shares into a certificate");
+  const verify = timeHistogram("destiny_verify_seconds", "Time to check a message, queueing included");
   const verifyCount = counter("destiny_verified_total", "Certificates and signatures checked");
   const groupRecords = histogram(
     "destiny_store_group_records",
     "Records made durable together",
-    GROUP_RECORDS,
+    GROUP_BUCKETS,
   );
-  const sync = histogram("destiny_store_sync_seconds", "Time until a group of records was durable", SECONDS);
+  const sync = timeHistogram("destiny_store_sync_seconds", "Time until a group of records was durable");
   const http = new Histogram({
     name: "destiny_http_seconds",
     help: "Time until the gateway answered",
     labelNames: ["method", "status"],
-    buckets: SECONDS,
+    buckets: TIME_BUCKETS,
     registers,
   });
   return {
@@ -144,5 +147,5 @@ function spanRecorders(registry: Registry): SpanRecorders {
 function refusalRecorder(registry: Registry): Pick<Metrics, "refused"> {
   const options = { name: "destiny_refusals_total", help: "Client requests refused", labelNames: ["code"] };
   const refusals = new Counter({ ...options, registers: [registry] });
-  return { refused: (code) => refusals.inc({ code: REFUSALS.get(code) ?? "unknown" }) };
+  return { refused: (code) => refusals.inc({ code: REFUSAL_LABELS.get(code) ?? "unknown" }) };
 }

@@ -24,7 +24,9 @@ export interface NodeStatus {
   readonly member: number;
   readonly epoch: EpochReport;
   readonly protocol: string;
+  /** The number of replicas. */
   readonly n: number;
+  /** The number of faulty replicas that the cluster tolerates. */
   readonly f: number;
   /** Number of replicas that a decision takes. */
   readonly quorum: number;

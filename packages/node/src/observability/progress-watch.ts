@@ -16,8 +16,8 @@ export interface ProgressSource {
  */
 export class ProgressWatch {
   readonly #now: () => number;
-  #executed = -1;
-  #stable = -1;
+  #executedSlot = -1;
+  #stableSlot = -1;
   #stalledSince: number | null = null;
   #unconfirmedSince: number | null = null;
   /**
@@ -34,13 +34,13 @@ export class ProgressWatch {
     const now = this.#now();
     const { executed, stable, checkpoint, queuedBytes } = core;
     const mismatches = mismatchesByPeer(misbehaviour);
-    if (executed !== this.#executed) this.#stalledSince = null;
-    if (stable !== this.#stable) {
+    if (executed !== this.#executedSlot) this.#stalledSince = null;
+    if (stable !== this.#stableSlot) {
       this.#unconfirmedSince = null;
-      if (this.#stable >= 0) this.#mismatchesBefore = mismatches;
+      if (this.#stableSlot >= 0) this.#mismatchesBefore = mismatches;
     }
-    this.#executed = executed;
-    this.#stable = stable;
+    this.#executedSlot = executed;
+    this.#stableSlot = stable;
     this.#stalledSince = queuedBytes > 0 ? (this.#stalledSince ?? now) : null;
     this.#unconfirmedSince = checkpoint.seq > stable ? (this.#unconfirmedSince ?? now) : null;
     const secondsSince = (since: number | null): number => Math.floor((now - (since ?? now)) / 1_000);

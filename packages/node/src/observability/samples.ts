@@ -17,7 +17,7 @@ export type MetricsSource = Pick<
  */
 type Reading<T> = readonly [name: string, help: string, read: (state: T) => number];
 
-const REPLICA: readonly Reading<ReplicaStatus>[] = [
+const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ["executed_slots", "Last slot of the global order that is executed", (replica) => replica.executed],
   ["commands_total", "Commands executed since the start", (replica) => replica.commands],
   ["stable_checkpoint", "Slot of the newest stable checkpoint", (replica) => replica.stable],
@@ -49,7 +49,7 @@ const REPLICA: readonly Reading<ReplicaStatus>[] = [
   ],
 ];
 
-const INSTANCE: readonly Reading<InstanceStatus>[] = [
+const INSTANCE_READINGS: readonly Reading<InstanceStatus>[] = [
   ["instance_decided", "Slot up to which this replica has decided the instance", ({ decided }) => decided],
   ["instance_known", "Highest slot of the instance that this replica knows of", ({ known }) => known],
   ["instance_low", "Low watermark of the instance", ({ low }) => low],
@@ -83,7 +83,7 @@ const INSTANCE: readonly Reading<InstanceStatus>[] = [
   ["complaints_total", "Views that this replica complained about", ({ complaints }) => complaints],
 ];
 
-const PEER: readonly Reading<PeerStatistics>[] = [
+const PEER_READINGS: readonly Reading<PeerStatistics>[] = [
   ["mesh_linked", "1 if there is a live link", ({ linked }) => (linked ? 1 : 0)],
   ["mesh_links_total", "Links that came up", ({ links }) => links],
   ["mesh_received_bytes_total", "Bytes from the peer", ({ bytesIn }) => bytesIn],
@@ -97,7 +97,7 @@ const PEER: readonly Reading<PeerStatistics>[] = [
   ],
 ];
 
-const STORE: readonly Reading<StoreStatistics>[] = [
+const STORE_READINGS: readonly Reading<StoreStatistics>[] = [
   ["store_live_records", "Records that no stable checkpoint covers yet", (store) => store.liveRecords],
   ["store_history_bytes", "Bytes kept for replicas that are behind", (store) => store.historyBytes],
   ["store_pending_bytes", "Bytes that are not durable yet", (store) => store.pendingBytes],
@@ -105,7 +105,7 @@ const STORE: readonly Reading<StoreStatistics>[] = [
   ["store_groups_total", "Groups of records made durable", (store) => store.groups],
 ];
 
-const HOST: readonly Reading<MetricsSource>[] = [
+const HOST_READINGS: readonly Reading<MetricsSource>[] = [
   ["held_effects", "Messages and other effects that wait for a write to become durable", ({ held }) => held],
   ["epoch", "Number of the epoch that the replica is in", ({ epoch }) => epoch.number],
   ["feature_level", "Feature level of that epoch", ({ epoch }) => epoch.featureLevel],
@@ -122,7 +122,7 @@ const HOST: readonly Reading<MetricsSource>[] = [
   ["ready", "1 if /readyz answers 200", ({ ready }) => (ready ? 1 : 0)],
 ];
 
-const REFUSED: readonly Reading<Refused>[] = [
+const REFUSED_INPUT_READINGS: readonly Reading<RefusedInputCount>[] = [
   ["refused_input_total", "Input of peers and clients that was refused", ({ count }) => count],
 ];
 
@@ -130,13 +130,13 @@ const REFUSED: readonly Reading<Refused>[] = [
  * The count of refused input for one peer and reason. `peer` is a member number, `guest`, or `-` for
  * unauthenticated input.
  */
-interface Refused {
+interface RefusedInputCount {
   readonly peer: string;
   readonly reason: string;
   readonly count: number;
 }
 
-const CLIENTS: readonly Reading<ClientServerStatistics>[] = [
+const CLIENT_READINGS: readonly Reading<ClientServerStatistics>[] = [
   ["client_connections", "Connections of clients", (clients) => clients.connections],
   ["client_names", "Clients with a connection", (clients) => clients.clients],
   ["client_accepted_total", "Connections of clients accepted", (clients) => clients.accepted],
@@ -167,12 +167,12 @@ export class Samples {
   constructor(registry: Registry) {
     this.#registry = registry;
     this.#updaters = [
-      this.#updaterOf(single(REPLICA, ({ core }) => core)),
-      this.#updaterOf(single(STORE, ({ store }) => store)),
-      this.#updaterOf(single(CLIENTS, ({ clients }) => clients)),
-      this.#updaterOf(single(HOST, (source) => source)),
+      this.#updaterOf(unlabelledFamily(REPLICA_READINGS, ({ core }) => core)),
+      this.#updaterOf(unlabelledFamily(STORE_READINGS, ({ store }) => store)),
+      this.#updaterOf(unlabelledFamily(CLIENT_READINGS, ({ clients }) => clients)),
+      this.#updaterOf(unlabelledFamily(HOST_READINGS, (source) => source)),
       this.#updaterOf({
-        readings: INSTANCE,
+        readings: INSTANCE_READINGS,
         // Prometheus uses the label `instance` for the scraped target and renames ours, so
         // `protocol_instance` has the same value. `instance` stays for existing dashboards.
         labelNames: ["instance", "protocol_instance"],
@@ -188,17 +188,17 @@ export class Samples {
           })),
       }),
       this.#updaterOf({
-        readings: PEER,
+        readings: PEER_READINGS,
         labelNames: ["peer"],
         labels: ({ peer }) => ({ peer }),
         states: ({ peers, epoch }) =>
           peers.map((each) => ({ ...each, peer: epoch.members[each.peer] ?? each.peer })),
       }),
       this.#updaterOf({
-        readings: REFUSED,
+        readings: REFUSED_INPUT_READINGS,
         labelNames: ["peer", "reason"],
         labels: ({ peer, reason }) => ({ peer, reason }),
-        states: refusedOf,
+        states: refusedInputCountsOf,
       }),
     ];
   }
@@ -242,11 +242,11 @@ export class Samples {
   }
 }
 
-function single<T>(readings: readonly Reading<T>[], read: (source: MetricsSource) => T): Family<T> {
+function unlabelledFamily<T>(readings: readonly Reading<T>[], read: (source: MetricsSource) => T): Family<T> {
   return { readings, labelNames: [], labels: () => ({}), states: (source) => [read(source)] };
 }
 
-function refusedOf({ misbehaviour, epoch }: MetricsSource): Refused[] {
+function refusedInputCountsOf({ misbehaviour, epoch }: MetricsSource): RefusedInputCount[] {
   return [...misbehaviour].map(([name, count]) => {
     const [peer = "-", reason = ""] = name.split(" ");
     return { peer: peer === "-" ? peer : String(epoch.members[Number(peer)] ?? "guest"), reason, count };

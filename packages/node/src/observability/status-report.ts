@@ -66,7 +66,9 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly change?: ChangeReport | null;
   readonly cluster: string;
   readonly protocol: string;
+  /** The number of replicas. */
   readonly n: number;
+  /** The number of faulty replicas that the cluster tolerates. */
   readonly f: number;
   /** Number of replicas that a decision needs. */
   readonly quorum: number;
@@ -152,7 +154,7 @@ export function statusReport(
   const { externalSigner, signers, awaitedApproval } = status;
   const { executed, commands, stable, checkpoint, lag, transfer, clients, queuedBytes, instances } = core;
   return {
-    ...{ replica, ...epochFieldsOf(status, machine), cluster: hex(cluster) },
+    ...{ replica, ...epochFieldsOf(status, machine), cluster: toHex(cluster) },
     ...{ protocol, n, f, quorum, trust: tier, bootEpoch },
     ...{ externalSigner, signers, awaitedApproval },
     configuration: core.configuration,
@@ -177,7 +179,7 @@ export function statusReport(
     executed,
     commands,
     stable,
-    checkpoint: { seq: checkpoint.seq, digest: checkpoint.root === null ? null : hex(checkpoint.root) },
+    checkpoint: { seq: checkpoint.seq, digest: checkpoint.root === null ? null : toHex(checkpoint.root) },
     lag,
     transfer,
     clients,
@@ -203,6 +205,6 @@ function epochFieldsOf(
   return { member, role, epoch, engine, services, change };
 }
 
-function hex(digest: Digest): string {
+function toHex(digest: Digest): string {
   return Buffer.from(fromDigest(digest)).toString("hex");
 }

@@ -51,12 +51,12 @@ export async function openStatusListener(
 
 /** An HTTP listener that stays open from one epoch to the next, unless the machine moves. */
 export class MovingListener {
-  readonly #field: "http" | "status";
+  readonly #settingName: "http" | "status";
   #listener: HttpGateway | undefined;
-  #place: string | undefined;
+  #addressKey: string | undefined;
 
   constructor(field: "http" | "status") {
-    this.#field = field;
+    this.#settingName = field;
   }
 
   /**
@@ -67,11 +67,11 @@ export class MovingListener {
     settings: ListenerSettings,
     open: () => Promise<HttpGateway | undefined>,
   ): Promise<number | undefined> {
-    const place = JSON.stringify([settings.listen[this.#field], httpOptionsOf(settings).genesisNames]);
-    if (place !== this.#place) {
+    const place = JSON.stringify([settings.listen[this.#settingName], httpOptionsOf(settings).genesisNames]);
+    if (place !== this.#addressKey) {
       await this.close();
       this.#listener = await open();
-      this.#place = place;
+      this.#addressKey = place;
     }
     return this.#listener?.port;
   }

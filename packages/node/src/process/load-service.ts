@@ -22,7 +22,7 @@ export async function loadService(file: string): Promise<ServiceVersion> {
   const exports = await importModule(path);
   const found = definitionsIn(exports);
   const [definition, another] = found;
-  if (definition === undefined) return ownProgram(path);
+  if (definition === undefined) return awaitModuleReplica(path);
   if (another !== undefined) {
     const names = found.map(({ name }) => `"${name}"`).join(", ");
     throw new ConfigurationError(
@@ -50,11 +50,11 @@ export async function importModule(
 function placeOf(error: unknown, path: string): string {
   const [frame, file] = firstFrameOf(error);
   const [, ownFile] = firstFrameOf(new Error("the place of this function"));
-  if (frame !== undefined && file !== ownFile) return ` (${fileOf(frame)})`;
+  if (frame !== undefined && file !== ownFile) return ` (${formatFileAndLine(frame)})`;
   // A syntax error has no stack frame in the user's file, but `node --check` prints the line.
   const { stderr } = spawnSync(process.execPath, ["--check", path], { encoding: "utf8" });
   const line = /^\S+:\d+$/m.exec(stderr)?.[0];
-  return line === undefined ? "" : ` (${fileOf(line)})`;
+  return line === undefined ? "" : ` (${formatFileAndLine(line)})`;
 }
 
 /** The first stack frame that lies in a file, as `URL:line` and as the URL alone. Empty if there is none. */
@@ -62,7 +62,7 @@ function firstFrameOf(error: unknown): readonly (string | undefined)[] {
   return /\b(file:\/\/\S+?):\d+/.exec(error instanceof Error ? (error.stack ?? "") : "") ?? [];
 }
 
-function fileOf(place: string): string {
+function formatFileAndLine(place: string): string {
   const [, file = "", line = ""] = /^(.*):(\d+)$/.exec(place) ?? [];
   return `${file.startsWith("file:") ? fileURLToPath(file) : file}:${line}`;
 }
@@ -82,7 +82,7 @@ function definitionsIn(exports: Readonly<Record<string, unknown>>): readonly Ser
  * Never resolves. If the module runs a replica, that replica ends the process. If the event loop empties
  * instead, the module runs no replica and the promise rejects.
  */
-function ownProgram(path: string): Promise<never> {
+function awaitModuleReplica(path: string): Promise<never> {
   return new Promise((_, reject) => {
     process.once("beforeExit", () => {
       reject(

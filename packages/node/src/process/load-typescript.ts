@@ -7,7 +7,7 @@ interface Features {
 }
 
 /** The method with which Node's own loaders run a CommonJS module. */
-interface Compilable {
+interface CompilableModule {
   _compile(source: string, path: string): void;
 }
 
@@ -28,6 +28,6 @@ export function loadTypeScript(): void {
   const { extensions } = createRequire(import.meta.url);
   for (const extension of [".ts", ".cts"]) {
     extensions[extension] ??= (module, path) =>
-      (module as unknown as Compilable)._compile(readWithoutTypes(path), path);
+      (module as unknown as CompilableModule)._compile(readWithoutTypes(path), path);
   }
 }

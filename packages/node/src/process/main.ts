@@ -27,7 +27,7 @@ function programToRun(args: readonly string[]): string | undefined {
 /**
  * Loads the service of a program. `process.argv` is rewritten as if the program had been started directly.
  */
-async function serviceOf(program: string): Promise<ServiceVersion> {
+async function loadProgramService(program: string): Promise<ServiceVersion> {
   const [runtime = "", , ...args] = process.argv;
   const place = args.findIndex((arg) => arg === "--program" || arg.startsWith("--program="));
   if (place !== -1) args.splice(place, args[place] === "--program" ? 2 : 1);
@@ -42,7 +42,7 @@ async function serviceOf(program: string): Promise<ServiceVersion> {
 
 try {
   const program = programToRun(process.argv.slice(2));
-  await replicaProgram(program === undefined ? {} : { service: await serviceOf(program) });
+  await replicaProgram(program === undefined ? {} : { service: await loadProgramService(program) });
 } catch (error) {
   if (!(error instanceof ConfigurationError)) throw error;
   process.stderr.write(`destiny: ${error.message}\n`);

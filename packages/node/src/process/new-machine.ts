@@ -15,7 +15,7 @@ import { hostLog, type Log } from "../observability/logger.ts";
 import { openStatusListener } from "./listeners.ts";
 import type { Serving } from "./serve.ts";
 
-const WAITING =
+const WAITING_MESSAGE =
   "waiting for a change that names this machine: give its member.json to destiny add or destiny replace";
 
 /** The folder of a machine that `destiny keys` has made, and that has never been a member. */
@@ -65,18 +65,18 @@ class NewMachine implements Serving {
   /** The change between waiting and running that is under way. Never rejects. */
   #step: Promise<void> = Promise.resolve();
   #isStopped = false;
-  #fail: (error: Error) => void = () => {};
-  #end: (ending: Ending) => void = () => {};
+  #resolveFailed: (error: Error) => void = () => {};
+  #resolveEnded: (ending: Ending) => void = () => {};
 
   constructor(folder: NewFolder, options: NewMachineOptions) {
     this.#folder = folder;
     this.#options = options;
     this.addresses = folder.settings.listen;
     this.failed = new Promise((resolve) => {
-      this.#fail = resolve;
+      this.#resolveFailed = resolve;
     });
     this.ended = new Promise((resolve) => {
-      this.#end = resolve;
+      this.#resolveEnded = resolve;
     });
   }
 
@@ -86,14 +86,21 @@ class NewMachine implements Serving {
     const parts = new StopList();
     this.#running = parts;
     const place = { ...settings, hostNames: settings.hostNames ?? [], self: keys.card };
-    const backend = { unreadiness: () => [`it is ${WAITING}`], status: () => null, metrics: async () => "" };
+    const backend = {
+      unreadiness: () => [`it is ${WAITING_MESSAGE}`],
+      status: () => null,
+      metrics: async () => "",
+    };
     const status = await openStatusListener(place, backend, log);
     parts.onStop(() => status?.close());
     const options = { directory, keys, services, listen: settings.listen.client, log: hostLog(log) };
     const waiting = await WaitingMachine.open(options);
     parts.onStop(() => waiting.close());
-    log.logger.info({ fingerprint: fingerprintOfCard(keys.card) }, WAITING);
-    waiting.named.then((configuration) => this.#queueStep(() => this.#run(configuration)), this.#fail);
+    log.logger.info({ fingerprint: fingerprintOfCard(keys.card) }, WAITING_MESSAGE);
+    waiting.named.then(
+      (configuration) => this.#queueStep(() => this.#run(configuration)),
+      this.#resolveFailed,
+    );
   }
 
   async stop(): Promise<void> {
@@ -105,13 +112,13 @@ class NewMachine implements Serving {
   async #run(configuration: ReplicaConfiguration): Promise<void> {
     if (leftBeforePreviousEpoch(configuration)) {
       removeMachine(configuration);
-      return this.#end("removed");
+      return this.#resolveEnded("removed");
     }
     const serving = await this.#options.start(configuration);
     this.#running = serving;
-    void serving.failed.then(this.#fail);
+    void serving.failed.then(this.#resolveFailed);
     void serving.ended?.then((ending) =>
-      ending === "unnamed" ? this.#queueStep(() => this.wait()) : this.#end(ending),
+      ending === "unnamed" ? this.#queueStep(() => this.wait()) : this.#resolveEnded(ending),
     );
   }
 
@@ -126,6 +133,6 @@ class NewMachine implements Serving {
       this.#running = undefined;
       await step();
     };
-    this.#step = this.#step.then(next).catch(this.#fail);
+    this.#step = this.#step.then(next).catch(this.#resolveFailed);
   }
 }

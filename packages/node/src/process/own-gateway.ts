@@ -74,7 +74,7 @@ export class OwnGateway {
     // Tell the client the newest epoch. The replica has verified the handovers, so the client need not learn
     // them over its own links.
     this.#submitter?.follower.newerOf(describeEpochs(configuration.epochs));
-    own.listens("http", await this.#listener.follow(configuration, () => this.#listen()));
+    own.setPort("http", await this.#listener.follow(configuration, () => this.#listen()));
   }
 
   async close(): Promise<void> {
@@ -103,7 +103,7 @@ export class OwnGateway {
     // Close the former key's client only after the deadline of a request, because its commands may still be
     // answered.
     if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
-    const backend = backendOf(this.#parts, client, new ClientRelays(cluster, pool));
+    const backend = createBackend(this.#parts, client, new ClientRelays(cluster, pool));
     const context = { backend, deadlineMillis: limits.httpDeadlineMillis };
     this.#submitter = { key: self.gatewayKey, client, context, follower: pool.epochs };
   }
@@ -125,7 +125,7 @@ export class OwnGateway {
   }
 }
 
-function backendOf(parts: GatewayParts, client: Client, relays: ClientRelays): GatewayBackend {
+function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays): GatewayBackend {
   const { replica, services, live, own, log } = parts;
   const { limits, genesis } = replica.configuration;
   const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });

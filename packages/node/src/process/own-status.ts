@@ -9,7 +9,7 @@ import type { NodeStatus } from "../observability/node-status.ts";
 import { ProgressWatch } from "../observability/progress-watch.ts";
 import { type NodeAddresses, type StatusReport, statusReport } from "../observability/status-report.ts";
 
-const UNREADY_ROLES: Record<Exclude<Role, "member">, string> = {
+const UNREADY_REASONS_BY_ROLE: Record<Exclude<Role, "member">, string> = {
   joining: "it joins the cluster, and the change that names it is not in force yet",
   fetching: "it fetches the state with which this epoch began",
   leaving: "it is no longer a member",
@@ -35,12 +35,12 @@ export class OwnStatus implements StatusBackend {
   }
 
   /** Records that the replica has started. */
-  runs(replica: RunningReplica): void {
+  setReplica(replica: RunningReplica): void {
     this.#replica = replica;
   }
 
   /** Records the port to which an HTTP listener is bound. */
-  listens(listener: "http" | "status", port: number | undefined): void {
+  setPort(listener: "http" | "status", port: number | undefined): void {
     this.#ports = { ...this.#ports, [listener]: port };
   }
 
@@ -50,8 +50,8 @@ export class OwnStatus implements StatusBackend {
     return {
       mesh: { host: listen.mesh.host, port: ports.mesh },
       client: { host: listen.client.host, port: ports.client },
-      http: at(listen.http, http),
-      status: at(listen.status, status),
+      http: withBoundPort(listen.http, http),
+      status: withBoundPort(listen.status, status),
     };
   }
 
@@ -87,7 +87,7 @@ export class OwnStatus implements StatusBackend {
     const status = this.status();
     if (status === null) return ["the replica is starting"];
     const role = this.#replica?.role ?? "member";
-    return role === "member" ? unreadinessOf(status) : [UNREADY_ROLES[role]];
+    return role === "member" ? unreadinessOf(status) : [UNREADY_REASONS_BY_ROLE[role]];
   }
 
   metrics(): Promise<string> {
@@ -95,6 +95,6 @@ export class OwnStatus implements StatusBackend {
   }
 }
 
-function at(address: HostPort | null, port: number | undefined): HostPort | null {
+function withBoundPort(address: HostPort | null, port: number | undefined): HostPort | null {
   return address === null || port === undefined ? null : { host: address.host, port };
 }

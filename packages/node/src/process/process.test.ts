@@ -9,7 +9,7 @@ import { beforeAll, expect, test, vi } from "vitest";
 import type { InitialCluster } from "../configuration/init-cluster.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { checkPlatform } from "./platform.ts";
-import { ExitCode, runReplica, type Start } from "./run-replica.ts";
+import { ExitCode, runReplica, type StartFunction } from "./run-replica.ts";
 import type { Serving } from "./serve.ts";
 
 let cluster: InitialCluster;
@@ -38,7 +38,11 @@ interface Ran {
   readonly stderr: string[];
 }
 
-async function run(args: readonly string[], start: Start, told: Promise<string> = NEVER): Promise<Ran> {
+async function run(
+  args: readonly string[],
+  start: StartFunction,
+  told: Promise<string> = NEVER,
+): Promise<Ran> {
   const stdout: string[] = [];
   const stderr: string[] = [];
   const lines = {
@@ -52,7 +56,7 @@ async function run(args: readonly string[], start: Start, told: Promise<string> 
 test("a replica says once where it serves, and a signal stops it cleanly", async () => {
   const stop = vi.fn(async () => undefined);
   let given: ReplicaConfiguration | undefined;
-  const start: Start = async (configuration) => {
+  const start: StartFunction = async (configuration) => {
     given = configuration;
     return fakeReplica({ stop });
   };
@@ -78,7 +82,7 @@ test.each([
   [["--confg", "x"], /Unknown option '--confg'.*usage/],
   [["--config", "/nonexistent"], /replica\.json is missing/],
 ])("wrong usage is one line and status 2: %j", async (args, says) => {
-  const start = vi.fn<Start>();
+  const start = vi.fn<StartFunction>();
   const { code, stdout, stderr } = await run(args, start);
   expect([code, stdout, stderr.length]).toEqual([ExitCode.Misconfigured, [], 1]);
   expect(stderr[0]).toMatch(says);
@@ -90,13 +94,13 @@ test("a key open to others is one line and status 2", async () => {
   const own = await makeCluster({ directory: join(mkdtempSync(join(tmpdir(), "destiny-open-")), "c") });
   const replica = join(own.directory, "replica-0");
   chmodSync(join(replica, "replica.key"), 0o644);
-  const { code, stderr } = await run(["--config", replica], vi.fn<Start>());
+  const { code, stderr } = await run(["--config", replica], vi.fn<StartFunction>());
   expect(code).toBe(ExitCode.Misconfigured);
   expect(stderr[0]).toContain("chmod 600");
 });
 
 test("what the start finds wrong with the configuration is status 2 as well, without a stack", async () => {
-  const start: Start = () =>
+  const start: StartFunction = () =>
     Promise.reject(new ConfigurationError("port 7 is in use: stop the other process"));
   const { code, stderr } = await run(["--config", folder], start);
   expect([code, stderr]).toEqual([
@@ -106,10 +110,10 @@ test("what the start finds wrong with the configuration is status 2 as well, wit
 });
 
 test("a start that fails otherwise, and a replica that fails later, are status 1", async () => {
-  const broken: Start = () => Promise.reject(new Error("the disk is gone"));
+  const broken: StartFunction = () => Promise.reject(new Error("the disk is gone"));
   expect((await run(["--config", folder], broken)).code).toBe(ExitCode.Failed);
   const stop = vi.fn(async () => undefined);
-  const failing: Start = async () =>
+  const failing: StartFunction = async () =>
     fakeReplica({ stop, failed: Promise.resolve(new InvariantViolation("two decisions in one slot")) });
   const { code, stdout } = await run(["--config", folder], failing);
   expect([code, stdout.length]).toEqual([ExitCode.Failed, 1]);
@@ -120,7 +124,7 @@ test("a start that fails otherwise, and a replica that fails later, are status 1
 test("a lost signer is logged by its message alone, and any other failure with its error", async () => {
   const fatal = vi.fn();
   const failingWith =
-    (error: Error): Start =>
+    (error: Error): StartFunction =>
     async (_, { logger }) => {
       logger.fatal = fatal;
       return fakeReplica({ failed: Promise.resolve(error) });

@@ -15,7 +15,7 @@ import {
   ExitCode,
   FOUNDING_ON_STDIN,
   runReplica,
-  wanSocketsOf,
+  wanSocketOpener,
 } from "./run-replica.ts";
 import { serve } from "./serve.ts";
 import { onStopRequest } from "./stop-requests.ts";
@@ -39,14 +39,14 @@ export interface ReplicaProgramOptions {
  */
 export function replicaProgram(options: ReplicaProgramOptions = {}): Promise<never> {
   intercept?.(options.service ?? STORE_PROGRAM);
-  running ??= run(options);
-  return running;
+  firstCallResult ??= run(options);
+  return firstCallResult;
 }
 
 /**
  * The result of the first call. A process runs only one replica, even if `replicaProgram` is called again.
  */
-let running: Promise<never> | undefined;
+let firstCallResult: Promise<never> | undefined;
 let intercept: ((service: Program) => void) | undefined;
 
 /**
@@ -54,14 +54,14 @@ let intercept: ((service: Program) => void) | undefined;
  * it.
  */
 export function interceptReplicaProgram(): Promise<Program> {
-  running = new Promise(() => undefined);
+  firstCallResult = new Promise(() => undefined);
   return new Promise((resolve) => {
     intercept = resolve;
   });
 }
 
 async function run({ service }: ReplicaProgramOptions): Promise<never> {
-  if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return describe(service ?? STORE_PROGRAM);
+  if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return sendServiceId(service ?? STORE_PROGRAM);
   const { argv } = process;
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
   const replicated = service ?? STORE_PROGRAM;
@@ -81,7 +81,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
     },
     async (configuration, log) => {
       checkAndRecordService(configuration, replicated, program);
-      const openSocket = wanSocketsOf(argv.slice(2), configuration.member);
+      const openSocket = wanSocketOpener(argv.slice(2), configuration.member);
       return serve(configuration, log, replicated, { parent, stopping: stopping.signal, openSocket });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
@@ -94,7 +94,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
  * id is used to create a new cluster, so a service that cannot run at the newest feature level or with the
  * founding data throws a `ConfigurationError`.
  */
-async function describe(program: Program): Promise<never> {
+async function sendServiceId(program: Program): Promise<never> {
   const service = newestOf(program);
   const isGiven = process.argv.includes(`--${FOUNDING_ON_STDIN}`);
   const founding = isGiven ? ((await json(process.stdin)) as Json) : undefined;

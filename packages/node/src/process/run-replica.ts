@@ -39,7 +39,7 @@ export const ExitCode = {
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
 /** How a replica is started, given its configuration. */
-export type Start = (configuration: ReplicaConfiguration, log: Log) => Promise<Serving>;
+export type StartFunction = (configuration: ReplicaConfiguration, log: Log) => Promise<Serving>;
 
 /** The process's arguments, output streams and stop signal. */
 export interface Surroundings {
@@ -98,7 +98,7 @@ export interface ProgramParts {
 /** Runs one replica from start to stop, and returns the exit code. Never rejects. */
 export async function runReplica(
   surroundings: Surroundings,
-  start: Start,
+  start: StartFunction,
   parts: ProgramParts = {},
 ): Promise<ExitCode> {
   let log: Log | undefined;
@@ -107,14 +107,14 @@ export async function runReplica(
     return log;
   };
   const acceptsChangedResults = surroundings.args.includes(`--${ACCEPT_CHANGED_RESULTS}`);
-  const run: Start = async (configuration, own) => {
+  const run: StartFunction = async (configuration, own) => {
     const { protocol } = parseArgs({ args: [...surroundings.args], options: OPTIONS }).values;
     await loadClusterProtocol(configuration, protocol);
     return start({ ...configuration, acceptsChangedResults }, own);
   };
   try {
     checkPlatform();
-    const directory = resolve(configFolder(surroundings.args));
+    const directory = resolve(parseConfigFolder(surroundings.args));
     const started = await startFolder(directory, { ...parts, run, logOf });
     if (started === null) return reportRemoval(directory, surroundings);
     const { replica, member } = started;
@@ -126,14 +126,14 @@ export async function runReplica(
     const code = await runUntilStopped(replica, surroundings, started.log);
     return removalOf(directory) === null ? code : reportRemoval(directory, surroundings);
   } catch (error) {
-    return explain(error, surroundings, log);
+    return reportStartFailure(error, surroundings, log);
   } finally {
     await log?.flush();
   }
 }
 
-interface Starting extends ProgramParts {
-  readonly run: Start;
+interface StartParts extends ProgramParts {
+  readonly run: StartFunction;
   readonly logOf: (options: LogOptions) => Log;
 }
 
@@ -143,7 +143,7 @@ interface Starting extends ProgramParts {
  */
 async function startFolder(
   directory: string,
-  starting: Starting,
+  starting: StartParts,
 ): Promise<{ readonly replica: Serving; readonly member: number | null; readonly log: Log } | null> {
   const { run, logOf, catchUp, services = [] } = starting;
   completeSteps(directory);
@@ -216,7 +216,7 @@ function readyLine({ addresses }: Serving, member: number | null): string {
   return JSON.stringify({ event: "ready", replica: member, pid: process.pid, ...addresses });
 }
 
-function configFolder(args: readonly string[]): string {
+function parseConfigFolder(args: readonly string[]): string {
   try {
     const { values } = parseArgs({ args: [...args], options: OPTIONS });
     if (values.config !== undefined && values.config !== "") return values.config;
@@ -226,7 +226,7 @@ function configFolder(args: readonly string[]): string {
   throw new ConfigurationError(USAGE);
 }
 
-function explain(error: unknown, surroundings: Surroundings, log: Log | undefined): ExitCode {
+function reportStartFailure(error: unknown, surroundings: Surroundings, log: Log | undefined): ExitCode {
   const { stderr, reason } = surroundings;
   if (error instanceof StoppedWhileWaiting) {
     log?.logger.info(error.message);
@@ -261,7 +261,7 @@ function messageOf(error: unknown): string {
 }
 
 /** Returns the function by which a member dials through the WAN relay that the arguments name; undefined if they name none. */
-export function wanSocketsOf(args: readonly string[], member: number): OpenSocket | undefined {
+export function wanSocketOpener(args: readonly string[], member: number): OpenSocket | undefined {
   const text = parseArgs({ args: [...args], options: OPTIONS }).values[WAN_RELAY];
   if (text === undefined) return undefined;
   const port = Number(text);

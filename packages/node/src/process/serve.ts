@@ -84,26 +84,26 @@ async function serveWith(
 ): Promise<Serving> {
   const { services, stopping, openSocket } = executing;
   const metrics = createMetrics({ processMetrics: true });
-  const live = new LiveView(traceOf(configuration));
+  const live = new LiveView(createBatchTrace(configuration));
   const own = new OwnStatus({ metrics, live, keyValue: services.versions[0]?.name === KEY_VALUE.name });
   const parts = new StopList();
   const statusListener = new MovingListener("status");
   parts.onStop(() => statusListener.close());
   const listenForStatus = async (now: ReplicaConfiguration): Promise<void> =>
-    own.listens("status", await statusListener.follow(now, () => openStatusListener(now, own, log)));
+    own.setPort("status", await statusListener.follow(now, () => openStatusListener(now, own, log)));
   try {
     // The status listener opens first, so that a supervisor can see that the replica is starting.
     await listenForStatus(configuration);
     const replica = await startReplica(configuration, {
       ...{ log: hostLog(log), recorder: metrics, services, stopping, openSocket },
       observerOf: (now) =>
-        observerOf(now.listen.http === null ? undefined : live.follow(traceOf(now)), executing),
+        observerOf(now.listen.http === null ? undefined : live.follow(createBatchTrace(now)), executing),
     });
     const gateway = new OwnGateway({ replica, services, metrics, live, own, log, openSocket });
     parts.onStop(() => replica.stop());
     parts.onStop(() => gateway.close());
     parts.onStop(() => live.stop());
-    own.runs(replica);
+    own.setReplica(replica);
     metrics.watch(() => ({ ...replica.status(), ready: own.unreadiness().length === 0 }));
     live.start(() => own.sample(replica));
     const unwatch = await replica.watchRuns(async () => {
@@ -119,7 +119,7 @@ async function serveWith(
   }
 }
 
-function traceOf({ id, genesis }: ReplicaConfiguration): BatchTrace {
+function createBatchTrace({ id, genesis }: ReplicaConfiguration): BatchTrace {
   return new BatchTrace({
     self: id,
     members: genesis.replicas.map(memberOf),

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 /** The value that the compiler throws for a syntax error. It is not an `Error`. */
-interface Refusal {
+interface CompilerError {
   readonly message: string;
   readonly startLine?: number;
 }
@@ -20,7 +20,7 @@ export function readWithoutTypes(path: string): string {
     return transformSync(readFileSync(path, "utf8"), { mode: "strip-only", filename: path }).code;
   } catch (error) {
     if (error instanceof Error) throw error;
-    const { message, startLine = 1 } = error as Refusal;
+    const { message, startLine = 1 } = error as CompilerError;
     const refused = new SyntaxError(`${message} (${path}:${startLine})`);
     // The error is in the user's file, so our frames would mislead.
     refused.stack = String(refused);

@@ -12,23 +12,23 @@ const ANSWER_MILLIS = 1_000;
 const STANDARD_ERROR = 2;
 
 const { replica, call, slot, hook, logs, parent } = workerData as WatchdogData;
-let watched = 0;
-let ticks = 0;
+let watchedCall = 0;
+let ticksInCall = 0;
 
 setInterval(tick, 1_000 / TICKS_PER_SECOND);
 
 function tick(): void {
   const running = Atomics.load(call, 0);
-  ticks = running !== 0 && running === watched ? ticks + 1 : 0;
-  watched = running;
-  const seconds = ticks / TICKS_PER_SECOND;
+  ticksInCall = running !== 0 && running === watchedCall ? ticksInCall + 1 : 0;
+  watchedCall = running;
+  const seconds = ticksInCall / TICKS_PER_SECOND;
   if (seconds < STUCK_SECONDS) return;
   // End with the parent. The main thread is blocked, so it cannot notice that its standard input has ended.
   if (parent !== null && process.ppid !== parent) process.kill(process.pid, "SIGKILL");
-  if ((seconds - STUCK_SECONDS) % REPEAT_SECONDS === 0) void report(seconds);
+  if ((seconds - STUCK_SECONDS) % REPEAT_SECONDS === 0) void reportStuckCall(seconds);
 }
 
-async function report(seconds: number): Promise<void> {
+async function reportStuckCall(seconds: number): Promise<void> {
   const stuck = await askMainThread().catch(() => undefined);
   if (stuck === null || !logs) return;
   const stop = stuck === undefined ? "SIGKILL" : "SIGTERM";

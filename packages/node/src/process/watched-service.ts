@@ -39,8 +39,8 @@ export interface WatchOptions extends Pick<WatchdogData, "replica" | "parent"> {
   readonly logger: Logger;
 }
 
-const HOOK = "destiny.stuck-call";
-const CALLS_MAX = 0x7fff_ffff;
+const HOOK_SYMBOL_KEY = "destiny.stuck-call";
+const CALL_NUMBER_MAX = 0x7fff_ffff;
 const NAME_LENGTH_MAX = 200;
 
 /**
@@ -49,25 +49,25 @@ const NAME_LENGTH_MAX = 200;
  * the details are looked up only for a stuck call.
  */
 export class WatchedService {
-  readonly #call: Int32Array = new Int32Array(new SharedArrayBuffer(4));
-  readonly #slot: Float64Array = new Float64Array(new SharedArrayBuffer(8));
+  readonly #sharedCallNumber: Int32Array = new Int32Array(new SharedArrayBuffer(4));
+  readonly #sharedSlot: Float64Array = new Float64Array(new SharedArrayBuffer(8));
   readonly #worker: Worker;
-  #calls = 0;
+  #callCount = 0;
   #delivery: Delivery | null = null;
   #method: "apply" | "query" = "apply";
   #body: Uint8Array = new Uint8Array(0);
   #restoreSignals: (() => void) | null = null;
 
   constructor({ replica, parent, logger }: WatchOptions) {
-    Reflect.set(globalThis, Symbol.for(HOOK), () => this.#onStuck());
+    Reflect.set(globalThis, Symbol.for(HOOK_SYMBOL_KEY), () => this.#onStuck());
     const logs = logger.isLevelEnabled("error");
     const workerData: WatchdogData = {
       replica,
       parent,
       logs,
-      hook: HOOK,
-      call: this.#call,
-      slot: this.#slot,
+      hook: HOOK_SYMBOL_KEY,
+      call: this.#sharedCallNumber,
+      slot: this.#sharedSlot,
     };
     this.#worker = new Worker(watchdogFile(), { workerData, execArgv: [] });
     this.#worker.on("error", (err) => logger.warn({ err }, "the service is no longer watched")).unref();
@@ -85,7 +85,7 @@ export class WatchedService {
   /** Called before the commands of an entry execute. Notes the entry, for the report of a stuck call. */
   onExecuting(delivery: Delivery): void {
     this.#delivery = delivery;
-    this.#slot[0] = delivery.seq;
+    this.#sharedSlot[0] = delivery.seq;
   }
 
   async close(): Promise<void> {
@@ -95,12 +95,12 @@ export class WatchedService {
   #run(service: Service, method: "apply" | "query", body: Uint8Array, invocation?: Invocation): Uint8Array {
     this.#method = method;
     this.#body = body;
-    this.#calls = (this.#calls % CALLS_MAX) + 1;
-    Atomics.store(this.#call, 0, this.#calls);
+    this.#callCount = (this.#callCount % CALL_NUMBER_MAX) + 1;
+    Atomics.store(this.#sharedCallNumber, 0, this.#callCount);
     try {
       return service[method](body, invocation);
     } finally {
-      Atomics.store(this.#call, 0, 0);
+      Atomics.store(this.#sharedCallNumber, 0, 0);
       this.#restoreSignals?.();
       this.#restoreSignals = null;
     }
@@ -111,7 +111,7 @@ export class WatchedService {
    * Returns null if the call has returned in the meantime.
    */
   #onStuck(): StuckCall | null {
-    if (this.#call[0] === 0) return null;
+    if (this.#sharedCallNumber[0] === 0) return null;
     this.#restoreSignals ??= releaseStopSignals();
     return { function: functionNameOf(this.#body) ?? this.#method, caller: this.#caller() };
   }

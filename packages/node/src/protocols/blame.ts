@@ -5,7 +5,7 @@ import { VOTE } from "@destiny/core/wire/common-codecs";
 import type { MessageTable } from "@destiny/core/wire/message-table";
 import { DecodeError } from "@destiny/core/wire/reader";
 
-const METHODS = [
+const PROTOCOL_METHODS = [
   "start",
   "propose",
   "checks",
@@ -21,9 +21,9 @@ const METHODS = [
  * The number of the running call into a user's protocol, or 0 between calls. The watchdog's thread reads it.
  */
 export const RUNNING_CALL: Int32Array = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-let calls = 0;
+let callCount = 0;
 
-const blamed = new WeakSet<Error>();
+const annotatedErrors = new WeakSet<Error>();
 
 /** The innermost frame of a stack that lies in one of the files, as `path:line`. */
 export function placeIn(files: readonly string[], stack: string): string | undefined {
@@ -44,18 +44,18 @@ export function blaming(ordering: OrderingProtocol, files: readonly string[]): O
   blameCodecs(ordering.messages, files);
   const create: OrderingProtocol["create"] = (context) => {
     const orderer = ordering.create(context);
-    for (const name of METHODS)
-      Reflect.set(orderer, name, watched(Reflect.get(orderer, name).bind(orderer), files));
+    for (const name of PROTOCOL_METHODS)
+      Reflect.set(orderer, name, wrapUserFunction(Reflect.get(orderer, name).bind(orderer), files));
     return orderer;
   };
-  return { ...ordering, create: watched(create, files) };
+  return { ...ordering, create: wrapUserFunction(create, files) };
 }
 
 /** Adds the place in the user's files to an error, once. The error keeps its class. */
 export function blame(thrown: unknown, files: readonly string[]): Error {
   const error = thrown instanceof Error ? thrown : new Error(String(thrown));
-  if (blamed.has(error)) return error;
-  blamed.add(error);
+  if (annotatedErrors.has(error)) return error;
+  annotatedErrors.add(error);
   const { message, stack = "" } = error;
   const place = placeIn(files, stack) ?? `in the protocol of ${files[0]}`;
   const whole = `${message} (${place})`;
@@ -73,8 +73,8 @@ function blameCodecs(messages: MessageTable, files: readonly string[]): void {
     // The codec of plain votes is not wrapped, because the checker recognises votes by the identity of their
     // `read` function.
     if (entry === undefined || Number(kind) < OWN_MESSAGE_KINDS.first || entry.read === VOTE.read) continue;
-    const read = watched(entry.read.bind(entry), files);
-    Reflect.set(entry, "write", watched(entry.write.bind(entry), files));
+    const read = wrapUserFunction(entry.read.bind(entry), files);
+    Reflect.set(entry, "write", wrapUserFunction(entry.write.bind(entry), files));
     Reflect.set(entry, "read", (...args: Parameters<typeof read>) => {
       try {
         return read(...args);
@@ -85,14 +85,14 @@ function blameCodecs(messages: MessageTable, files: readonly string[]): void {
   }
 }
 
-function watched<Args extends unknown[], Result>(
+function wrapUserFunction<Args extends unknown[], Result>(
   run: (...args: Args) => Result,
   files: readonly string[],
 ): (...args: Args) => Result {
   return (...args) => {
     const outer = RUNNING_CALL[0] ?? 0;
-    calls = (calls % 0x3fff_ffff) + 1;
-    if (outer === 0) RUNNING_CALL[0] = calls;
+    callCount = (callCount % 0x3fff_ffff) + 1;
+    if (outer === 0) RUNNING_CALL[0] = callCount;
     try {
       return run(...args);
     } catch (error) {

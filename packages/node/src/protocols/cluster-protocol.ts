@@ -4,7 +4,7 @@ import { readProtocolMemory, writeProtocolMemory } from "../configuration/protoc
 import type { Genesis } from "../genesis/genesis.ts";
 import { digestOfFiles, isFile, sourceFilesOf } from "./source-files.ts";
 
-const DIGITS_SHOWN = 12;
+const DIGEST_DIGITS_SHOWN = 12;
 
 /**
  * Loads the user's protocol that a replica's genesis records, if it records one. The file is the `named` one,
@@ -47,7 +47,7 @@ export function flawOfProtocolFile(
   const digest = digestOfFiles(sourceFilesOf(file));
   if (digest === protocolFile?.digest) return null;
   return (
-    `${runs} with the digest ${protocolFile?.digest.slice(0, DIGITS_SHOWN)}, and ${file} with its imports has ` +
-    `${digest.slice(0, DIGITS_SHOWN)}: name the file that the cluster was made with by --protocol FILE, or make a new cluster`
+    `${runs} with the digest ${protocolFile?.digest.slice(0, DIGEST_DIGITS_SHOWN)}, and ${file} with its imports has ` +
+    `${digest.slice(0, DIGEST_DIGITS_SHOWN)}: name the file that the cluster was made with by --protocol FILE, or make a new cluster`
   );
 }

@@ -20,11 +20,11 @@ type AnyFunction = (...args: unknown[]) => unknown;
  * microseconds.
  */
 const CALL_SECONDS_MAX = 10;
-const HOOK = "destiny.protocol.stuck";
+const HOOK_SYMBOL_KEY = "destiny.protocol.stuck";
 const STANDARD_ERROR = 2;
 
-const CLOCK = "a protocol learns of time only by port.setTimer";
-const RANDOM = "derive the choice from the view, the slot or a digest";
+const CLOCK_ADVICE = "a protocol learns of time only by port.setTimer";
+const RANDOM_ADVICE = "derive the choice from the view, the slot or a digest";
 
 const guardedFiles: string[] = [];
 
@@ -36,21 +36,31 @@ export function guardSimulation(files: readonly string[]): void {
   const isFirst = guardedFiles.length === 0;
   guardedFiles.push(...files);
   if (!isFirst) return;
-  refuse(Math, "Math.", ["random"], RANDOM);
-  refuse(Object.getPrototypeOf(crypto), "crypto.", ["getRandomValues", "randomUUID"], RANDOM);
-  refuse(nodeCrypto, "crypto.", ["randomBytes", "randomFillSync", "randomInt", "randomUUID"], RANDOM);
-  refuse(Date, "Date.", ["now"], CLOCK);
-  refuse(performance, "performance.", ["now"], CLOCK);
-  refuse(process.hrtime, "process.hrtime.", ["bigint"], CLOCK);
-  refuse(process, "process.", ["hrtime", "uptime"], CLOCK);
-  refuse(globalThis, "", ["setTimeout", "setInterval", "setImmediate", "queueMicrotask"], CLOCK);
+  forbidFunctions(Math, "Math.", ["random"], RANDOM_ADVICE);
+  forbidFunctions(Object.getPrototypeOf(crypto), "crypto.", ["getRandomValues", "randomUUID"], RANDOM_ADVICE);
+  forbidFunctions(
+    nodeCrypto,
+    "crypto.",
+    ["randomBytes", "randomFillSync", "randomInt", "randomUUID"],
+    RANDOM_ADVICE,
+  );
+  forbidFunctions(Date, "Date.", ["now"], CLOCK_ADVICE);
+  forbidFunctions(performance, "performance.", ["now"], CLOCK_ADVICE);
+  forbidFunctions(process.hrtime, "process.hrtime.", ["bigint"], CLOCK_ADVICE);
+  forbidFunctions(process, "process.", ["hrtime", "uptime"], CLOCK_ADVICE);
+  forbidFunctions(
+    globalThis,
+    "",
+    ["setTimeout", "setInterval", "setImmediate", "queueMicrotask"],
+    CLOCK_ADVICE,
+  );
   globalThis.Date = new Proxy(Date, { construct: constructDate });
   syncBuiltinESMExports();
   // No watchdog runs under a debugger, where a breakpoint can hold a call for any time.
   if (inspectorUrl() === undefined) watchLoops();
 }
 
-function refuse(owner: object, prefix: string, names: readonly string[], advice: string): void {
+function forbidFunctions(owner: object, prefix: string, names: readonly string[], advice: string): void {
   for (const name of names) {
     const apply = (original: AnyFunction, self: unknown, args: unknown[]): unknown => {
       refuseCallerOf(apply, `${prefix}${name}()`, advice);
@@ -61,7 +71,7 @@ function refuse(owner: object, prefix: string, names: readonly string[], advice:
 }
 
 function constructDate(original: DateConstructor, args: unknown[], target: NewableFunction): object {
-  if (args.length === 0) refuseCallerOf(constructDate, "new Date()", CLOCK);
+  if (args.length === 0) refuseCallerOf(constructDate, "new Date()", CLOCK_ADVICE);
   return Reflect.construct(original, args, target);
 }
 
@@ -76,12 +86,12 @@ function refuseCallerOf(called: CallableFunction, name: string, advice: string):
 }
 
 function watchLoops(): void {
-  Reflect.set(globalThis, Symbol.for(HOOK), () => {
+  Reflect.set(globalThis, Symbol.for(HOOK_SYMBOL_KEY), () => {
     Error.stackTraceLimit = 100;
     const place = placeIn(guardedFiles, new Error("the interrupted code").stack ?? "") ?? guardedFiles[0];
     const text = `a call of the protocol has not returned after ${CALL_SECONDS_MAX} s: look for an endless loop (${place})`;
     writeSync(STANDARD_ERROR, `destiny: ${text}\n`);
   });
-  const workerData: LoopWatch = { call: RUNNING_CALL, seconds: CALL_SECONDS_MAX, hook: HOOK };
+  const workerData: LoopWatch = { call: RUNNING_CALL, seconds: CALL_SECONDS_MAX, hook: HOOK_SYMBOL_KEY };
   new Worker(new URL("./loop-watchdog.js", import.meta.url), { workerData, execArgv: [] }).unref();
 }

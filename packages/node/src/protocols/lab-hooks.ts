@@ -1,6 +1,6 @@
 import type { ResolveHook } from "node:module";
 
-const LAB = new URL(
+const LAB_MODULE_URL = new URL(
   import.meta.url.endsWith(".ts") ? "../../../destiny/src/lab.ts" : "../../../destiny/dist/lab.js",
   import.meta.url,
 ).href;
@@ -13,4 +13,4 @@ const LAB = new URL(
  * @public Node calls this function.
  */
 export const resolve: ResolveHook = (specifier, context, nextResolve) =>
-  nextResolve(specifier === "destiny/lab" ? LAB : specifier, context);
+  nextResolve(specifier === "destiny/lab" ? LAB_MODULE_URL : specifier, context);

@@ -7,15 +7,15 @@ import type { LoopWatch } from "./guard-simulation.ts";
 const ANSWER_MILLIS = 5_000;
 
 const { call, seconds, hook } = workerData as LoopWatch;
-let watched = 0;
+let watchedCall = 0;
 // Time is counted in ticks, so that a process that was paused during a call is not ended.
-let ticks = 0;
+let ticksInCall = 0;
 
 setInterval(() => {
   const running = Atomics.load(call, 0);
-  ticks = running !== 0 && running === watched ? ticks + 1 : 0;
-  watched = running;
-  if (ticks === seconds) reportAndEnd();
+  ticksInCall = running !== 0 && running === watchedCall ? ticksInCall + 1 : 0;
+  watchedCall = running;
+  if (ticksInCall === seconds) reportAndEnd();
 }, 1_000);
 
 /**

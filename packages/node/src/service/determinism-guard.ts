@@ -11,18 +11,18 @@ type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 type Substitute = (original: AnyFunction, self: unknown, args: unknown[]) => unknown;
 
 // These texts become part of replies, on which replicas must agree. Changing one needs a new feature level.
-const CLOCK = "each replica has its own clock. Use context.now";
-const RANDOM =
+const CLOCK_REASON = "each replica has its own clock. Use context.now";
+const RANDOM_REASON =
   "each replica would draw another value. Use context.id or context.random(), or pass the value as an argument";
-const NOT_AGREED =
+const NOT_AGREED_REASON =
   "only commands and queries have an agreed time and agreed random numbers. Put the value into the founding data";
-const LATER = "a command must finish its work before it returns";
-const LOCALE =
+const TIMER_REASON = "a command must finish its work before it returns";
+const LOCALE_REASON =
   "the result depends on the machine's locale and version of Node. Compare with <, and format in the client";
 
-const TIMERS = ["setTimeout", "setInterval", "setImmediate"];
-const NODE_RANDOM = ["randomBytes", "randomFill", "randomFillSync", "randomInt", "randomUUID"];
-const NODE_KEYS = ["generateKeySync", "generateKeyPairSync", "generatePrimeSync"];
+const TIMER_FUNCTIONS = ["setTimeout", "setInterval", "setImmediate"];
+const NODE_RANDOM_FUNCTIONS = ["randomBytes", "randomFill", "randomFillSync", "randomInt", "randomUUID"];
+const NODE_KEY_GENERATORS = ["generateKeySync", "generateKeyPairSync", "generatePrimeSync"];
 
 let isInstalled = false;
 /** Functions that each restore one built-in that the guard has replaced. */
@@ -42,7 +42,7 @@ export function installDeterminismGuard(): void {
   guardLocale();
   // A service's state consists of proxies, which `structuredClone` refuses. So the proxies are replaced by
   // plain copies first.
-  replace(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
+  replaceBuiltIn(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
     original.call(self, withoutProxies(value, new Map()), ...rest),
   );
   syncBuiltinESMExports();
@@ -82,20 +82,20 @@ export function useUtc(): void {
 }
 
 function guardClock(): void {
-  replace(Date, "now", () => agreed("Date.now").now());
-  refuse(performance, "performance.", ["now"], CLOCK);
-  refuse(process.hrtime, "process.hrtime.", ["bigint"], CLOCK);
-  refuse(process, "process.", ["hrtime", "uptime"], CLOCK);
+  replaceBuiltIn(Date, "now", () => requireAgreedValues("Date.now").now());
+  forbidFunctions(performance, "performance.", ["now"], CLOCK_REASON);
+  forbidFunctions(process.hrtime, "process.hrtime.", ["bigint"], CLOCK_REASON);
+  forbidFunctions(process, "process.", ["hrtime", "uptime"], CLOCK_REASON);
   const { Temporal } = globalThis as { Temporal?: { Now: object } };
   if (Temporal !== undefined)
-    refuse(Temporal.Now, "Temporal.Now.", Object.getOwnPropertyNames(Temporal.Now), CLOCK);
+    forbidFunctions(Temporal.Now, "Temporal.Now.", Object.getOwnPropertyNames(Temporal.Now), CLOCK_REASON);
 
   const NativeDate = Date;
   function GuardedDate(...args: unknown[]): unknown {
     const isGuarded = currentScope() === "guarded service";
     if (new.target === undefined)
-      return isGuarded ? String(new NativeDate(agreed("Date").now())) : NativeDate();
-    const given = isGuarded && args.length === 0 ? [agreed("new Date").now()] : args;
+      return isGuarded ? String(new NativeDate(requireAgreedValues("Date").now())) : NativeDate();
+    const given = isGuarded && args.length === 0 ? [requireAgreedValues("new Date").now()] : args;
     return Reflect.construct(NativeDate, given, new.target === GuardedDate ? NativeDate : new.target);
   }
   Object.defineProperties(GuardedDate, Object.getOwnPropertyDescriptors(NativeDate));
@@ -109,32 +109,43 @@ function guardClock(): void {
  * The agreed time and random numbers of the running command or query. Throws in a service's `initial`, which
  * has none, because every replica runs it at another time.
  */
-function agreed(name: string): AgreedValues {
+function requireAgreedValues(name: string): AgreedValues {
   const values = agreedValues();
-  if (values === undefined) throw new Error(`${name}() cannot be used here: ${NOT_AGREED}`);
+  if (values === undefined) throw new Error(`${name}() cannot be used here: ${NOT_AGREED_REASON}`);
   return values;
 }
 
 function guardRandomness(): void {
-  replace(Math, "random", () => agreed("Math.random").random());
-  refuse(Object.getPrototypeOf(crypto), "crypto.", ["getRandomValues", "randomUUID"], RANDOM);
-  refuse(nodeCrypto, "crypto.", [...NODE_RANDOM, ...NODE_KEYS], RANDOM);
+  replaceBuiltIn(Math, "random", () => requireAgreedValues("Math.random").random());
+  forbidFunctions(Object.getPrototypeOf(crypto), "crypto.", ["getRandomValues", "randomUUID"], RANDOM_REASON);
+  forbidFunctions(nodeCrypto, "crypto.", [...NODE_RANDOM_FUNCTIONS, ...NODE_KEY_GENERATORS], RANDOM_REASON);
 }
 
 function guardTimers(): void {
-  refuse(globalThis, "", [...TIMERS, "queueMicrotask", "fetch"], LATER);
-  refuse(timers, "", TIMERS, LATER);
-  refuse(promisedTimers, "", TIMERS, LATER);
+  forbidFunctions(globalThis, "", [...TIMER_FUNCTIONS, "queueMicrotask", "fetch"], TIMER_REASON);
+  forbidFunctions(timers, "", TIMER_FUNCTIONS, TIMER_REASON);
+  forbidFunctions(promisedTimers, "", TIMER_FUNCTIONS, TIMER_REASON);
 }
 
 function guardLocale(): void {
-  refuse(String.prototype, "", ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"], LOCALE);
-  refuse(Date.prototype, "", ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"], LOCALE);
-  for (const type of [Number, BigInt, Array]) refuse(type.prototype, "", ["toLocaleString"], LOCALE);
+  forbidFunctions(
+    String.prototype,
+    "",
+    ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"],
+    LOCALE_REASON,
+  );
+  forbidFunctions(
+    Date.prototype,
+    "",
+    ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"],
+    LOCALE_REASON,
+  );
+  for (const type of [Number, BigInt, Array])
+    forbidFunctions(type.prototype, "", ["toLocaleString"], LOCALE_REASON);
   // The results of these methods end with the name of the time zone in the machine's language, which is
   // replaced by a fixed name.
   for (const name of ["toString", "toTimeString"]) {
-    replace(Date.prototype, name, (original, self) =>
+    replaceBuiltIn(Date.prototype, name, (original, self) =>
       String(original.call(self)).replace(/\(.*\)$/, "(Coordinated Universal Time)"),
     );
   }
@@ -147,37 +158,37 @@ function guardLocale(): void {
 
 function guardIntlMethods(prototype: object): void {
   const substitute = (): never => {
-    throw new Error(`Intl cannot be used in a service: ${LOCALE}`);
+    throw new Error(`Intl cannot be used in a service: ${LOCALE_REASON}`);
   };
   for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
-    if (name !== "constructor" && get === undefined) replace(prototype, name, substitute);
+    if (name !== "constructor" && get === undefined) replaceBuiltIn(prototype, name, substitute);
     if (get === undefined || (name !== "compare" && name !== "format")) continue;
     restorers.push(() => Object.defineProperty(prototype, name, { get }));
     // The getters `compare` and `format` return bound functions, which a module may keep. So the returned
     // functions are guarded.
     Object.defineProperty(prototype, name, {
       get(this: unknown) {
-        return guarded(get.call(this) as AnyFunction, substitute);
+        return wrapBuiltIn(get.call(this) as AnyFunction, substitute);
       },
     });
   }
 }
 
-function refuse(owner: object, prefix: string, names: readonly string[], reason: string): void {
+function forbidFunctions(owner: object, prefix: string, names: readonly string[], reason: string): void {
   for (const name of names) {
-    replace(owner, name, () => {
-      throw refusal(prefix + name, reason);
+    replaceBuiltIn(owner, name, () => {
+      throw forbiddenCallError(prefix + name, reason);
     });
   }
 }
 
-function refusal(name: string, reason: string): Error {
+function forbiddenCallError(name: string, reason: string): Error {
   return new Error(`${name}() cannot be used in a service: ${reason}`);
 }
 
-function replace(owner: object, name: string, substitute: Substitute): void {
+function replaceBuiltIn(owner: object, name: string, substitute: Substitute): void {
   const original: unknown = Reflect.get(owner, name);
-  if (typeof original === "function") assign(owner, name, guarded(original as AnyFunction, substitute));
+  if (typeof original === "function") assign(owner, name, wrapBuiltIn(original as AnyFunction, substitute));
 }
 
 function assign(owner: object, name: string, value: unknown): void {
@@ -187,7 +198,7 @@ function assign(owner: object, name: string, value: unknown): void {
   restorers.push(() => (isOwn ? Reflect.set(owner, name, original) : Reflect.deleteProperty(owner, name)));
 }
 
-function guarded(original: AnyFunction, substitute: Substitute): AnyFunction {
+function wrapBuiltIn(original: AnyFunction, substitute: Substitute): AnyFunction {
   function replacement(this: unknown, ...args: unknown[]): unknown {
     return currentScope() === "guarded service"
       ? substitute(original, this, args)

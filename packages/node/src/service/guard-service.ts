@@ -10,7 +10,7 @@ import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 import { surviveLateErrors } from "./late-errors.ts";
 
-interface Level {
+interface WithFeatureLevel {
   readonly featureLevel?: number | undefined;
 }
 
@@ -24,7 +24,7 @@ interface Origin {
  * Installs the determinism guard and sets the time zone, if the cluster's feature level asks for both.
  * Returns whether it does.
  */
-export function guardProcess(parameters: Level): boolean {
+export function guardProcess(parameters: WithFeatureLevel): boolean {
   if (!hasFeature(parameters, "guardedCommands")) return false;
   installDeterminismGuard();
   useUtc();
@@ -39,7 +39,7 @@ export function guardProcess(parameters: Level): boolean {
  */
 export function guardService(
   service: Service,
-  { featureLevel = 1, founding, continues }: Level & Origin,
+  { featureLevel = 1, founding, continues }: WithFeatureLevel & Origin,
   log: HostLog,
 ): Service {
   if (service instanceof KeyValue) return service;
@@ -86,12 +86,12 @@ function withUnguardedStore(state: PagedState): PagedState {
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),
-    moveInto: (entries) => moveInto.call(state, unguarded(entries)),
-    ...(copyInto && { copyInto: (entries, count) => copyInto.call(state, unguarded(entries), count) }),
+    moveInto: (entries) => moveInto.call(state, unguardedEntries(entries)),
+    ...(copyInto && { copyInto: (entries, count) => copyInto.call(state, unguardedEntries(entries), count) }),
   };
 }
 
-function unguarded(entries: Entries): Entries {
+function unguardedEntries(entries: Entries): Entries {
   const { tree } = entries;
   return {
     tree: tree && {

@@ -12,7 +12,7 @@ import { runGuarded } from "./guarded-invocation.ts";
  */
 const TRIAL_MILLIS_MAX = 1_000;
 /** Characters of an error's text that a report shows. */
-const TEXT_MAX = 500;
+const ERROR_TEXT_LENGTH_MAX = 500;
 
 /**
  * Converts a service's data for a later version, under the same guard as a command. Returns null on success.
@@ -21,9 +21,9 @@ const TEXT_MAX = 500;
 export function runConversion(running: Convertible, version: string): string | null {
   let commit: () => void;
   try {
-    commit = guarded(() => running.prepare(version));
+    commit = runUnderGuard(() => running.prepare(version));
   } catch (error) {
-    return failureOf(error, version);
+    return describeFailure(error, version);
   }
   commit();
   return null;
@@ -54,11 +54,11 @@ export function tryConversion(
   };
   try {
     const trial = (): unknown => running.prepare(version, read);
-    guarded(() => runInNewContext("trial()", { trial }, { timeout: 2 * millis, displayErrors: false }));
+    runUnderGuard(() => runInNewContext("trial()", { trial }, { timeout: 2 * millis, displayErrors: false }));
   } catch (error) {
     const wasForced = (error as { code?: unknown } | null)?.code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
     invariant(!(wasForced && isReading), "a read of the store that ends within the time of a trial");
-    return failureOf(wasForced ? tooSlow : error, version);
+    return describeFailure(wasForced ? tooSlow : error, version);
   }
   return null;
 }
@@ -67,21 +67,21 @@ export function tryConversion(
  * Runs a conversion under the determinism guard, without agreed time or random numbers. The guard is
  * installed for the call if necessary, because a cluster below feature level 3 runs without it.
  */
-function guarded<Result>(run: () => Result): Result {
+function runUnderGuard<Result>(run: () => Result): Result {
   return withDeterminismGuard(() => runGuarded(undefined, run));
 }
 
-function failureOf(error: unknown, version: string): string {
+function describeFailure(error: unknown, version: string): string {
   // Damage to this replica's disk stops the replica. It must not count as a failed conversion, which would
   // cancel the change here and not at the other replicas.
   if (error instanceof DamagedStateError) throw error;
-  return `the conversion of the data to version ${version} failed: ${textOf(error)}`;
+  return `the conversion of the data to version ${version} failed: ${errorText(error)}`;
 }
 
-function textOf(error: unknown): string {
+function errorText(error: unknown): string {
   try {
     const text = error instanceof Error ? String(error.message) : String(error);
-    return text.slice(0, TEXT_MAX).replaceAll(/\p{C}/gu, " ");
+    return text.slice(0, ERROR_TEXT_LENGTH_MAX).replaceAll(/\p{C}/gu, " ");
   } catch {
     return "convert threw a value that has no text";
   }

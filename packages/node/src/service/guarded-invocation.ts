@@ -9,13 +9,13 @@ export interface AgreedValues {
   random(): number;
 }
 
-let running: GuardedInvocation | undefined;
+let runningInvocation: GuardedInvocation | undefined;
 
 /**
  * The agreed values of the command or query that is running. Undefined in `initial` and outside the service.
  */
 export function agreedValues(): AgreedValues | undefined {
-  return running;
+  return runningInvocation;
 }
 
 /**
@@ -27,13 +27,13 @@ export function runGuarded<Result>(
   run: (invocation: Invocation | undefined) => Result,
   callerName?: string,
 ): Result {
-  const outer = running;
+  const outer = runningInvocation;
   const own = invocation && new GuardedInvocation(invocation, callerName);
-  running = own;
+  runningInvocation = own;
   try {
     return inScope("guarded service", () => run(own));
   } finally {
-    running = outer;
+    runningInvocation = outer;
   }
 }
 

@@ -10,7 +10,7 @@ const servicePromises = new WeakSet<Promise<unknown>>();
 let isInContinuation = false;
 let followsContinuations = false;
 let log: HostLog | undefined;
-let errors = 0;
+let errorCount = 0;
 
 /**
  * Keeps the process running when a promise of the service is rejected, or when a callback uses the state
@@ -28,11 +28,11 @@ export function surviveLateErrors(hostLog: HostLog): void {
   });
   catchErrorsOfTicks();
   process.on("unhandledRejection", (reason, promise) => {
-    if (servicePromises.has(promise) || reason instanceof StateOutsideCommandError) report(reason);
+    if (servicePromises.has(promise) || reason instanceof StateOutsideCommandError) logLateError(reason);
     else if (process.listenerCount("unhandledRejection") === 1) throw reason;
   });
   process.on("uncaughtException", (error) => {
-    if (error instanceof StateOutsideCommandError) report(error);
+    if (error instanceof StateOutsideCommandError) logLateError(error);
     else if (process.listenerCount("uncaughtException") === 1) exitWith(error);
   });
 }
@@ -49,7 +49,7 @@ function catchErrorsOfTicks(): void {
       try {
         callback(...args);
       } catch (error) {
-        report(error);
+        logLateError(error);
       }
     });
   };
@@ -73,15 +73,15 @@ function followContinuations(): void {
 }
 
 /** Logs the 1st, 2nd, 4th, 8th error and so on, because clients can cause any number. */
-function report(error: unknown): void {
-  errors += 1;
-  if (!Number.isInteger(Math.log2(errors))) return;
+function logLateError(error: unknown): void {
+  errorCount += 1;
+  if (!Number.isInteger(Math.log2(errorCount))) return;
   log?.(
     "error",
     "the service failed after its command had ended: commands must not use promises or callbacks",
     {
       error: inspect(error, { customInspect: false }),
-      count: errors,
+      count: errorCount,
     },
   );
 }

@@ -48,7 +48,7 @@ export async function approveSigner(
     throw new ConfigurationError(`the key ${stranger} is no administrator's in epoch ${current.epoch ?? 0}`);
   const replaces = predecessorOf(known, seat, request);
   const evidence = await requiredEvidenceOf(card, request);
-  await checkPossession(card);
+  await checkProofOfPossession(card);
 
   const subject: ApprovalFile = {
     ...{ format: 1, cluster: toHex(clusterOf(current)), hostKey: seat.hostKey },
@@ -83,7 +83,7 @@ function predecessorOf(
   );
 }
 
-async function checkPossession(card: SignerCard): Promise<void> {
+async function checkProofOfPossession(card: SignerCard): Promise<void> {
   const backend = openBls(() => undefined);
   const keys = { shareKey: fromHex(card.shareKey), shareProof: fromHex(card.shareProof) };
   const isHeld = await isAdmissibleKey(

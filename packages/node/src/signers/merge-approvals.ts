@@ -35,7 +35,7 @@ export function mergeApprovals(
   const approvals = new Map<string, { readonly name: string; readonly signature: string }>();
   let repeated = "";
   for (const { name, file } of files) {
-    const flaw = flawOfApprovals(expected, file) ?? disagreementOf(file, first);
+    const flaw = flawOfApprovals(expected, file) ?? describeDisagreement(file, first);
     if (flaw !== null) throw new ConfigurationError(`${name} ${flaw}`);
     for (const { key, signature } of file.approvals) {
       const earlier = approvals.get(key);
@@ -59,7 +59,7 @@ export function flawOfApprovals(expected: ExpectedReplacement, file: ApprovalFil
   const cluster = toHex(clusterOf(newestOf(known)));
   if (file.cluster !== cluster) return `is for another cluster, ${file.cluster}, and this one is ${cluster}`;
   if (file.hostKey !== seat.hostKey)
-    return `is for ${otherHostOf(expected, file)}, and this is replica ${seat.member}`;
+    return `is for ${describeOtherHost(expected, file)}, and this is replica ${seat.member}`;
   if (file.bootEpoch !== card.bootEpoch)
     return `approves another signer's card, with the boot epoch ${file.bootEpoch}, and this card has ${card.bootEpoch}`;
   if (!predecessors.includes(file.replaces)) {
@@ -71,7 +71,7 @@ export function flawOfApprovals(expected: ExpectedReplacement, file: ApprovalFil
   return flawOfSignatures(expected, file);
 }
 
-function otherHostOf({ known, seat }: ExpectedReplacement, file: ApprovalFile): string {
+function describeOtherHost({ known, seat }: ExpectedReplacement, file: ApprovalFile): string {
   const other = everySeat(known).find(({ hostKey }) => hostKey === file.hostKey);
   if (other === undefined) return "another replica";
   return other.member === seat.member
@@ -91,7 +91,7 @@ function flawOfSignatures({ known, card }: ExpectedReplacement, file: ApprovalFi
   return null;
 }
 
-function disagreementOf(file: ApprovalFile, first: NamedApprovals | undefined): string | null {
+function describeDisagreement(file: ApprovalFile, first: NamedApprovals | undefined): string | null {
   if (first === undefined) return null;
   if (file.replaces !== first.file.replaces)
     return `replaces the signer with the boot epoch ${file.replaces}, and ${first.name} the one with ${first.file.replaces}: all must name the same`;

@@ -12,7 +12,7 @@ import { hexOf, hostPort, whole } from "../genesis/shape.ts";
 
 const REMEDY = "copy the signer-card.json from the signer's folder, unchanged";
 
-const common = {
+const commonCardFields = {
   format: z.literal(1, "must be 1: this is no signer's card, or a later program made it"),
   tier: z.enum(["T2", "T3"], "must be T2 or T3"),
   address: hostPort,
@@ -26,13 +26,13 @@ const cardShape: z.ZodType<SignerCard> = z.discriminatedUnion(
   "scheme",
   [
     z.strictObject({
-      ...common,
+      ...commonCardFields,
       scheme: z.literal("list"),
       shareKey: hexOf(PUBLIC_KEY_BYTES),
       shareProof: hexOf(SIGNATURE_BYTES),
     }),
     z.strictObject({
-      ...common,
+      ...commonCardFields,
       scheme: z.literal("multisig"),
       shareKey: hexOf(KEY_BYTES),
       shareProof: hexOf(SHARE_BYTES),

@@ -20,7 +20,7 @@ const PROGRAMS: Readonly<Record<SignerCard["scheme"], string>> = {
 const END_WITH_PARENT = 'process.stdin.on("close",()=>process.kill(process.pid)).resume().unref()';
 
 /** A shell's exit status for a program that a signal has ended is this plus the signal's number. */
-const SIGNALLED = 128;
+const SIGNAL_EXIT_BASE = 128;
 
 /**
  * Runs the signer's program in a process of its own, so that this process never holds the signer's keys.
@@ -44,7 +44,7 @@ export async function runSignerProgram(
   process.on("SIGUSR1", () => {});
   try {
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals];
-    return code ?? SIGNALLED + constants.signals[signal];
+    return code ?? SIGNAL_EXIT_BASE + constants.signals[signal];
   } finally {
     for (const name of STOP_SIGNALS) process.off(name, forward);
   }

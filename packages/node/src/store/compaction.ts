@@ -110,7 +110,7 @@ async function copyStore(
     for (const key of [identity, watermarks, checkpointMeta, ...needed.pages])
       await writer.add({ key, value: valueAt(database, key), isNew: true });
     for (const record of needed.records) await writer.add(record);
-    await copyNodes(piecesOf(nodes, needed.nodes), copy, draft);
+    await copyNodes(readNodesInPieces(nodes, needed.nodes), copy, draft);
     await writer.finish(account);
     opening.restore(copy, draft, new Retention(0, keptKinds));
   } finally {
@@ -138,7 +138,7 @@ async function copyNodes(pieces: Iterable<NewNode[]>, copy: SealedDatabase, draf
   }
 }
 
-function* piecesOf(nodes: NodeTable, ids: Iterable<number>): Generator<NewNode[]> {
+function* readNodesInPieces(nodes: NodeTable, ids: Iterable<number>): Generator<NewNode[]> {
   let piece: NewNode[] = [];
   let size = 0;
   for (const id of ids) {

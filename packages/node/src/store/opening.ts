@@ -241,20 +241,20 @@ export function* keysOfSpan(
 ): Generator<Buffer> {
   const { instance, first, last, epoch } = span;
   const keyOf = (kind: number, seq: number): Buffer => logKey({ instance, kind, seq }, epoch);
-  const end = after(keyOf(KIND_MAX, COUNTER_MAX));
+  const end = keyAfter(keyOf(KIND_MAX, COUNTER_MAX));
   let kind = 0;
   while (kind <= KIND_MAX) {
     const next = database.firstKey(keyOf(kind, 0), end);
     const found: LogKey | null = next === undefined ? null : parseLogKey(next);
     if (found === null) return;
     if (!isSkipped(found.kind))
-      yield* database.keys(keyOf(found.kind, first), after(keyOf(found.kind, last)));
+      yield* database.keys(keyOf(found.kind, first), keyAfter(keyOf(found.kind, last)));
     kind = found.kind + 1;
   }
 }
 
 /** The first key that sorts after this one. */
-export function after(key: Buffer): Buffer {
+export function keyAfter(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
 

@@ -30,9 +30,9 @@ const RELEASE_MILLIS = 250;
  * Maximum number of queued checkpoints and retirements. Beyond it, all are written at once, and commands wait
  * for that write, which can be large. One busy client causes about two checkpoints a second.
  */
-const WRITING_MAX = 32;
+const QUEUED_WRITES_MAX = 32;
 /** The same limit when the state is not a tree, so that each checkpoint carries its changed pages. */
-const WRITING_PAGES_MAX = 4;
+const QUEUED_PAGE_WRITES_MAX = 4;
 
 /**
  * The durable log and checkpoints of one replica. Each write becomes a `Unit`, and `GroupCommit` syncs units
@@ -45,11 +45,11 @@ export class Store {
   readonly #file: DataFile;
   #epoch: number;
   #retention: Retention;
-  readonly #commit: GroupCommit;
+  readonly #groupCommit: GroupCommit;
   /** Position of the newest retirement. Eviction waits until the file has all units up to it. */
   #retiredAt = 0;
   #eviction: Eviction;
-  #evictionAt = 0;
+  #evictionPosition = 0;
   readonly #releaseTimer: NodeJS.Timeout;
   readonly #checkpoints: Checkpoints;
   readonly #nodes: NodeTable;
@@ -59,7 +59,7 @@ export class Store {
   readonly #writeQueue: Iterator<Unit | null, Unit | null>[] = [];
   /** Position of the checkpoint piece that was added last. */
   #pieceAt = 0;
-  #audit: AuditLog | null = null;
+  #auditLog: AuditLog | null = null;
   #closed = false;
 
   private constructor(
@@ -77,19 +77,19 @@ export class Store {
     this.#eviction = new Eviction(database, this.#retention, this.#epoch);
     this.#file = new DataFile(opening.dataPath(options.dir));
     const { failed, synced = () => undefined } = options;
-    this.#commit = new GroupCommit({ database, file: this.#file, account }, { failed, synced }, kept);
+    this.#groupCommit = new GroupCommit({ database, file: this.#file, account }, { failed, synced }, kept);
     this.#nodes = new NodeTable({
       database,
       file: nodeFile,
-      commit: (operations) => this.#commit.commit(operations),
+      commit: (operations) => this.#groupCommit.commit(operations),
       stored: () => this.#write(),
-      failed: (reason) => this.#commit.fail(reason),
+      failed: (reason) => this.#groupCommit.fail(reason),
     });
     opening.checkNodes(options.dir, nodeFile);
     this.#checkpoints = new Checkpoints(database, this.#nodes);
     const leftovers = this.#checkpoints.takeLeftovers();
-    if (leftovers !== null) this.#commit.add(leftovers, false);
-    this.#commit.onDurable(() => {
+    if (leftovers !== null) this.#groupCommit.add(leftovers, false);
+    this.#groupCommit.onDurable(() => {
       this.#write();
       this.#evict();
     });
@@ -151,9 +151,9 @@ export class Store {
   async beginEpoch(epoch: number): Promise<void> {
     invariant(epoch >= this.#epoch, "a store never returns to an earlier epoch");
     this.#nodes.hurry();
-    while (this.#writeQueue.length > 0) await Promise.all([this.#commit.flush(), sleep(1)]);
+    while (this.#writeQueue.length > 0) await Promise.all([this.#groupCommit.flush(), sleep(1)]);
     const free = epoch > this.#epoch ? this.#enter(epoch) : [];
-    await this.#commit.flush();
+    await this.#groupCommit.flush();
     this.#nodes.remove(free);
     this.#checkpoints.listLeftNodes();
   }
@@ -163,8 +163,8 @@ export class Store {
     const { cluster, replica, historyBytesMax, keptKinds = [] } = this.#options;
     const { changes, free } = this.#checkpoints.relabel();
     const labels = opening.epochChanges(opening.identityOf(cluster, replica), epoch);
-    this.#commit.add(unitOf([...labels, ...this.#eviction.end(), ...changes]), false);
-    this.#evictionAt = this.#commit.position;
+    this.#groupCommit.add(unitOf([...labels, ...this.#eviction.end(), ...changes]), false);
+    this.#evictionPosition = this.#groupCommit.position;
     this.#epoch = epoch;
     this.#retention = new Retention(historyBytesMax, keptKinds);
     this.#eviction = new Eviction(this.#database, this.#retention, epoch);
@@ -176,25 +176,25 @@ export class Store {
    * it is durable. A record at or below a retired watermark is dropped. `wanted` makes the write urgent.
    */
   append(key: LogKey, value: Uint8Array, wanted = true): void {
-    const bytes = this.#key(key);
+    const bytes = this.#encodeKey(key);
     const retired = this.#retention.isRetired(key);
     const isNew = !retired && this.#retention.add(key, value.byteLength);
-    this.#commit.add(unitOf(retired ? [] : [{ key: bytes, value, isNew }]), wanted);
+    this.#groupCommit.add(unitOf(retired ? [] : [{ key: bytes, value, isNew }]), wanted);
   }
 
   /** The position of everything written so far. */
   barrier(): number {
-    return this.#commit.position;
+    return this.#groupCommit.position;
   }
 
   /** Everything up to this position is durable. */
   get durablePosition(): number {
-    return this.#commit.durablePosition;
+    return this.#groupCommit.durablePosition;
   }
 
   /** Writes up to this position become durable before the keeper performs any request made from now on. */
   get entrustedPosition(): number {
-    return this.#commit.entrustedPosition;
+    return this.#groupCommit.entrustedPosition;
   }
 
   /**
@@ -202,12 +202,12 @@ export class Store {
    * will be.
    */
   whenDurable(position: number): Promise<void> {
-    return this.#commit.whenDurable(position);
+    return this.#groupCommit.whenDurable(position);
   }
 
   /** Calls back with the durable position after every group, in order, until the returned function is called. */
   onDurable(callback: (position: number) => void): () => void {
-    return this.#commit.onDurable(callback);
+    return this.#groupCommit.onDurable(callback);
   }
 
   /**
@@ -217,8 +217,8 @@ export class Store {
    * so later records can become durable before it, unless `first` is set.
    */
   saveCheckpoint(checkpoint: NewCheckpoint): void {
-    this.#writeQueue.push(this.#saving(checkpoint, this.#audit?.sync() ?? 0));
-    const most = checkpoint.nodes === undefined ? WRITING_PAGES_MAX : WRITING_MAX;
+    this.#writeQueue.push(this.#saving(checkpoint, this.#auditLog?.sync() ?? 0));
+    const most = checkpoint.nodes === undefined ? QUEUED_PAGE_WRITES_MAX : QUEUED_WRITES_MAX;
     this.#write(checkpoint.first === true || this.#writeQueue.length > most);
   }
 
@@ -227,23 +227,23 @@ export class Store {
    * checkpoint must wait, because a restart records only the slots after the checkpoint again.
    */
   *#saving(checkpoint: NewCheckpoint, recorded: SequenceNumber): Generator<Unit | null, Unit | null> {
-    while (this.#audit?.isDurable(recorded, this.#isUrgent) === false) yield null;
+    while (this.#auditLog?.isDurable(recorded, this.#isUrgent) === false) yield null;
     return yield* this.#checkpoints.save(checkpoint, () => !this.#isUrgent);
   }
 
   /** Opens the audit log at the newest checkpoint. `slotsBefore` counts the slots of earlier epochs. */
   openAuditLog(bytesMax: number, slotsBefore: SequenceNumber): AuditLog {
     const restored = slotsBefore + (this.#checkpoints.newest()?.seq ?? 0);
-    const failed = (reason: unknown): void => this.#commit.fail(reason);
-    this.#audit ??= new AuditLog({
+    const failed = (reason: unknown): void => this.#groupCommit.fail(reason);
+    this.#auditLog ??= new AuditLog({
       dir: this.#options.dir,
       bytesMax,
       restored,
       stored: () => this.#write(),
       failed,
     });
-    this.#audit.skip(restored);
-    return this.#audit;
+    this.#auditLog.skip(restored);
+    return this.#auditLog;
   }
 
   /** Keeps a checkpoint that is saved, or will be, until the returned function is called or the epoch ends. */
@@ -253,7 +253,7 @@ export class Store {
 
   /** Discards the checkpoints after a slot, all or none. Only for a store that was just opened and is closed next. */
   discardCheckpointsAfter(seq: SequenceNumber): void {
-    this.#commit.add(this.#checkpoints.discardAfter(seq), true);
+    this.#groupCommit.add(this.#checkpoints.discardAfter(seq), true);
   }
 
   /**
@@ -278,10 +278,10 @@ export class Store {
    * @throws DamagedRecordError at a record whose checksum does not match
    */
   *records(from?: LogKey): Generator<StoredRecord> {
-    const start = from === undefined ? Buffer.alloc(0) : this.#key(from);
+    const start = from === undefined ? Buffer.alloc(0) : this.#encodeKey(from);
     for (const { instance, kind, firstSeq } of this.#retention.lanes()) {
-      const first = this.#key({ instance, kind, seq: firstSeq });
-      const end = opening.after(this.#key({ instance, kind, seq: COUNTER_MAX }));
+      const first = this.#encodeKey({ instance, kind, seq: firstSeq });
+      const end = opening.keyAfter(this.#encodeKey({ instance, kind, seq: COUNTER_MAX }));
       yield* this.#stored(start.compare(first) > 0 ? start : first, end);
     }
   }
@@ -300,8 +300,8 @@ export class Store {
     const records: { seq: SequenceNumber; value: Uint8Array }[] = [];
     if (fromSeq > toSeq) return records;
     let bytes = 0;
-    const end = opening.after(this.#key({ ...lane, seq: toSeq }));
-    for (const { key, value } of this.#stored(this.#key({ ...lane, seq: fromSeq }), end)) {
+    const end = opening.keyAfter(this.#encodeKey({ ...lane, seq: toSeq }));
+    for (const { key, value } of this.#stored(this.#encodeKey({ ...lane, seq: fromSeq }), end)) {
       bytes += value.byteLength;
       if (records.length > 0 && bytes > bytesMax) break;
       records.push({ seq: key.seq, value });
@@ -320,14 +320,14 @@ export class Store {
 
   /** Retires records. Queued behind earlier checkpoints: a restart needs the records until then. */
   *#retirement(watermarks: readonly Watermark[]): Generator<null, Unit | null> {
-    const retired = this.#retention.retire(watermarks, (key) => this.#database.measure(this.#key(key)));
+    const retired = this.#retention.retire(watermarks, (key) => this.#database.measure(this.#encodeKey(key)));
     if (retired === null) return null;
     const { number, ...content } = retired.piece;
     const changes: Change[] = [
       { key: retirementKey(number), value: Buffer.from(JSON.stringify(content)), isNew: retired.isNew },
       { key: METADATA_KEYS.watermarks, value: Buffer.from(JSON.stringify(this.#retention.watermarks())) },
     ];
-    this.#retiredAt = this.#commit.position + 1;
+    this.#retiredAt = this.#groupCommit.position + 1;
     return unitOf(changes);
   }
 
@@ -337,12 +337,12 @@ export class Store {
   #write(atOnce = false): void {
     this.#isUrgent = atOnce;
     for (let next = this.#writeQueue[0]; next !== undefined; next = this.#writeQueue[0]) {
-      if (!atOnce && this.#commit.storedPosition < this.#pieceAt) return;
+      if (!atOnce && this.#groupCommit.storedPosition < this.#pieceAt) return;
       const { value, done = false } = next.next();
-      if (value !== null) this.#commit.add(value, !done);
+      if (value !== null) this.#groupCommit.add(value, !done);
       if (done) this.#writeQueue.shift();
       else if (value === null) return;
-      else this.#pieceAt = this.#commit.position;
+      else this.#pieceAt = this.#groupCommit.position;
     }
   }
 
@@ -350,27 +350,27 @@ export class Store {
     return {
       liveRecords: this.#retention.liveRecords,
       historyBytes: this.#retention.historyBytes,
-      pendingBytes: this.#commit.pendingBytes + this.#nodes.waitingBytes,
+      pendingBytes: this.#groupCommit.pendingBytes + this.#nodes.waitingBytes,
       fileBytes: this.#file.bytes + this.#nodes.fileBytes,
-      groups: this.#commit.groups,
+      groups: this.#groupCommit.groups,
     };
   }
 
   /** Makes all writes durable, then unlocks the directory. No write may follow. */
   async close(): Promise<void> {
     invariant(!this.#closed, `the store in ${this.#options.dir} is closed once`);
-    if (!this.#commit.hasFailed) this.#write(true);
+    if (!this.#groupCommit.hasFailed) this.#write(true);
     this.#closed = true;
     clearInterval(this.#releaseTimer);
-    await this.#audit?.close();
-    await this.#nodes.close(this.#commit.hasFailed);
-    await this.#commit.close();
+    await this.#auditLog?.close();
+    await this.#nodes.close(this.#groupCommit.hasFailed);
+    await this.#groupCommit.close();
     await this.#database.close();
     await this.#file.close();
     this.#lock.release();
   }
 
-  #key(key: LogKey): Buffer {
+  #encodeKey(key: LogKey): Buffer {
     return logKey(key, this.#epoch);
   }
 
@@ -387,11 +387,11 @@ export class Store {
 
   /** Deletes a batch of old records once the newest retirement is stored. Called after each group. */
   #evict(): void {
-    const stored = this.#commit.storedPosition;
-    if (this.#closed || stored < this.#retiredAt || stored < this.#evictionAt) return;
+    const stored = this.#groupCommit.storedPosition;
+    if (this.#closed || stored < this.#retiredAt || stored < this.#evictionPosition) return;
     const unit = this.#eviction.next();
     if (unit === null) return;
-    this.#commit.add(unit, false);
-    this.#evictionAt = this.#commit.position;
+    this.#groupCommit.add(unit, false);
+    this.#evictionPosition = this.#groupCommit.position;
   }
 }

@@ -11,7 +11,7 @@ export function throughRelay(relayPort: number, from: Caller): OpenSocket {
 export async function dialRelay(relayPort: number, call: Call, signal: AbortSignal): Promise<Socket> {
   const socket = await openSocket({ host: "127.0.0.1", port: relayPort }, signal);
   socket.setNoDelay(true).write(`${JSON.stringify(call)}\n`);
-  const answer = await answerOn(socket, signal);
+  const answer = await readAnswerByte(socket, signal);
   if (answer === Answer.Connected) return socket;
   socket.destroy();
   signal.throwIfAborted();
@@ -20,7 +20,7 @@ export async function dialRelay(relayPort: number, call: Call, signal: AbortSign
 }
 
 /** Undefined if the connection ends or the signal aborts first. */
-function answerOn(socket: Socket, signal: AbortSignal): Promise<number | undefined> {
+function readAnswerByte(socket: Socket, signal: AbortSignal): Promise<number | undefined> {
   return new Promise((resolve) => {
     const settle = (answer: number | undefined): void => {
       signal.removeEventListener("abort", none);

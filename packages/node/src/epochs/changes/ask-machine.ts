@@ -67,7 +67,7 @@ export async function extendChain(chain: EpochChain, answers: readonly Answer[])
  * Groups the reports by the value that `what` returns for them, and returns one report of each group that has
  * at least `count` reports. The largest group comes first.
  */
-export function agreeing(
+export function agreeingReports(
   reports: readonly MachineReport[],
   count: number,
   what: (report: MachineReport) => unknown,

@@ -10,9 +10,9 @@ import { submitterSeed, updateClientFile } from "./cluster-folder.ts";
 import { checkReachable, isPending } from "./plan.ts";
 import { approvedChangeOf, type Proposal } from "./proposal.ts";
 import type { Survey } from "./survey.ts";
-import { askBoth, awaitEnd, awaitStable, type WatchOptions } from "./watch.ts";
+import { askPresentAndNextMembers, awaitEnd, awaitStable, type WatchOptions } from "./watch.ts";
 
-const SUBMIT_MILLIS = 60_000;
+const SUBMIT_TIMEOUT_MILLIS = 60_000;
 /**
  * How long to keep watching the members' reports after a submission has failed. The reports may show that the
  * change was accepted anyway, or give a better reason for the failure.
@@ -33,7 +33,7 @@ export async function checkNextMembers(
 ): Promise<void> {
   const { next } = proposal;
   if (next === null || isPending(survey, proposal)) return;
-  checkReachable(next, (await askBoth(survey.current, next, signal)).next);
+  checkReachable(next, (await askPresentAndNextMembers(survey.current, next, signal)).next);
 }
 
 /**
@@ -87,7 +87,7 @@ async function submit(
   const client = await openClient({ cluster, seed, coordinator: "assigned", awaitReplicas: false });
   try {
     const operation = encodeChange(approvedChangeOf(proposal));
-    const { outcomes } = await client.submit(operation, { signal, deadlineMillis: SUBMIT_MILLIS });
+    const { outcomes } = await client.submit(operation, { signal, deadlineMillis: SUBMIT_TIMEOUT_MILLIS });
     if (outcomes[0]?.ok !== true)
       throw new ChangeError("the cluster has not accepted the change: draft it again");
   } finally {

@@ -50,7 +50,7 @@ export async function changeCluster(
   await checkNextMembers(survey, proposal, options.signal);
   options.onProgress?.({ type: "drafted", difference: describeDifference(survey.current, proposal) });
   first?.save();
-  return carryOut(survey, fullyApproved(survey, proposal, options), options);
+  return carryOut(survey, approveFully(survey, proposal, options), options);
 }
 
 /**
@@ -61,7 +61,7 @@ export async function changeCluster(
 export async function cancelChange(directory: string, options: ChangeOptions = {}): Promise<void> {
   const survey = await surveyCluster(join(directory, CLUSTER_FILES.client), options.signal);
   if (survey.pending !== null)
-    await carryOut(survey, fullyApproved(survey, proposeCancellation(survey), options), options);
+    await carryOut(survey, approveFully(survey, proposeCancellation(survey), options), options);
 }
 
 /**
@@ -74,7 +74,7 @@ export async function settle(survey: Survey, options: WatchOptions): Promise<rea
   return survey.epochs;
 }
 
-function fullyApproved(survey: Survey, proposal: Proposal, { seeds }: ChangeOptions): Proposal {
+function approveFully(survey: Survey, proposal: Proposal, { seeds }: ChangeOptions): Proposal {
   const approved = approve(proposal, survey.current, seeds ?? seedsAtHand(survey));
   const missing = missingApprovals(approved, survey.current);
   if (missing === 0) return approved;

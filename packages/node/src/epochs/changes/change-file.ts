@@ -9,18 +9,20 @@ import { toJsonText } from "../../files/secret-file.ts";
 import { genesisShape, hexOf } from "../../genesis/shape.ts";
 import type { Proposal } from "./proposal.ts";
 
-const FORMAT = 1;
+const FORMAT_VERSION = 1;
 const REMEDY = "name a change.json as destiny wrote it";
-const key = hexOf(PUBLIC_KEY_BYTES);
+const keyShape = hexOf(PUBLIC_KEY_BYTES);
 
 const shape = z.strictObject({
-  format: z.literal(FORMAT),
+  format: z.literal(FORMAT_VERSION),
   cluster: hexOf(32),
   epoch: z.uint32(),
   serial: z.uint32(),
   next: genesisShape.nullable(),
-  required: z.array(key).max(REPLICAS_MAX),
-  approvals: z.array(z.strictObject({ key, signature: hexOf(SIGNATURE_BYTES) })).max(ADMINISTRATORS_MAX),
+  required: z.array(keyShape).max(REPLICAS_MAX),
+  approvals: z
+    .array(z.strictObject({ key: keyShape, signature: hexOf(SIGNATURE_BYTES) }))
+    .max(ADMINISTRATORS_MAX),
 });
 
 /** Reads a `change.json` and checks its shape, but not its approvals. Throws {@link ConfigurationError}. */
@@ -31,7 +33,7 @@ export function readChangeFile(path: string): Proposal {
 
 /** Writes a `change.json`, which has no secret. */
 export function writeChangeFile(path: string, proposal: Proposal): void {
-  replaceJsonFile(path, { format: FORMAT, ...proposal });
+  replaceJsonFile(path, { format: FORMAT_VERSION, ...proposal });
 }
 
 /** Replaces a public JSON file in one step. Throws {@link ConfigurationError}. */

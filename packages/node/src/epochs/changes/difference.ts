@@ -30,45 +30,45 @@ export function describeDifference(current: Genesis, { cluster, epoch, next, req
   const omitted = seatsOf(next).filter(({ hostKey }) => !required.includes(hostKey));
   const lines = [
     ...signerWarnings(current, next),
-    ...memberLines(seatsOf(current), seatsOf(next), cluster),
-    ...administratorLines(current, next),
-    ...settingLines(current, next),
+    ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
+    ...describeAdministratorChanges(current, next),
+    ...describeSettingChanges(current, next),
     ...(omitted.length === 0
       ? []
       : [`${nameReplicas(omitted.map(({ member }) => member))} need not be ready`]),
   ];
-  const heading = `epoch ${epoch - 1} -> ${epoch}: n ${fromTo(before.n, after.n)}, f ${fromTo(before.f, after.f)}`;
+  const heading = `epoch ${epoch - 1} -> ${epoch}: n ${describeTransition(before.n, after.n)}, f ${describeTransition(before.f, after.f)}`;
   return [heading, ...lines.map((line) => `  ${line}`)];
 }
 
-function fromTo(before: number, after: number): string {
+function describeTransition(before: number, after: number): string {
   return before === after ? `stays ${after}` : `${before} -> ${after}`;
 }
 
-function memberLines(before: readonly Seat[], after: readonly Seat[], cluster: string): string[] {
+function describeMemberChanges(before: readonly Seat[], after: readonly Seat[], cluster: string): string[] {
   const leavers = before.filter(({ member }) => !after.some((seat) => seat.member === member));
   return [
-    ...leavers.map((seat) => `replica ${seat.member} at ${spell(seat.mesh)} leaves`),
+    ...leavers.map((seat) => `replica ${seat.member} at ${formatAddress(seat.mesh)} leaves`),
     ...after.flatMap((seat) => {
       const old = before.find(({ member }) => member === seat.member);
-      return [...seatLines(old, seat, cluster), ...signerLines(old, seat)].map(
+      return [...describeSeatChanges(old, seat, cluster), ...describeSignerChanges(old, seat)].map(
         (line) => `replica ${seat.member} ${line}`,
       );
     }),
   ];
 }
 
-function seatLines(old: Seat | undefined, seat: Seat, cluster: string): string[] {
+function describeSeatChanges(old: Seat | undefined, seat: Seat, cluster: string): string[] {
   const { mesh, client, http, status } = seat;
   const others = Object.entries({ clients: client, HTTP: http, status }).flatMap(([name, address]) =>
-    address === null ? [] : `${name} ${address.host === mesh.host ? address.port : spell(address)}`,
+    address === null ? [] : `${name} ${address.host === mesh.host ? address.port : formatAddress(address)}`,
   );
-  const place = `${spell(mesh)} (${others.join(", ")})`;
+  const place = `${formatAddress(mesh)} (${others.join(", ")})`;
   if (old === undefined)
     return [`joins at ${place}`, `has the fingerprint ${fingerprintOfSeat(seat, cluster)}`];
   const moves = isDeepStrictEqual(addressesOf(old), addressesOf(seat))
     ? []
-    : [`moves from ${spell(old.mesh)} to ${place}`];
+    : [`moves from ${formatAddress(old.mesh)} to ${place}`];
   if (old.hostKey !== seat.hostKey)
     return [...moves, `gets new keys with the fingerprint ${fingerprintOfSeat(seat, cluster)}`];
   const fields = Object.keys(KEY_NAMES) as (keyof typeof KEY_NAMES)[];
@@ -77,7 +77,7 @@ function seatLines(old: Seat | undefined, seat: Seat, cluster: string): string[]
   return [...moves, `gets a new ${changed.map((field) => KEY_NAMES[field]).join(" and a new ")}`];
 }
 
-function signerLines(old: Seat | undefined, seat: Seat): string[] {
+function describeSignerChanges(old: Seat | undefined, seat: Seat): string[] {
   const isSame = isDeepStrictEqual([old?.signer, old?.commitKey], [seat.signer, seat.commitKey]);
   return isSame || !seat.signer.external ? [] : [`has the external signer ${fingerprintOfNamed(seat)}`];
 }
@@ -95,11 +95,11 @@ function signerWarnings(current: Genesis, next: Genesis): string[] {
 }
 
 /** An address as operators type it. */
-export function spell({ host, port }: HostPort): string {
+export function formatAddress({ host, port }: HostPort): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
-function administratorLines(
+function describeAdministratorChanges(
   { administrators: before }: Genesis,
   { administrators: after }: Genesis,
 ): string[] {
@@ -108,11 +108,11 @@ function administratorLines(
     before === undefined ? "the replicas' host keys" : `${before.threshold} of ${before.keys.length}`;
   return [
     `later changes need ${after.threshold} of ${after.keys.length} administrators, in place of ${was}`,
-    ...setLines("administrator", before?.keys ?? [], after.keys),
+    ...describeSetChanges("administrator", before?.keys ?? [], after.keys),
   ];
 }
 
-function setLines(name: string, before: readonly string[], after: readonly string[]): string[] {
+function describeSetChanges(name: string, before: readonly string[], after: readonly string[]): string[] {
   const [was, is] = [new Set(before), new Set(after)];
   return [
     ...after.filter((key) => !was.has(key)).map((key) => `${name} ${key} is added`),
@@ -120,7 +120,7 @@ function setLines(name: string, before: readonly string[], after: readonly strin
   ];
 }
 
-function settingLines(current: Genesis, next: Genesis): string[] {
+function describeSettingChanges(current: Genesis, next: Genesis): string[] {
   const followed = withGateways(current, next);
   const [before, after] = [settingsOf(current, followed), settingsOf(next, next)];
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])];
@@ -130,7 +130,7 @@ function settingLines(current: Genesis, next: Genesis): string[] {
     ...names
       .filter((name) => !isDeepStrictEqual(before[name], after[name]))
       .map((name) => `${name}: ${show(before[name])} -> ${show(after[name])}`),
-    ...setLines("client", listed(followed), listed(next)),
+    ...describeSetChanges("client", listed(followed), listed(next)),
     ...(current.parameters.treeFrom === 0 ? [] : ["the state is kept as a tree"]),
   ];
 }

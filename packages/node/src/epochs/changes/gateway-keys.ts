@@ -7,7 +7,7 @@ import type { Genesis } from "../../genesis/genesis.ts";
  * rights that all present gateways have.
  */
 export function withGateways(current: Genesis, next: Genesis): Genesis {
-  const [before, after] = [gatewaysOf(current), gatewaysOf(next)];
+  const [before, after] = [gatewayKeysByMember(current), gatewayKeysByMember(next)];
   const successors = new Map([...before].map(([member, key]) => [key, after.get(member)]));
   const added = [...after].filter(([member]) => !before.has(member)).map(([, key]) => key);
   const follow = (clients: readonly string[]): string[] => {
@@ -24,6 +24,6 @@ export function withGateways(current: Genesis, next: Genesis): Genesis {
   };
 }
 
-function gatewaysOf({ replicas }: Genesis): Map<number, string> {
+function gatewayKeysByMember({ replicas }: Genesis): Map<number, string> {
   return new Map(replicas.map((replica) => [memberOf(replica), replica.gatewayKey]));
 }

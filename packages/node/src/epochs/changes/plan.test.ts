@@ -5,7 +5,7 @@ import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { fingerprintOfCard } from "../folder/member-card.ts";
-import { agreeing } from "./ask-machine.ts";
+import { agreeingReports } from "./ask-machine.ts";
 import { readChangeFile, writeChangeFile } from "./change-file.ts";
 import { seedsAtHand, submitterSeed } from "./cluster-folder.ts";
 import { describeDifference } from "./difference.ts";
@@ -14,7 +14,7 @@ import { checkProposal, checkReachable, propose, proposeCancellation } from "./p
 import { describeProgress } from "./progress.ts";
 import { approve, digestOfProposal, missingApprovals, publicKeyOf } from "./proposal.ts";
 import { seatsOf, withSeats } from "./seats.ts";
-import { judge } from "./watch.ts";
+import { judgeRound } from "./watch.ts";
 
 const seeds = [randomBytes(32), randomBytes(32), randomBytes(32)] as const;
 const administrators = { keys: seeds.map(publicKeyOf), threshold: 2 };
@@ -144,7 +144,7 @@ test.each<[string, Partial<Genesis>]>([
 
 test("only what f + 1 members report counts", () => {
   const reports = [1, 7, 1, 2].map((serial) => reportOf({ serial }));
-  expect(agreeing(reports, 2, ({ serial }) => serial).map(({ serial }) => serial)).toEqual([1]);
+  expect(agreeingReports(reports, 2, ({ serial }) => serial).map(({ serial }) => serial)).toEqual([1]);
 });
 
 test("a watcher learns who is not ready and why, and believes an end only from f + 1 members", () => {
@@ -154,7 +154,7 @@ test("a watcher learns who is not ready and why, and believes an end only from f
   const failed = reportOf({ serial: 1, failure: "convert has thrown" });
   const present = [holding, null, failed, failed, holding];
   const later = [holding, null, reportOf({ fetched: 0.615 }), reportOf({ unready: "no version 2" }), holding];
-  const progress = judge(current, watched, { present, next: later });
+  const progress = judgeRound(current, watched, { present, next: later });
   expect(typeof progress === "object" && describeProgress(progress)).toEqual([
     "ready: 1 of 5",
     "replica 1 does not answer at 127.0.0.1:21004",
@@ -163,10 +163,10 @@ test("a watcher learns who is not ready and why, and believes an end only from f
     "replica 4 has got a new signer since the change was drafted",
   ]);
   const gone = { present: present.with(0, failed), next: later };
-  expect(() => judge(current, watched, gone)).toThrow("the data is unchanged: convert has thrown");
+  expect(() => judgeRound(current, watched, gone)).toThrow("the data is unchanged: convert has thrown");
   const cancellation = { ...proposeCancellation(waiting), digest: "" };
-  expect(judge(current, cancellation, gone)).toBe("unseen");
-  expect(judge(current, cancellation, { present: Array(3).fill(reportOf({ serial: 2 })), next: [] })).toBe(
-    "cancelled",
-  );
+  expect(judgeRound(current, cancellation, gone)).toBe("unseen");
+  expect(
+    judgeRound(current, cancellation, { present: Array(3).fill(reportOf({ serial: 2 })), next: [] }),
+  ).toBe("cancelled");
 });

@@ -14,6 +14,7 @@ export interface Proposal {
   readonly cluster: string;
   /** The epoch that the change begins. */
   readonly epoch: number;
+  /** The change's number among the changes that the present epoch accepts. */
   readonly serial: number;
   /** The description of that epoch; null cancels the pending change. */
   readonly next: Genesis | null;

@@ -70,9 +70,9 @@ export function withSeats(genesis: Genesis, seats: readonly Seat[]): Genesis {
       ...entry,
     })),
     schemes: {
-      commits: schemeOf(commits, column("commitKey"), faults.quorum),
-      replies: schemeOf(replies, column("replyKey"), faults.oneCorrect),
-      ...(fast !== undefined && { fast: schemeOf(fast, column("fastKey"), faults.fastQuorum) }),
+      commits: schemeWithMembers(commits, column("commitKey"), faults.quorum),
+      replies: schemeWithMembers(replies, column("replyKey"), faults.oneCorrect),
+      ...(fast !== undefined && { fast: schemeWithMembers(fast, column("fastKey"), faults.fastQuorum) }),
     },
   };
 }
@@ -87,7 +87,11 @@ function keyAt(scheme: SchemeKeys, position: number): MultisigMember {
   return { publicKey, proof: (scheme.kind === "multisig" && scheme.members[position]?.proof) || "" };
 }
 
-function schemeOf(before: SchemeKeys, members: readonly MultisigMember[], threshold: number): SchemeKeys {
+function schemeWithMembers(
+  before: SchemeKeys,
+  members: readonly MultisigMember[],
+  threshold: number,
+): SchemeKeys {
   const keys = members.map(({ publicKey }) => publicKey);
   if (before.kind === "threshold" && keys.join() === before.shareKeys.join()) return before;
   if (before.kind !== "list") return { kind: "multisig", threshold, members };

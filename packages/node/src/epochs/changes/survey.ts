@@ -18,7 +18,7 @@ import { genesisAfter } from "../../genesis/description.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis, type GenesisReplica } from "../../genesis/genesis.ts";
 import { parseGenesis, parseIdentity, readGenesis } from "../../genesis/read-genesis.ts";
-import { type Answer, agreeing, askMachine, extendChain, type Machine } from "./ask-machine.ts";
+import { type Answer, agreeingReports, askMachine, extendChain, type Machine } from "./ask-machine.ts";
 import { ChangeError, nameReplicas } from "./change-error.ts";
 import type { Basis } from "./draft.ts";
 import { type Proposal, proposalOf } from "./proposal.ts";
@@ -27,8 +27,8 @@ import { type Proposal, proposalOf } from "./proposal.ts";
  * How often the members are asked before the survey gives up. Their reports differ for a moment while a
  * change executes or an epoch begins.
  */
-const ATTEMPTS = 8;
-const PAUSE_MILLIS = 500;
+const ATTEMPTS_MAX = 8;
+const RETRY_PAUSE_MILLIS = 500;
 const REMEDY = "name the folder of a cluster with --dir, or its client.json with --connect";
 
 type Member = Machine & { readonly member: number };
@@ -64,8 +64,8 @@ export async function surveyCluster(
   known: ClusterDescription = readClusterFile(clientFile, REMEDY),
 ): Promise<Survey> {
   const first = await askAll(machinesOf(known), 0, signal);
-  const own = ownGenesis(clientFile, known);
-  const genesis = own ?? fetchedGenesis(known, first);
+  const own = readLocalGenesis(clientFile, known);
+  const genesis = own ?? genesisFromAnswers(known, first);
   const chain = new EpochChain(describeCluster(genesis));
   let answers = first;
   let asked = known.epoch ?? 0;
@@ -78,7 +78,7 @@ export async function surveyCluster(
       if (survey !== null) return survey;
       checkMayRetry(current, answers, attempt);
       attempt += 1;
-      await setTimeout(PAUSE_MILLIS);
+      await setTimeout(RETRY_PAUSE_MILLIS);
     }
     asked = chain.epoch;
     answers = await askAll(
@@ -119,15 +119,15 @@ function machinesOf({ replicas }: ClusterDescription): Member[] {
   }));
 }
 
-function ownGenesis(clientFile: string, known: ClusterDescription): Genesis | null {
+function readLocalGenesis(clientFile: string, known: ClusterDescription): Genesis | null {
   const path = join(dirname(clientFile), CLUSTER_FILES.genesis);
   const genesis = isThere(path) ? readGenesis(path) : null;
   return genesis !== null && clusterOf(genesis) === known.cluster ? genesis : null;
 }
 
-function fetchedGenesis(known: ClusterDescription, answers: readonly Answer[]): Genesis {
+function genesisFromAnswers(known: ClusterDescription, answers: readonly Answer[]): Genesis {
   const identities = answers.flatMap(({ identity }) => identity ?? []);
-  if (identities.length === 0) throw nobodyAnswers();
+  if (identities.length === 0) throw noAnswerError();
   const identity = identities.find((bytes) => digestOf(bytes) === known.cluster);
   if (identity === undefined) {
     throw new ChangeError(
@@ -145,7 +145,7 @@ function fetchedGenesis(known: ClusterDescription, answers: readonly Answer[]): 
  * that lead elsewhere.
  */
 function checkLeadsTo(known: ClusterDescription, chain: EpochChain, first: readonly Answer[]): void {
-  if (first.every(({ identity }) => identity === undefined)) throw nobodyAnswers();
+  if (first.every(({ identity }) => identity === undefined)) throw noAnswerError();
   const keysOf = (description: ClusterDescription | undefined): string =>
     JSON.stringify([
       description?.administrators,
@@ -156,7 +156,7 @@ function checkLeadsTo(known: ClusterDescription, chain: EpochChain, first: reado
   throw new ChangeError(`no replica has handovers that lead to epoch ${epoch} as client.json describes it`);
 }
 
-function nobodyAnswers(): ChangeError {
+function noAnswerError(): ChangeError {
   return new ChangeError("no replica answers at the addresses in client.json: is the cluster running?");
 }
 
@@ -173,13 +173,13 @@ function checkMayRetry(current: Genesis, answers: readonly Answer[], attempt: nu
   const silent = silentMembersOf(current, answers);
   if (n - silent.length < oneCorrect)
     throw new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
-  if (attempt < ATTEMPTS) return;
+  if (attempt < ATTEMPTS_MAX) return;
   throw new ChangeError(
     `no ${oneCorrect} replicas report the same members and the same pending change: see destiny status`,
   );
 }
 
-function nameOf({ services }: MachineReport): string | undefined {
+function serviceNameOf({ services }: MachineReport): string | undefined {
   return services[0]?.name;
 }
 
@@ -191,7 +191,7 @@ function agreedSurvey(
   const described = present(found.epochs.at(-1), "a cluster has an epoch");
   const { oneCorrect } = faultsOfGenesis(described);
   const voters = memberReportsOf(described, answers);
-  const [agreed] = agreeing(voters, oneCorrect, (each) => [
+  const [agreed] = agreeingReports(voters, oneCorrect, (each) => [
     each.serial,
     each.pending?.change,
     each.signers,
@@ -199,7 +199,7 @@ function agreedSurvey(
   // Operators may edit the addresses of epoch 0 in the replicas' own files, so the addresses that the members
   // report take precedence over those in a local copy of the genesis.
   const [located] =
-    described.epoch === undefined ? agreeing(voters, oneCorrect, (each) => each.addresses) : [];
+    described.epoch === undefined ? agreeingReports(voters, oneCorrect, (each) => each.addresses) : [];
   const hasAddresses = located !== undefined || found.hasAddresses || described.epoch !== undefined;
   if (agreed === undefined || !hasAddresses) return null;
 
@@ -212,7 +212,8 @@ function agreedSurvey(
     ...{ clientFile: found.clientFile, cluster, current, epochs: found.epochs.with(-1, current) },
     ...{ serial: agreed.serial, signers: agreed.signers, pending: change && proposalOf(cluster, change) },
     ...{ failure: agreed.failure, silent: silentMembersOf(current, answers) },
-    serviceName: current.service?.name ?? agreeing(voters, oneCorrect, nameOf).map(nameOf)[0],
+    serviceName:
+      current.service?.name ?? agreeingReports(voters, oneCorrect, serviceNameOf).map(serviceNameOf)[0],
     standbyKeys: answers.map(({ report }) => report?.standbyKey ?? null),
   };
 }

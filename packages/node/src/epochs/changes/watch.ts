@@ -12,7 +12,7 @@ import { ChangeError } from "./change-error.ts";
 import type { ChangeProgress, Obstacle } from "./progress.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
 
-const PAUSE_MILLIS = { first: 100, last: 1_000 } as const;
+const POLL_PAUSE_MILLIS = { first: 100, last: 1_000 } as const;
 /** How long to wait for the remaining members once the new epoch has a stable checkpoint. */
 const STRAGGLER_MILLIS = 5_000;
 
@@ -42,7 +42,7 @@ export async function awaitEnd(
   const chain = new EpochChain(describeCluster(current));
   const digest = digestOfProposal(proposal);
   for (let count = 0; ; count += 1) {
-    const { answers, ...round } = await askBoth(current, proposal.next, signal);
+    const { answers, ...round } = await askPresentAndNextMembers(current, proposal.next, signal);
     const [handover] = await extendChain(chain, answers);
     if (handover !== undefined) {
       if (toHex(handover.approved.digest) !== digest)
@@ -50,7 +50,7 @@ export async function awaitEnd(
       onProgress?.({ type: "ended", epoch, slot: handover.slot });
       return genesisAfter(handover);
     }
-    const judged = judge(current, { ...proposal, digest }, round);
+    const judged = judgeRound(current, { ...proposal, digest }, round);
     if (judged === "cancelled") return null;
     if (judged !== "unseen") onProgress?.(judged);
     await pause(count, signal);
@@ -95,7 +95,7 @@ export async function awaitStable(
  * Asks every present and next member once. A member that gets new keys or a new address still answers as the
  * present epoch names it.
  */
-export async function askBoth(
+export async function askPresentAndNextMembers(
   current: Genesis,
   next: Genesis | null,
   signal: AbortSignal | undefined,
@@ -128,7 +128,7 @@ export async function askBoth(
  * member reports it as pending yet, or "cancelled" if it is a cancellation that has had its effect. Throws
  * like {@link awaitEnd}.
  */
-export function judge(
+export function judgeRound(
   current: Genesis,
   { serial, next, required, digest }: Proposal & { readonly digest: string },
   round: Round,
@@ -156,7 +156,7 @@ export function judge(
     const moving = round.present[current.replicas.findIndex(({ hostKey }) => hostKey === replica.hostKey)];
     const isReadmitted = pendings.some(({ readmitted }) => readmitted.includes(replica.hostKey));
     if (isReadmitted)
-      return obstacle(replica, "readmitted", "has got a new signer since the change was drafted");
+      return createObstacle(replica, "readmitted", "has got a new signer since the change was drafted");
     return obstacleOf(replica, round.next[replica.id] ?? moving ?? null, "has not said yet that it is ready");
   });
   return { type: "waiting", ready: ready.length, required: required.length, obstacles };
@@ -173,20 +173,24 @@ function reasonNotPending(reports: readonly MachineReport[], serial: number): st
 
 function obstacleOf(replica: GenesisReplica, report: MachineReport | null, otherwise: string): Obstacle {
   const { host, port } = replica.client;
-  if (report === null) return obstacle(replica, "silent", `does not answer at ${host}:${port}`);
+  if (report === null) return createObstacle(replica, "silent", `does not answer at ${host}:${port}`);
   const { fetched, unready, role } = report;
   if (fetched !== null)
-    return obstacle(replica, "fetching", `is fetching the state: ${Math.floor(100 * fetched)} %`);
-  if (unready !== null) return obstacle(replica, "unready", `is not ready: ${unready}`);
-  return obstacle(replica, "unready", role === "waiting" ? "has not heard of the change yet" : otherwise);
+    return createObstacle(replica, "fetching", `is fetching the state: ${Math.floor(100 * fetched)} %`);
+  if (unready !== null) return createObstacle(replica, "unready", `is not ready: ${unready}`);
+  return createObstacle(
+    replica,
+    "unready",
+    role === "waiting" ? "has not heard of the change yet" : otherwise,
+  );
 }
 
-function obstacle(replica: GenesisReplica, kind: Obstacle["kind"], predicate: string): Obstacle {
+function createObstacle(replica: GenesisReplica, kind: Obstacle["kind"], predicate: string): Obstacle {
   const member = memberOf(replica);
   return { member, kind, text: `replica ${member} ${predicate}` };
 }
 
 async function pause(count: number, signal: AbortSignal | undefined): Promise<void> {
-  const millis = Math.min(PAUSE_MILLIS.last, PAUSE_MILLIS.first * (1 + count / 4));
+  const millis = Math.min(POLL_PAUSE_MILLIS.last, POLL_PAUSE_MILLIS.first * (1 + count / 4));
   await setTimeout(millis, undefined, signal && { signal }).catch(() => signal?.throwIfAborted());
 }

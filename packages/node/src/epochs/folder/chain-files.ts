@@ -29,14 +29,14 @@ export function readHandovers(directory: string): Uint8Array[] {
   for (;;) {
     const handover = readHandover(directory, handovers.length + 1);
     if (handover === "missing") return handovers;
-    if (handover === "damaged") throw damaged(pathOf(directory, handovers.length + 1));
+    if (handover === "damaged") throw damagedFileError(handoverPath(directory, handovers.length + 1));
     handovers.push(handover);
   }
 }
 
 /** The encoded handover that begins `epoch`, in the folder of a replica or a follower. */
 export function readHandover(directory: string, epoch: number): Uint8Array | "missing" | "damaged" {
-  const path = pathOf(directory, epoch);
+  const path = handoverPath(directory, epoch);
   if (!existsSync(path)) return "missing";
   const file = withAdvice(path, () => readFileSync(path));
   const handover = Uint8Array.from(file.subarray(CHECKSUM_BYTES));
@@ -55,7 +55,7 @@ export function readEpochs(directory: string): Genesis[] {
     const handover = unlessMalformed(() => decodeHandover(bytes, digestOf));
     const next = handover === null ? null : genesisAfter(handover);
     if (next?.epoch !== ended + 1 || clusterOf(next) !== clusterOf(genesis))
-      throw damaged(pathOf(directory, ended + 1));
+      throw damagedFileError(handoverPath(directory, ended + 1));
     return next;
   });
   return [genesis, ...later];
@@ -63,12 +63,12 @@ export function readEpochs(directory: string): Genesis[] {
 
 /** Whether a replica's folder has the handover that begins `epoch`. */
 export function hasHandover(directory: string, epoch: number): boolean {
-  return existsSync(pathOf(directory, epoch));
+  return existsSync(handoverPath(directory, epoch));
 }
 
 /** Saves, durably and atomically, the verified handover that begins `epoch`. */
 export function saveHandover(directory: string, epoch: number, handover: Uint8Array): void {
-  const path = pathOf(directory, epoch);
+  const path = handoverPath(directory, epoch);
   withAdvice(path, () => {
     mkdirSync(join(directory, FOLDER), { recursive: true });
     syncDirectory(directory);
@@ -81,7 +81,7 @@ export function handoverFile(epoch: number): string {
   return join(FOLDER, `${epoch}.handover`);
 }
 
-function pathOf(directory: string, epoch: number): string {
+function handoverPath(directory: string, epoch: number): string {
   return join(directory, handoverFile(epoch));
 }
 
@@ -89,7 +89,7 @@ function checksumOf(handover: Uint8Array): Buffer {
   return Buffer.from(digestOf(handover), "latin1");
 }
 
-function damaged(path: string): ConfigurationError {
+function damagedFileError(path: string): ConfigurationError {
   return new ConfigurationError(
     `${path} is damaged, or belongs to another cluster: copy the file of this name from another replica's folder`,
   );

@@ -27,23 +27,29 @@ import { CARD_FILE, type MemberCard, signCard } from "./member-card.ts";
 const BOOT_EPOCH_BYTES = 6;
 const NO_CLUSTER = "00".repeat(32);
 
-interface ShareKey {
+/** A key pair with which a member signs its shares of certificates. */
+interface ShareKeyPair {
   readonly secret: string;
-  readonly member: MultisigMember;
+  /** The public key of `secret` and its proof of possession, as the member's card lists them. */
+  readonly publicPart: MultisigMember;
 }
 
 /** The input for generating the keys of one machine. */
-export interface KeyOrder {
+export interface KeyPlan {
   readonly purpose: Pick<MemberCard, "cluster" | "protocol" | "administrator">;
   /** The cluster's name in the TLS certificate. */
   readonly name: string;
-  readonly kinds: { readonly commits: Kind; readonly replies: Kind; readonly fast: Kind | undefined };
+  readonly kinds: {
+    readonly commits: SchemeKind;
+    readonly replies: SchemeKind;
+    readonly fast: SchemeKind | undefined;
+  };
   readonly addresses: MemberAddresses;
   /** The card of an external signer. Without one, the keys of a child signer are drawn. */
   readonly signer?: SignerCard | undefined;
 }
 
-type Kind = SchemeKeys["kind"];
+type SchemeKind = SchemeKeys["kind"];
 type SignerEntry = Pick<MemberCard, "signer" | "commitKey">;
 
 /**
@@ -78,11 +84,11 @@ export async function drawKeys(
  * Draws the keys of one machine, and writes them and their card into an existing folder. Throws
  * {@link ConfigurationError}.
  */
-export async function drawCard(folder: string, order: KeyOrder): Promise<MemberCard> {
+export async function drawCard(folder: string, order: KeyPlan): Promise<MemberCard> {
   const { mesh, client, http, status } = order.addresses;
   const tls = await createReplicaCertificate({ cluster: order.name, hosts: [client.host] });
   const { reply, fast, entry } = await drawShareKeys(folder, order);
-  const [host, gateway] = [drawPair(), drawPair()];
+  const [host, gateway] = [drawKeyPair(), drawKeyPair()];
   writeReplicaKey(join(folder, FILES.key), {
     hostSeed: host.secret,
     replyShareSecret: reply.secret,
@@ -99,7 +105,7 @@ export async function drawCard(folder: string, order: KeyOrder): Promise<MemberC
       hostKey: host.publicKey,
       signer: entry.signer,
       gatewayKey: gateway.publicKey,
-      ...{ commitKey: entry.commitKey, replyKey: reply.member, fastKey: fast?.member ?? null },
+      ...{ commitKey: entry.commitKey, replyKey: reply.publicPart, fastKey: fast?.publicPart ?? null },
     },
     host.secret,
   );
@@ -109,17 +115,24 @@ export async function drawCard(folder: string, order: KeyOrder): Promise<MemberC
 
 async function drawShareKeys(
   folder: string,
-  order: KeyOrder,
-): Promise<{ readonly entry: SignerEntry; readonly reply: ShareKey; readonly fast: ShareKey | undefined }> {
+  order: KeyPlan,
+): Promise<{
+  readonly entry: SignerEntry;
+  readonly reply: ShareKeyPair;
+  readonly fast: ShareKeyPair | undefined;
+}> {
   const { kinds, signer } = order;
   let backend: BlsBackend | undefined;
   const bls = (): BlsBackend => (backend ??= openBls(() => undefined));
   // For a scheme with a threshold key, a multi-signature key is drawn: the scheme becomes a multi-signature
   // when the members change.
-  const draw = (kind: Kind): ShareKey => {
-    if (kind !== "list") return generateMultisigKey(bls(), randomBytes);
-    const { secret, publicKey } = drawPair();
-    return { secret, member: { publicKey, proof: "" } };
+  const draw = (kind: SchemeKind): ShareKeyPair => {
+    if (kind !== "list") {
+      const { secret, member } = generateMultisigKey(bls(), randomBytes);
+      return { secret, publicPart: member };
+    }
+    const { secret, publicKey } = drawKeyPair();
+    return { secret, publicPart: { publicKey, proof: "" } };
   };
   try {
     const entry =
@@ -136,8 +149,8 @@ async function drawShareKeys(
  * Writes the folder of a child signer with new keys. A founder's signer has no cluster yet, so its folder
  * gets another name, under which no replica starts a signer.
  */
-function writeChildSigner(folder: string, { purpose, kinds }: KeyOrder, commit: ShareKey): SignerEntry {
-  const identity = drawPair();
+function writeChildSigner(folder: string, { purpose, kinds }: KeyPlan, commit: ShareKeyPair): SignerEntry {
+  const identity = drawKeyPair();
   const bootEpoch = randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);
   createSignerDirectory(join(folder, purpose.cluster === null ? FILES.unboundSigner : FILES.signer), {
     preamble: { cluster: digestOfHex(purpose.cluster ?? NO_CLUSTER), configuration: 0 },
@@ -147,13 +160,13 @@ function writeChildSigner(folder: string, { purpose, kinds }: KeyOrder, commit: 
     shareSecret: commit.secret,
     identitySeed: identity.secret,
   });
-  return { signer: { identityKey: identity.publicKey, bootEpoch }, commitKey: commit.member };
+  return { signer: { identityKey: identity.publicKey, bootEpoch }, commitKey: commit.publicPart };
 }
 
 async function copySignerCard(
   folder: string,
   card: SignerCard,
-  kind: Kind,
+  kind: SchemeKind,
   bls: () => BlsBackend,
 ): Promise<SignerEntry> {
   if (card.scheme !== kind) {
@@ -174,6 +187,6 @@ async function copySignerCard(
 }
 
 /** An Ed25519 seed and its public key. */
-function drawPair(): { readonly secret: string; readonly publicKey: string } {
+function drawKeyPair(): { readonly secret: string; readonly publicKey: string } {
   return generateListKey(randomBytes);
 }

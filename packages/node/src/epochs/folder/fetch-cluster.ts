@@ -40,7 +40,7 @@ export async function fetchCluster(
   const reasons: string[] = [];
   const ask = async (replica: ReplicaAddress): Promise<void> => {
     try {
-      answers.push(await answerOf(replica, description, any));
+      answers.push(await askMember(replica, description, any));
       if (agreedAnswer(answers, description) !== undefined) agreed.abort();
     } catch (error) {
       const reason = patience.aborted ? "no answer" : (error as Error).message;
@@ -64,7 +64,7 @@ function agreedAnswer(answers: readonly Answer[], { faults }: ClusterDescription
   return pinned.find((_, at) => said.filter((text) => text === said[at]).length >= faults.oneCorrect);
 }
 
-async function answerOf(
+async function askMember(
   { clientHost: host, clientPort: port, fingerprint }: ReplicaAddress,
   description: ClusterDescription,
   signal: AbortSignal,

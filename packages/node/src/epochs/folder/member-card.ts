@@ -43,7 +43,7 @@ export interface MemberCard
 
 type UnsignedCard = Omit<MemberCard, "signature">;
 
-const shareKey = z.union(
+const shareKeyShape = z.union(
   [
     z.strictObject({ publicKey: hexOf(PUBLIC_KEY_BYTES), proof: z.literal("") }),
     z.strictObject({ publicKey: hexOf(KEY_BYTES), proof: hexOf(SHARE_BYTES) }),
@@ -60,15 +60,15 @@ const cardShape: z.ZodType<MemberCard> = z.strictObject({
     .optional(),
   administrator: hexOf(PUBLIC_KEY_BYTES).optional(),
   ...replicaShape,
-  commitKey: shareKey,
-  replyKey: shareKey,
-  fastKey: shareKey.nullable(),
+  commitKey: shareKeyShape,
+  replyKey: shareKeyShape,
+  fastKey: shareKeyShape.nullable(),
   signature: hexOf(SIGNATURE_BYTES),
 });
 
 /** Signs a card with the host key whose seed is given in hex. */
 export function signCard(card: UnsignedCard, hostSeed: string): MemberCard {
-  const signature = openEd25519().keyFromSeed(Buffer.from(hostSeed, "hex")).sign(statementOf(card));
+  const signature = openEd25519().keyFromSeed(Buffer.from(hostSeed, "hex")).sign(signedBytesOf(card));
   return { ...card, signature: Buffer.from(signature).toString("hex") };
 }
 
@@ -79,7 +79,7 @@ export function signCard(card: UnsignedCard, hostSeed: string): MemberCard {
 export function readMemberCard(path: string): MemberCard {
   const card = readJsonFile(path, cardShape, REMEDY);
   const [publicKey, signature] = [Buffer.from(card.hostKey, "hex"), Buffer.from(card.signature, "hex")];
-  if (openEd25519().verify({ publicKey, signature, message: statementOf(card) })) return card;
+  if (openEd25519().verify({ publicKey, signature, message: signedBytesOf(card) })) return card;
   throw new ConfigurationError(
     `${path} was changed after destiny keys wrote it: copy it again, or for other addresses run destiny keys with a new folder`,
   );
@@ -90,7 +90,7 @@ export function readMemberCard(path: string): MemberCard {
  * The digest omits the administrator, because a genesis does not say which card named which administrator.
  */
 export function fingerprintOfCard(card: MemberCard): string {
-  const digest = Buffer.from(sha256(statementOf({ ...card, administrator: undefined }))).toString(
+  const digest = Buffer.from(sha256(signedBytesOf({ ...card, administrator: undefined }))).toString(
     "hex",
     0,
     FINGERPRINT_BYTES,
@@ -98,7 +98,7 @@ export function fingerprintOfCard(card: MemberCard): string {
   return digest.replaceAll(/.{4}(?!$)/g, "$&-");
 }
 
-function statementOf(card: UnsignedCard): Uint8Array {
+function signedBytesOf(card: UnsignedCard): Uint8Array {
   const fields = encodeJson(JSON.parse(JSON.stringify({ ...card, signature: undefined })));
   return new Writer().u8(PROTOCOL_VERSION).u8(Purpose.MemberCard).raw(fields).finish();
 }

@@ -7,8 +7,8 @@ import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 import { NEXT_FOLDER } from "./machine-keys.ts";
 
 /** The file that marks the folder of a removed machine. Its text is for the operator. */
-const NOTICE = "removed.txt";
-const SIGNER_KEYS = "signer.json";
+const NOTICE_FILE = "removed.txt";
+const SIGNER_KEYS_FILE = "signer.json";
 
 /** The part of a replica's configuration that a removal needs. */
 interface FormerMember {
@@ -36,13 +36,13 @@ export function removeMachine({ directory, member, genesis: { epoch = 0 }, self 
     `this machine was replica ${member} until epoch ${epoch} ended, and is removed from the cluster. ` +
     `Its secret keys are deleted. ${self.signer.external ? "Stop its external signer, and delete the signer's folder. " : ""}` +
     "To use the machine again, make a new folder with destiny keys";
-  replaceFile(join(directory, NOTICE), `${text}\n`);
+  replaceFile(join(directory, NOTICE_FILE), `${text}\n`);
   deleteSecrets(directory);
 }
 
 /** The sentence that says that the machine of this folder was removed; null if it was not. */
 export function removalOf(directory: string): string | null {
-  const path = join(directory, NOTICE);
+  const path = join(directory, NOTICE_FILE);
   return existsSync(path) ? `${directory}: ${readFileSync(path, "utf8").trim()}` : null;
 }
 
@@ -50,5 +50,5 @@ export function removalOf(directory: string): string | null {
 export function deleteSecrets(directory: string): void {
   const signer = resolve(directory, readSettings(join(directory, FILES.settings)).signer);
   const own = [FILES.key, FILES.tlsKey, NEXT_FOLDER].map((name) => join(directory, name));
-  for (const path of [...own, join(signer, SIGNER_KEYS)]) rmSync(path, { recursive: true, force: true });
+  for (const path of [...own, join(signer, SIGNER_KEYS_FILE)]) rmSync(path, { recursive: true, force: true });
 }

@@ -1,5 +1,5 @@
 import type { ServiceFacts } from "../service-facts.ts";
-import { objectOf, type Part, TEXT } from "./parts.ts";
+import { objectOf, type Part, STRING_SCHEMA } from "./parts.ts";
 import { servicePaths } from "./service-paths.ts";
 import { storePaths } from "./store-paths.ts";
 
@@ -17,7 +17,10 @@ export function openApiDocument(service: ServiceFacts): Part {
     security: [],
     paths,
     components: {
-      schemas: { ...schemas, Error: objectOf({ error: objectOf({ code: TEXT, message: TEXT }) }) },
+      schemas: {
+        ...schemas,
+        Error: objectOf({ error: objectOf({ code: STRING_SCHEMA, message: STRING_SCHEMA }) }),
+      },
     },
   };
 }

@@ -2,14 +2,14 @@
 export type Part = Readonly<Record<string, unknown>>;
 
 /** The paths that a kind of service has, and the schemas to which they refer. */
-export interface Described {
+export interface PathsAndSchemas {
   readonly paths: Part;
   readonly schemas: Part;
 }
 
-export const TEXT: Part = { type: "string" };
-export const WHOLE: Part = { type: "integer", minimum: 0 };
-export const FLAG: Part = { type: "boolean" };
+export const STRING_SCHEMA: Part = { type: "string" };
+export const COUNT_SCHEMA: Part = { type: "integer", minimum: 0 };
+export const BOOLEAN_SCHEMA: Part = { type: "boolean" };
 
 /** A reference to a schema of the document's components. */
 export function schemaRef(name: string): { readonly $ref: string } {
@@ -27,7 +27,7 @@ export function jsonBody(description: string, schema: Part): Part {
 }
 
 /** A response with an error. */
-export function failure(description: string): Part {
+export function errorResponse(description: string): Part {
   return jsonBody(description, schemaRef("Error"));
 }
 
@@ -43,7 +43,9 @@ export function parameter(
 
 /** An operation, with the response for all errors that `responses` does not name. */
 export function operation(operationId: string, summary: string, responses: Part, more: Part = {}): Part {
-  const others = failure("An error. After 504 with the code unknown-outcome, a command may have executed.");
+  const others = errorResponse(
+    "An error. After 504 with the code unknown-outcome, a command may have executed.",
+  );
   return { operationId, summary, ...more, responses: { ...responses, default: others } };
 }
 
@@ -56,9 +58,14 @@ export function streamOperation(
 ): Part {
   const description = `Server-sent events. The id of each is its cursor, and its data is JSON of the schema ${schema}.`;
   const responses = {
-    200: { description, content: { "text/event-stream": { schema: TEXT } } },
-    410: failure("The events after this cursor are no longer kept."),
+    200: { description, content: { "text/event-stream": { schema: STRING_SCHEMA } } },
+    410: errorResponse("The events after this cursor are no longer kept."),
   };
-  const resume = parameter("header", "Last-Event-ID", TEXT, "A cursor that replaces the parameter after.");
+  const resume = parameter(
+    "header",
+    "Last-Event-ID",
+    STRING_SCHEMA,
+    "A cursor that replaces the parameter after.",
+  );
   return operation(operationId, summary, responses, { parameters: [...parameters, resume] });
 }

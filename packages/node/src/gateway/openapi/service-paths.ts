@@ -1,27 +1,27 @@
 import type { FunctionDescription, JsonSchema } from "@destiny/core/service/service-description";
 import type { ServiceFacts } from "../service-facts.ts";
 import {
-  type Described,
-  failure,
+  errorResponse,
   jsonBody,
   objectOf,
   operation,
   type Part,
+  type PathsAndSchemas,
   parameter,
+  STRING_SCHEMA,
   schemaRef,
   streamOperation,
-  TEXT,
 } from "./parts.ts";
 
 /** The OpenAPI paths and schemas for the calls and events of a user's service. */
-export function servicePaths({ functions, events, hasApplications }: ServiceFacts): Described {
+export function servicePaths({ functions, events, hasApplications }: ServiceFacts): PathsAndSchemas {
   const schemas: Record<string, Part> = {};
   const add = (name: string, schema: JsonSchema | undefined): Part => {
     if (schema === undefined) return {};
     let key = name.replaceAll(/[^\w.-]/g, "_");
     while (Object.hasOwn(schemas, key)) key += "_";
     const { $schema: _, $id: __, ...own } = schema;
-    schemas[key] = rebased(own, schemaRef(key).$ref) as Part;
+    schemas[key] = rebaseReferences(own, schemaRef(key).$ref) as Part;
     return schemaRef(key);
   };
   const calls = functions.map((each) => [
@@ -31,13 +31,14 @@ export function servicePaths({ functions, events, hasApplications }: ServiceFact
   if (!hasApplications) return { paths: Object.fromEntries(calls), schemas };
 
   const kinds = events.map(({ type, data }) =>
-    objectOf({ type: { const: type }, data: add(`${type}.data`, data), cursor: TEXT }),
+    objectOf({ type: { const: type }, data: add(`${type}.data`, data), cursor: STRING_SCHEMA }),
   );
-  schemas["Event"] = kinds.length > 0 ? { oneOf: kinds } : objectOf({ type: TEXT, data: {}, cursor: TEXT });
+  schemas["Event"] =
+    kinds.length > 0 ? { oneOf: kinds } : objectOf({ type: STRING_SCHEMA, data: {}, cursor: STRING_SCHEMA });
   const after = parameter(
     "query",
     "after",
-    TEXT,
+    STRING_SCHEMA,
     "A cursor, or now. Without it, from the oldest event that is kept.",
   );
   const taken = new Set(functions.map(({ name }) => name));
@@ -50,8 +51,8 @@ export function servicePaths({ functions, events, hasApplications }: ServiceFact
 function callOperation({ name, kind, arguments: given }: FunctionDescription, schema: Part): Part {
   const responses = {
     200: jsonBody("The result; null for none.", {}),
-    400: failure("The argument is not JSON, or does not fit its schema. Nothing has changed."),
-    422: failure(`The ${kind} threw an error, whose text is the message. Nothing has changed.`),
+    400: errorResponse("The argument is not JSON, or does not fit its schema. Nothing has changed."),
+    422: errorResponse(`The ${kind} threw an error, whose text is the message. Nothing has changed.`),
   };
   const requestBody = { ...jsonBody("The argument.", schema), required: given?.["type"] !== undefined };
   return operation(name, `The ${kind} ${name}`, responses, { requestBody });
@@ -61,12 +62,12 @@ function callOperation({ name, kind, arguments: given }: FunctionDescription, sc
  * Rewrites the `$ref` links of a schema to its own parts. They are relative to the schema's root, which in
  * the OpenAPI document is at `root`.
  */
-function rebased(value: unknown, root: string): unknown {
-  if (Array.isArray(value)) return value.map((item) => rebased(item, root));
+function rebaseReferences(value: unknown, root: string): unknown {
+  if (Array.isArray(value)) return value.map((item) => rebaseReferences(item, root));
   if (typeof value !== "object" || value === null) return value;
   const members = Object.entries(value).map(([name, member]) => {
     const isOwn = name === "$ref" && typeof member === "string" && /^#(\/|$)/.test(member);
-    return [name, isOwn ? `${root}${member.slice(1)}` : rebased(member, root)];
+    return [name, isOwn ? `${root}${member.slice(1)}` : rebaseReferences(member, root)];
   });
   return Object.fromEntries(members);
 }

@@ -1,33 +1,38 @@
 import type { ServiceFacts } from "../service-facts.ts";
 import { transactionJsonSchema } from "../store/transaction-schema.ts";
 import {
-  type Described,
-  FLAG,
-  failure,
+  BOOLEAN_SCHEMA,
+  COUNT_SCHEMA,
+  errorResponse,
   jsonBody,
   objectOf,
   operation,
   type Part,
+  type PathsAndSchemas,
   parameter,
+  STRING_SCHEMA,
   schemaRef,
   streamOperation,
-  TEXT,
-  WHOLE,
 } from "./parts.ts";
 
-const ANY_BYTES = { "application/octet-stream": {} };
-const LEASE = { id: WHOLE, ttlMillis: WHOLE, remainingMillis: WHOLE };
-const VALUE = { value: TEXT, valueBase64: { ...TEXT, contentEncoding: "base64" } };
-const REVISIONS = { createRevision: WHOLE, modRevision: WHOLE, version: WHOLE, lease: WHOLE };
-const PAGE = {
+const BYTES_CONTENT = { "application/octet-stream": {} };
+const LEASE_FIELDS = { id: COUNT_SCHEMA, ttlMillis: COUNT_SCHEMA, remainingMillis: COUNT_SCHEMA };
+const VALUE_FIELDS = { value: STRING_SCHEMA, valueBase64: { ...STRING_SCHEMA, contentEncoding: "base64" } };
+const REVISION_FIELDS = {
+  createRevision: COUNT_SCHEMA,
+  modRevision: COUNT_SCHEMA,
+  version: COUNT_SCHEMA,
+  lease: COUNT_SCHEMA,
+};
+const RANGE_PAGE_FIELDS = {
   entries: { type: "array", items: schemaRef("Entry") },
-  more: FLAG,
+  more: BOOLEAN_SCHEMA,
   next: { type: ["string", "null"] },
 };
 const ENTRY_OR_NULL = { oneOf: [schemaRef("Entry"), { type: "null" }] };
 
 /** The routes of the key-value store. */
-export function storePaths({ hasApplications }: ServiceFacts): Described {
+export function storePaths({ hasApplications }: ServiceFacts): PathsAndSchemas {
   const key = { "/kv/{key}": keyPath(hasApplications) };
   if (!hasApplications) return { paths: key, schemas: {} };
   const paths = {
@@ -37,10 +42,15 @@ export function storePaths({ hasApplications }: ServiceFacts): Described {
     "/watch": watchPath(),
     ...leasePaths(),
   };
-  const change = { type: { enum: ["put", "delete"] }, key: TEXT, revision: WHOLE, cursor: WHOLE };
+  const change = {
+    type: { enum: ["put", "delete"] },
+    key: STRING_SCHEMA,
+    revision: COUNT_SCHEMA,
+    cursor: COUNT_SCHEMA,
+  };
   const schemas = {
-    Entry: objectOf({ key: TEXT, ...REVISIONS }, VALUE),
-    Change: objectOf(change, { ...VALUE, ...REVISIONS }),
+    Entry: objectOf({ key: STRING_SCHEMA, ...REVISION_FIELDS }, VALUE_FIELDS),
+    Change: objectOf(change, { ...VALUE_FIELDS, ...REVISION_FIELDS }),
     Transaction: transactionJsonSchema(),
   };
   return { paths: { ...paths, "/locks/{name}": lockPath() }, schemas };
@@ -49,25 +59,41 @@ export function storePaths({ hasApplications }: ServiceFacts): Described {
 function keyPath(hasApplications: boolean): Part {
   const ifNew = <T>(part: T): T | undefined => (hasApplications ? part : undefined);
   const tags = ["If-Match", "If-None-Match"].map((name) =>
-    parameter("header", name, TEXT, "*, or entity tags."),
+    parameter("header", name, STRING_SCHEMA, "*, or entity tags."),
   );
-  const [absent, unmet] = [failure("The key has no value."), ifNew(failure("The condition does not hold."))];
-  const headers = ifNew({ ETag: { description: "SHA-256 of the value.", schema: TEXT } });
+  const [absent, unmet] = [
+    errorResponse("The key has no value."),
+    ifNew(errorResponse("The condition does not hold.")),
+  ];
+  const headers = ifNew({ ETag: { description: "SHA-256 of the value.", schema: STRING_SCHEMA } });
   const entry = ifNew({
-    "application/json": { schema: objectOf({ entry: ENTRY_OR_NULL, revision: WHOLE }) },
+    "application/json": { schema: objectOf({ entry: ENTRY_OR_NULL, revision: COUNT_SCHEMA }) },
   });
   const got = {
-    200: { description: "The value.", headers, content: { ...ANY_BYTES, ...entry } },
+    200: { description: "The value.", headers, content: { ...BYTES_CONTENT, ...entry } },
     304: ifNew({ description: "The value is one that If-None-Match names." }),
   };
-  const revisions = parameter("query", "revisions", FLAG, "Answer in JSON, with the key's revisions.");
+  const revisions = parameter(
+    "query",
+    "revisions",
+    BOOLEAN_SCHEMA,
+    "Answer in JSON, with the key's revisions.",
+  );
   const put = {
     201: { description: "The key is new.", headers },
     204: { description: "Replaced.", headers },
   };
-  const lease = parameter("query", "lease", WHOLE, "A lease of this gateway, with which the key ends.");
+  const lease = parameter(
+    "query",
+    "lease",
+    COUNT_SCHEMA,
+    "A lease of this gateway, with which the key ends.",
+  );
   return {
-    parameters: [parameter("path", "key", TEXT, "Up to 1,024 bytes of UTF-8."), ...(ifNew(tags) ?? [])],
+    parameters: [
+      parameter("path", "key", STRING_SCHEMA, "Up to 1,024 bytes of UTF-8."),
+      ...(ifNew(tags) ?? []),
+    ],
     get: operation(
       "get",
       "Read a value",
@@ -78,7 +104,7 @@ function keyPath(hasApplications: boolean): Part {
       "put",
       "Set a value",
       { ...put, 412: unmet },
-      { parameters: ifNew([lease]), requestBody: { content: ANY_BYTES } },
+      { parameters: ifNew([lease]), requestBody: { content: BYTES_CONTENT } },
     ),
     delete: operation("delete", "Remove a key", {
       204: { description: "Removed." },
@@ -90,21 +116,21 @@ function keyPath(hasApplications: boolean): Part {
 
 function rangePath(): Part {
   const paging = [
-    parameter("query", "after", TEXT, "The next of the previous page."),
-    parameter("query", "reverse", FLAG, "In descending order."),
-    parameter("query", "keysOnly", FLAG, "Without values."),
+    parameter("query", "after", STRING_SCHEMA, "The next of the previous page."),
+    parameter("query", "reverse", BOOLEAN_SCHEMA, "In descending order."),
+    parameter("query", "keysOnly", BOOLEAN_SCHEMA, "Without values."),
   ];
-  const page = jsonBody("One page.", objectOf({ ...PAGE, revision: WHOLE }));
+  const page = jsonBody("One page.", objectOf({ ...RANGE_PAGE_FIELDS, revision: COUNT_SCHEMA }));
   const deleted = jsonBody(
     "How many keys are removed.",
-    objectOf({ deleted: WHOLE, more: FLAG, revision: WHOLE }),
+    objectOf({ deleted: COUNT_SCHEMA, more: BOOLEAN_SCHEMA, revision: COUNT_SCHEMA }),
   );
   return {
     parameters: [
-      parameter("query", "prefix", TEXT, "Keys that begin with this text."),
-      parameter("query", "from", TEXT, "Keys from this key on."),
-      parameter("query", "to", TEXT, "Keys before this key."),
-      parameter("query", "limit", { ...WHOLE, minimum: 1 }, "So many keys at most."),
+      parameter("query", "prefix", STRING_SCHEMA, "Keys that begin with this text."),
+      parameter("query", "from", STRING_SCHEMA, "Keys from this key on."),
+      parameter("query", "to", STRING_SCHEMA, "Keys before this key."),
+      parameter("query", "limit", { ...COUNT_SCHEMA, minimum: 1 }, "So many keys at most."),
     ],
     get: operation("range", "Read a range of keys", { 200: page }, { parameters: paging }),
     delete: operation("deleteRange", "Remove a range of keys", { 200: deleted }),
@@ -113,8 +139,15 @@ function rangePath(): Part {
 
 function transactionPath(): Part {
   const type = { enum: ["get", "range", "put", "delete", "deleteRange"] };
-  const items = objectOf({ type }, { entry: ENTRY_OR_NULL, ...PAGE, existed: FLAG, deleted: WHOLE });
-  const result = objectOf({ succeeded: FLAG, revision: WHOLE, results: { type: "array", items } });
+  const items = objectOf(
+    { type },
+    { entry: ENTRY_OR_NULL, ...RANGE_PAGE_FIELDS, existed: BOOLEAN_SCHEMA, deleted: COUNT_SCHEMA },
+  );
+  const result = objectOf({
+    succeeded: BOOLEAN_SCHEMA,
+    revision: COUNT_SCHEMA,
+    results: { type: "array", items },
+  });
   const responses = { 200: jsonBody("The results of the branch that has executed.", result) };
   const requestBody = { ...jsonBody("The transaction.", schemaRef("Transaction")), required: true };
   return {
@@ -124,22 +157,28 @@ function transactionPath(): Part {
 
 function watchPath(): Part {
   const parameters = [
-    parameter("query", "key", TEXT, "Watch this key."),
-    parameter("query", "prefix", TEXT, "Watch the keys that begin with this text."),
-    parameter("query", "after", WHOLE, "A revision or a cursor. Without it, from now on."),
+    parameter("query", "key", STRING_SCHEMA, "Watch this key."),
+    parameter("query", "prefix", STRING_SCHEMA, "Watch the keys that begin with this text."),
+    parameter("query", "after", COUNT_SCHEMA, "A revision or a cursor. Without it, from now on."),
   ];
   return { get: streamOperation("watch", "Changes of keys, in order", "Change", parameters) };
 }
 
 function leasePaths(): Part {
-  const ttl = { ...parameter("query", "ttlMillis", WHOLE, "The time to live."), required: true };
-  const lease = jsonBody("The lease.", objectOf(LEASE, { keys: { type: "array", items: TEXT } }));
-  const ended = { 404: failure("The lease has ended.") };
-  const revoked = jsonBody("How many keys are removed.", objectOf({ deleted: WHOLE, revision: WHOLE }));
+  const ttl = { ...parameter("query", "ttlMillis", COUNT_SCHEMA, "The time to live."), required: true };
+  const lease = jsonBody(
+    "The lease.",
+    objectOf(LEASE_FIELDS, { keys: { type: "array", items: STRING_SCHEMA } }),
+  );
+  const ended = { 404: errorResponse("The lease has ended.") };
+  const revoked = jsonBody(
+    "How many keys are removed.",
+    objectOf({ deleted: COUNT_SCHEMA, revision: COUNT_SCHEMA }),
+  );
   return {
     "/leases": { post: operation("grantLease", "Take a lease", { 201: lease }, { parameters: [ttl] }) },
     "/leases/{id}": {
-      parameters: [parameter("path", "id", WHOLE, "The lease's id.")],
+      parameters: [parameter("path", "id", COUNT_SCHEMA, "The lease's id.")],
       get: operation("timeToLive", "Show a lease and its keys", { 200: lease, ...ended }),
       post: operation("keepAlive", "Renew a lease", { 200: lease, ...ended }),
       delete: operation("revokeLease", "End a lease, and remove its keys", { 200: revoked, ...ended }),
@@ -149,13 +188,13 @@ function leasePaths(): Part {
 
 function lockPath(): Part {
   const lease = {
-    ...parameter("query", "lease", WHOLE, "The lease with which the lock ends."),
+    ...parameter("query", "lease", COUNT_SCHEMA, "The lease with which the lock ends."),
     required: true,
   };
-  const held = jsonBody("The lock is held.", objectOf({ key: TEXT, token: WHOLE }));
-  const waits = failure("Another lease still holds the lock. Repeat the request to keep waiting.");
+  const held = jsonBody("The lock is held.", objectOf({ key: STRING_SCHEMA, token: COUNT_SCHEMA }));
+  const waits = errorResponse("Another lease still holds the lock. Repeat the request to keep waiting.");
   return {
-    parameters: [parameter("path", "name", TEXT, "The lock's name."), lease],
+    parameters: [parameter("path", "name", STRING_SCHEMA, "The lock's name."), lease],
     post: operation("lock", "Wait for a lock", { 200: held, 423: waits }),
     delete: operation("unlock", "Release a lock, or stop waiting", { 204: { description: "Released." } }),
   };

@@ -17,7 +17,7 @@ import type { RouteContext } from "../backend.ts";
 import { execute, requireApplications, sharingDeadline } from "../execute.ts";
 
 /** A result of the store, and the headers of its response. */
-export interface Asked<Result> {
+export interface StoreAnswer<Result> {
   readonly result: Result;
   readonly headers: Readonly<Record<string, string>>;
 }
@@ -30,7 +30,7 @@ export async function askStore<Type extends StoreResult["type"]>(
   request: StoreRequest,
   type: Type,
   context: RouteContext,
-): Promise<Asked<StoreResult & { readonly type: Type }>> {
+): Promise<StoreAnswer<StoreResult & { readonly type: Type }>> {
   requireApplications(context, "Ranges, revisions, transactions, watches, leases and locks");
   const body = encodeRequest(request);
   const remaining = sharingDeadline(context);
@@ -46,7 +46,7 @@ export async function askStore<Type extends StoreResult["type"]>(
 export function transact(
   parts: Partial<TransactionRequest>,
   context: RouteContext,
-): Promise<Asked<TransactionResult>> {
+): Promise<StoreAnswer<TransactionResult>> {
   const empty = { type: "transaction", withRevisions: true, compare: [], success: [], failure: [] } as const;
   return askStore({ ...empty, ...parts }, "transaction", context);
 }
@@ -55,7 +55,7 @@ export function transact(
 export async function runStep<One extends Step>(
   step: One,
   context: RouteContext,
-): Promise<Asked<StepResult & { readonly type: One["type"] }> & { readonly revision: number }> {
+): Promise<StoreAnswer<StepResult & { readonly type: One["type"] }> & { readonly revision: number }> {
   const { result, headers } = await transact({ success: [step] }, context);
   return { result: ofType(result.results[0], step.type as One["type"]), revision: result.revision, headers };
 }

@@ -5,8 +5,8 @@ import { HttpError } from "../http-error.ts";
 
 /** The most entity tags in one header. A conditional write may need one operation for each tag. */
 const TAGS_MAX = 8;
-const TAG = /^(W\/)?("[^"]*")$/;
-const OWN_TAG = /^"[0-9a-f]{64}"$/;
+const TAG_PATTERN = /^(W\/)?("[^"]*")$/;
+const DIGEST_TAG_PATTERN = /^"[0-9a-f]{64}"$/;
 
 /** Any value, or the values with these entity tags. */
 type Tags = "*" | readonly string[];
@@ -32,16 +32,16 @@ export function entityTagOf(value: Uint8Array): string {
 export function preconditionsOf(headers: IncomingHttpHeaders): Preconditions | null {
   const { "if-match": match, "if-none-match": noneMatch } = headers;
   if (match === undefined && noneMatch === undefined) return null;
-  return { match: tagsOf("If-Match", match), noneMatch: tagsOf("If-None-Match", noneMatch) };
+  return { match: parseTags("If-Match", match), noneMatch: parseTags("If-None-Match", noneMatch) };
 }
 
 /**
  * Parses one header, and drops the tags that cannot match any value: those that are no SHA-256, and weak tags
  * in `If-Match`, which compares strongly (RFC 9110, 13.1.1).
  */
-function tagsOf(name: "If-Match" | "If-None-Match", header: string | undefined): Tags | undefined {
+function parseTags(name: "If-Match" | "If-None-Match", header: string | undefined): Tags | undefined {
   if (header === undefined || header === "*") return header;
-  const tags = header.split(",").map((each) => TAG.exec(each.trim()));
+  const tags = header.split(",").map((each) => TAG_PATTERN.exec(each.trim()));
   if (tags.length > TAGS_MAX || tags.includes(null)) {
     const message = `${name} takes *, or up to ${TAGS_MAX} entity tags in double quotes, as the header ETag gives them.`;
     throw new HttpError(400, "unsupported-condition", message);
@@ -49,11 +49,11 @@ function tagsOf(name: "If-Match" | "If-None-Match", header: string | undefined):
   return tags
     .filter((tag) => name === "If-None-Match" || tag?.[1] === undefined)
     .map((tag) => tag?.[2] ?? "")
-    .filter((tag) => OWN_TAG.test(tag));
+    .filter((tag) => DIGEST_TAG_PATTERN.test(tag));
 }
 
 /** Whether the header names a value with this entity tag. */
-export function names(tags: Tags | undefined, tag: string): boolean {
+export function matchesTag(tags: Tags | undefined, tag: string): boolean {
   return tags === "*" || tags?.includes(tag) === true;
 }
 

@@ -9,14 +9,20 @@ import {
 } from "@destiny/core/service/key-value";
 import type { Step } from "@destiny/core/service/key-value/requests";
 import { OperationKind } from "@destiny/core/service/operation";
-import { type Answer, BYTES, json, notAllowed } from "../answer.ts";
+import { type Answer, BYTES_TYPE, json, methodNotAllowedError } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { execute, sharingDeadline } from "../execute.ts";
 import { HttpError } from "../http-error.ts";
 import { readBody } from "../read-body.ts";
 import { flagOf, queryOf, refuseQuery, wholeNumberOf } from "../target.ts";
-import { type Asked, ofType, runStep, transact } from "./ask-store.ts";
-import { alternativesOf, entityTagOf, names, type Preconditions, preconditionsOf } from "./entity-tags.ts";
+import { ofType, runStep, type StoreAnswer, transact } from "./ask-store.ts";
+import {
+  alternativesOf,
+  entityTagOf,
+  matchesTag,
+  type Preconditions,
+  preconditionsOf,
+} from "./entity-tags.ts";
 import { entryJson } from "./store-json.ts";
 
 /**
@@ -37,7 +43,7 @@ export function keyRoute(request: IncomingMessage, key: string, context: RouteCo
     case "DELETE":
       return remove(request, key, context);
     default:
-      throw notAllowed("GET, HEAD, PUT, DELETE");
+      throw methodNotAllowedError("GET, HEAD, PUT, DELETE");
   }
 }
 
@@ -51,13 +57,13 @@ async function get(request: IncomingMessage, key: string, context: RouteContext)
   const conditions = hasEntityTags(context) ? preconditionsOf(request.headers) : null;
   const { result, headers: place } = await execute(OperationKind.Query, encodeGet(key), context);
   const value = decodeValue(result);
-  if (value === undefined) throw absent(place);
-  if (!hasEntityTags(context)) return { status: 200, headers: { ...place, ...BYTES }, body: value };
+  if (value === undefined) throw absentKeyError(place);
+  if (!hasEntityTags(context)) return { status: 200, headers: { ...place, ...BYTES_TYPE }, body: value };
   const headers = { ...place, ETag: entityTagOf(value) };
-  if (conditions?.match !== undefined && !names(conditions.match, headers.ETag))
-    throw conditionFailed(headers);
-  if (names(conditions?.noneMatch, headers.ETag)) return { status: 304, headers, body: "" };
-  return { status: 200, headers: { ...headers, ...BYTES }, body: value };
+  if (conditions?.match !== undefined && !matchesTag(conditions.match, headers.ETag))
+    throw conditionFailedError(headers);
+  if (matchesTag(conditions?.noneMatch, headers.ETag)) return { status: 304, headers, body: "" };
+  return { status: 200, headers: { ...headers, ...BYTES_TYPE }, body: value };
 }
 
 async function getEntry(key: string, context: RouteContext): Promise<Answer> {
@@ -84,12 +90,12 @@ async function remove(request: IncomingMessage, key: string, context: RouteConte
     conditions === null
       ? await writePlain(encodeDelete(key), context)
       : await writeIf({ type: "delete", key }, conditions, context);
-  if (!existed) throw absent(headers);
+  if (!existed) throw absentKeyError(headers);
   return { status: 204, headers, body: "" };
 }
 
 /** Executes an unconditional write. The result says whether the key existed. */
-async function writePlain(operation: Uint8Array, context: RouteContext): Promise<Asked<boolean>> {
+async function writePlain(operation: Uint8Array, context: RouteContext): Promise<StoreAnswer<boolean>> {
   const { result, headers } = await execute(OperationKind.Command, operation, context);
   return { result: decodeExisted(result), headers };
 }
@@ -102,7 +108,7 @@ async function writeIf(
   step: Step & { readonly type: "put" | "delete"; readonly key: string },
   conditions: Preconditions | null,
   context: RouteContext,
-): Promise<Asked<boolean>> {
+): Promise<StoreAnswer<boolean>> {
   const remaining = sharingDeadline(context);
   for (const compare of conditions === null ? [[]] : alternativesOf(step.key, conditions)) {
     const { result, headers } = await transact(
@@ -111,14 +117,14 @@ async function writeIf(
     );
     if (result.succeeded) return { result: ofType(result.results[0], step.type).existed, headers };
   }
-  throw conditionFailed({});
+  throw conditionFailedError({});
 }
 
-function absent(headers: Answer["headers"]): HttpError {
+function absentKeyError(headers: Answer["headers"]): HttpError {
   return new HttpError(404, "no-such-key", "The key has no value.", headers);
 }
 
-function conditionFailed(headers: Answer["headers"]): HttpError {
+function conditionFailedError(headers: Answer["headers"]): HttpError {
   const message = "The key is not as If-Match or If-None-Match requires, and nothing has changed.";
   return new HttpError(412, "condition-failed", message, headers);
 }

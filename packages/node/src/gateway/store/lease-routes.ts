@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { LeaseResult } from "@destiny/core/service/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, json, notAllowed } from "../answer.ts";
+import { type Answer, json, methodNotAllowedError } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { HttpError } from "../http-error.ts";
 import { badQuery, queryOf, refuseQuery, wholeNumberOf } from "../target.ts";
@@ -9,7 +9,7 @@ import { askStore } from "./ask-store.ts";
 
 /** `POST /leases?ttlMillis=N` takes a lease, which belongs to this gateway's key. */
 export async function grantRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
-  if (request.method !== "POST") throw notAllowed("POST");
+  if (request.method !== "POST") throw methodNotAllowedError("POST");
   const ttlMillis = wholeNumberOf("ttlMillis", queryOf(request, ["ttlMillis"]).ttlMillis);
   if (ttlMillis === undefined)
     throw badQuery("Give the lease's time to live, as in /leases?ttlMillis=10000.");
@@ -43,7 +43,7 @@ export async function leaseRoute(
       return json({ deleted: result.deleted, revision: result.revision }, headers);
     }
     default:
-      throw notAllowed("GET, HEAD, POST, DELETE");
+      throw methodNotAllowedError("GET, HEAD, POST, DELETE");
   }
 }
 

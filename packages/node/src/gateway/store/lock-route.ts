@@ -9,7 +9,7 @@ import {
 import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import { encodeKey, type RangeStep } from "@destiny/core/service/key-value/requests";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, json, notAllowed } from "../answer.ts";
+import { type Answer, json, methodNotAllowedError } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { sharingDeadline } from "../execute.ts";
 import { HttpError } from "../http-error.ts";
@@ -32,7 +32,7 @@ export async function lockRoute(
   name: string,
   context: RouteContext,
 ): Promise<Answer> {
-  if (request.method !== "POST" && request.method !== "DELETE") throw notAllowed("POST, DELETE");
+  if (request.method !== "POST" && request.method !== "DELETE") throw methodNotAllowedError("POST, DELETE");
   const lease = wholeNumberOf("lease", queryOf(request, ["lease"]).lease);
   if (!lease)
     throw badQuery("A lock ends with a lease. Take one by POST /leases, and give its id as ?lease=ID.");
@@ -68,7 +68,7 @@ async function awaitTurn(
   signal: AbortSignal,
 ): Promise<Contender> {
   for (;;) {
-    const { queue, revision } = await queueOf(name, remaining);
+    const { queue, revision } = await readLockQueue(name, remaining);
     const index = queue.findIndex((place) => place.key === key);
     const [own, before] = [queue[index], queue[index - 1]];
     if (own === undefined) {
@@ -90,7 +90,7 @@ async function awaitTurn(
  * The keys that hold or wait for a lock, the holder first, and the store's revision when the first page of
  * them was read.
  */
-async function queueOf(
+async function readLockQueue(
   name: string,
   remaining: () => RouteContext,
 ): Promise<{ queue: LockEntry[]; revision: number }> {

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { present } from "@destiny/core/kernel/invariant";
 import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
-import { type Answer, json, notAllowed } from "../answer.ts";
+import { type Answer, json, methodNotAllowedError } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { readJsonBody } from "../read-json.ts";
 import { flagOf, queryOf, wholeNumberOf } from "../target.ts";
@@ -9,13 +9,17 @@ import { runStep, transact } from "./ask-store.ts";
 import { stepJson } from "./store-json.ts";
 import { deletionStepOf, transactionOf } from "./transaction-schema.ts";
 
-const BOUNDS = ["prefix", "from", "to", "limit"] as const;
+const RANGE_PARAMETERS = ["prefix", "from", "to", "limit"] as const;
 
 /** `GET /kv` reads one page of a range, and `DELETE /kv` deletes a range. */
 export async function rangeRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   const { method } = request;
-  if (method !== "GET" && method !== "HEAD" && method !== "DELETE") throw notAllowed("GET, HEAD, DELETE");
-  const query = queryOf(request, method === "DELETE" ? BOUNDS : [...BOUNDS, "after", "reverse", "keysOnly"]);
+  if (method !== "GET" && method !== "HEAD" && method !== "DELETE")
+    throw methodNotAllowedError("GET, HEAD, DELETE");
+  const query = queryOf(
+    request,
+    method === "DELETE" ? RANGE_PARAMETERS : [...RANGE_PARAMETERS, "after", "reverse", "keysOnly"],
+  );
   const range = {
     ...query,
     limit: wholeNumberOf("limit", query.limit),
@@ -30,7 +34,7 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
 
 /** `POST /txn`: compares, and executes one of two lists of steps. */
 export async function transactionRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
-  if (request.method !== "POST") throw notAllowed("POST");
+  if (request.method !== "POST") throw methodNotAllowedError("POST");
   const transaction = transactionOf(await readJsonBody(request));
   const { result, headers } = await transact(transaction, context);
   const { succeeded, revision } = result;

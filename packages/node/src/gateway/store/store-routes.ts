@@ -9,9 +9,9 @@ import { lockRoute } from "./lock-route.ts";
 import { rangeRoute, transactionRoute } from "./range-routes.ts";
 import { watchRoute } from "./watch-route.ts";
 
-const KEYS = "/kv/";
-const LEASES = "/leases/";
-const LOCKS = "/locks/";
+const KEY_PREFIX = "/kv/";
+const LEASE_PREFIX = "/leases/";
+const LOCK_PREFIX = "/locks/";
 
 /** Whether the path is one of the key-value store. */
 export function isStorePath(path: string): boolean {
@@ -20,7 +20,7 @@ export function isStorePath(path: string): boolean {
 
 /** Whether the request's route obeys `If-Match` and `If-None-Match`. */
 export function takesEntityTags({ url = "" }: IncomingMessage, context: RouteContext): boolean {
-  return url.startsWith(KEYS) && !url.includes("?revisions") && hasEntityTags(context);
+  return url.startsWith(KEY_PREFIX) && !url.includes("?revisions") && hasEntityTags(context);
 }
 
 /** Answers a request for which {@link isStorePath} holds. */
@@ -32,9 +32,9 @@ export function storeRoute(request: IncomingMessage, path: string, context: Rout
     const message = `This cluster runs the service ${name}, not the key-value store. Use POST /call/NAME: GET / lists the names.`;
     throw new HttpError(400, "bad-operation", message);
   }
-  if (path.startsWith(KEYS)) return keyRoute(request, keyOf(path, KEYS), context);
-  if (path.startsWith(LEASES)) return leaseRoute(request, path.slice(LEASES.length), context);
-  if (path.startsWith(LOCKS)) return lockRoute(request, keyOf(path, LOCKS), context);
+  if (path.startsWith(KEY_PREFIX)) return keyRoute(request, keyOf(path, KEY_PREFIX), context);
+  if (path.startsWith(LEASE_PREFIX)) return leaseRoute(request, path.slice(LEASE_PREFIX.length), context);
+  if (path.startsWith(LOCK_PREFIX)) return lockRoute(request, keyOf(path, LOCK_PREFIX), context);
   if (path === "/kv") return rangeRoute(request, context);
   if (path === "/leases") return grantRoute(request, context);
   if (path === "/watch") return watchRoute(request, context);

@@ -11,7 +11,7 @@ import { isWellFormed } from "@destiny/core/wire/utf8";
 import { z } from "zod";
 import { HttpError } from "../http-error.ts";
 
-const TARGETS = [
+const COMPARISON_TARGETS = [
   "value",
   "valueBase64",
   "digest",
@@ -22,41 +22,49 @@ const TARGETS = [
   "lease",
 ] as const;
 
-const text = z.string().refine(isWellFormed, "Half of a surrogate pair is no text");
-const count = z.int().min(0);
-const condition = <T extends z.ZodType>(operand: T) =>
+const textShape = z.string().refine(isWellFormed, "Half of a surrogate pair is no text");
+const countShape = z.int().min(0);
+const conditionShape = <T extends z.ZodType>(operand: T) =>
   z.union([operand, z.partialRecord(z.enum(OPERATORS), operand)]).optional();
 
-const COMPARISON = z.strictObject({
-  key: text,
-  value: condition(text),
-  valueBase64: condition(z.base64()),
-  digest: condition(z.string().regex(/^[0-9a-fA-F]{64}$/)),
+const comparisonShape = z.strictObject({
+  key: textShape,
+  value: conditionShape(textShape),
+  valueBase64: conditionShape(z.base64()),
+  digest: conditionShape(z.string().regex(/^[0-9a-fA-F]{64}$/)),
   exists: z.boolean().optional(),
-  version: condition(count),
-  createRevision: condition(count),
-  modRevision: condition(count),
-  lease: condition(count),
+  version: conditionShape(countShape),
+  createRevision: conditionShape(countShape),
+  modRevision: conditionShape(countShape),
+  lease: conditionShape(countShape),
 });
-const DELETION = z.strictObject({ prefix: text, from: text, to: text, limit: z.int().min(1) }).partial();
-const RANGE = DELETION.extend({ after: text, reverse: z.boolean(), keysOnly: z.boolean() }).partial();
-const STEP = z
+const deletionShape = z
+  .strictObject({ prefix: textShape, from: textShape, to: textShape, limit: z.int().min(1) })
+  .partial();
+const rangeShape = deletionShape
+  .extend({ after: textShape, reverse: z.boolean(), keysOnly: z.boolean() })
+  .partial();
+const stepShape = z
   .strictObject({
-    ...{ get: text, range: RANGE, delete: text, deleteRange: DELETION },
-    ...{ put: text, value: text, valueBase64: z.base64(), lease: count },
+    ...{ get: textShape, range: rangeShape, delete: textShape, deleteRange: deletionShape },
+    ...{ put: textShape, value: textShape, valueBase64: z.base64(), lease: countShape },
   })
   .partial()
   .describe(
     "One of get, range, put, delete and deleteRange. A put has value or valueBase64, and may have a lease.",
   );
-const STEPS = z.array(STEP).max(STORE_LIMITS.stepsMax);
-const TRANSACTION = z
-  .strictObject({ compare: z.array(COMPARISON).max(STORE_LIMITS.stepsMax), success: STEPS, failure: STEPS })
+const stepsShape = z.array(stepShape).max(STORE_LIMITS.stepsMax);
+const transactionShape = z
+  .strictObject({
+    compare: z.array(comparisonShape).max(STORE_LIMITS.stepsMax),
+    success: stepsShape,
+    failure: stepsShape,
+  })
   .partial();
 
 /** The JSON Schema of the body of `POST /txn`. */
 export function transactionJsonSchema(): object {
-  const { $schema: _, ...schema } = z.toJSONSchema(TRANSACTION);
+  const { $schema: _, ...schema } = z.toJSONSchema(transactionShape);
   return schema;
 }
 
@@ -65,10 +73,12 @@ export function transactionJsonSchema(): object {
  * {@link HttpError}.
  */
 export function transactionOf(body: unknown): Pick<TransactionRequest, "compare" | "success" | "failure"> {
-  const { data, error } = TRANSACTION.safeParse(body);
+  const { data, error } = transactionShape.safeParse(body);
   if (data === undefined) {
     const [issue] = error.issues;
-    throw invalid(`${issue?.path.join(".") || "The transaction"}: ${issue?.message.slice(0, 256)}.`);
+    throw invalidTransactionError(
+      `${issue?.path.join(".") || "The transaction"}: ${issue?.message.slice(0, 256)}.`,
+    );
   }
   const { compare = [], success = [], failure = [] } = data;
   return {
@@ -82,20 +92,23 @@ export function transactionOf(body: unknown): Pick<TransactionRequest, "compare"
 export function deletionStepOf(range: GivenRange): DeleteRangeStep {
   const step = deleteRangeStepOf(range);
   if (step === null) {
-    throw invalid("Deleting a range needs prefix, from or to. To delete all keys, give an empty prefix.");
+    throw invalidTransactionError(
+      "Deleting a range needs prefix, from or to. To delete all keys, give an empty prefix.",
+    );
   }
-  if (range.limit === 0) throw invalid("The limit is at least 1.");
+  if (range.limit === 0) throw invalidTransactionError("The limit is at least 1.");
   return step;
 }
 
-function comparisonsOf(given: z.infer<typeof COMPARISON>): Comparison[] {
-  const targets = TARGETS.filter((target) => given[target] !== undefined);
-  if (targets.length === 0) throw invalid(`A comparison needs one of ${TARGETS.join(", ")}.`);
+function comparisonsOf(given: z.infer<typeof comparisonShape>): Comparison[] {
+  const targets = COMPARISON_TARGETS.filter((target) => given[target] !== undefined);
+  if (targets.length === 0)
+    throw invalidTransactionError(`A comparison needs one of ${COMPARISON_TARGETS.join(", ")}.`);
   return targets.flatMap((target) => {
     const each = given[target];
     const operands = typeof each === "object" ? Object.entries(each) : [["=", each] as const];
     if (operands.length === 0)
-      throw invalid(`The condition on ${target} needs one of ${OPERATORS.join(" ")}.`);
+      throw invalidTransactionError(`The condition on ${target} needs one of ${OPERATORS.join(" ")}.`);
     return operands.map(
       ([operator, operand]) => ({ key: given.key, operator, ...operandOf(target, operand) }) as Comparison,
     );
@@ -103,7 +116,7 @@ function comparisonsOf(given: z.infer<typeof COMPARISON>): Comparison[] {
 }
 
 function operandOf(
-  target: (typeof TARGETS)[number],
+  target: (typeof COMPARISON_TARGETS)[number],
   operand: unknown,
 ): Pick<Comparison, "target" | "operand"> {
   if (typeof operand !== "string")
@@ -112,26 +125,26 @@ function operandOf(
   return { target: "value", operand: Buffer.from(operand, target === "value" ? "utf8" : "base64") };
 }
 
-function stepOf(step: z.infer<typeof STEP>): Step {
-  if (step.put !== undefined) return putOf(step.put, step);
-  if (Object.keys(step).length !== 1) throw invalidStep();
+function stepOf(step: z.infer<typeof stepShape>): Step {
+  if (step.put !== undefined) return putStepOf(step.put, step);
+  if (Object.keys(step).length !== 1) throw invalidStepError();
   if (step.get !== undefined) return { type: "get", key: step.get };
   if (step.delete !== undefined) return { type: "delete", key: step.delete };
   if (step.range !== undefined) return rangeStepOf(step.range);
   if (step.deleteRange !== undefined) return deletionStepOf(step.deleteRange);
-  throw invalidStep();
+  throw invalidStepError();
 }
 
-function putOf(key: string, { put: _, lease = 0, ...rest }: z.infer<typeof STEP>): Step {
+function putStepOf(key: string, { put: _, lease = 0, ...rest }: z.infer<typeof stepShape>): Step {
   const given = rest.value ?? rest.valueBase64;
-  if (given === undefined || Object.keys(rest).length !== 1) throw invalidStep();
+  if (given === undefined || Object.keys(rest).length !== 1) throw invalidStepError();
   return { type: "put", key, value: Buffer.from(given, rest.value === undefined ? "base64" : "utf8"), lease };
 }
 
-function invalidStep(): HttpError {
-  return invalid(`A step is invalid. ${STEP.description}`);
+function invalidStepError(): HttpError {
+  return invalidTransactionError(`A step is invalid. ${stepShape.description}`);
 }
 
-function invalid(message: string): HttpError {
+function invalidTransactionError(message: string): HttpError {
   return new HttpError(400, "bad-argument", message);
 }

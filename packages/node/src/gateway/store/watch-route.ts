@@ -3,7 +3,7 @@ import type { NumberedEvent } from "@destiny/core/replica/events/event-questions
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, notAllowed } from "../answer.ts";
+import { type Answer, methodNotAllowedError } from "../answer.ts";
 import type { RouteContext } from "../backend.ts";
 import { lastEventIdOf, type StreamedEvent } from "../event-streams.ts";
 import { HttpError } from "../http-error.ts";
@@ -13,7 +13,7 @@ import { entryJson } from "./store-json.ts";
 
 /** `GET /watch`: the changes of a key, or of the keys with a prefix, as server-sent events. */
 export async function watchRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
-  if (request.method !== "GET") throw notAllowed("GET");
+  if (request.method !== "GET") throw methodNotAllowedError("GET");
   const { key, prefix, after: given } = queryOf(request, ["key", "prefix", "after"]);
   if (key !== undefined && prefix !== undefined) throw badQuery("Give either key or prefix.");
   const filter = { key: encodeKey(key ?? prefix ?? ""), isPrefix: key === undefined };

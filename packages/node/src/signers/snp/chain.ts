@@ -21,7 +21,7 @@ export function verifyChain(
   { roots }: Policy,
   now: Date,
 ): Chain {
-  const vcek = signerOf(report, certificates);
+  const vcek = findSigningCertificate(report, certificates);
   const ask = certificates.find((one) => hasIssued(one, vcek));
   if (ask === undefined)
     throw new EvidenceRefused(`the certificate that signed the VCEK (the ASK) is missing: ${REMEDY}`);
@@ -29,7 +29,8 @@ export function verifyChain(
   for (const ark of arks) {
     const root = roots.find(({ sha256 }) => sha256 === digestOf(ark));
     if (root === undefined) continue;
-    for (const [name, one] of Object.entries({ ARK: ark, ASK: ask, VCEK: vcek })) checkTime(name, one, now);
+    for (const [name, one] of Object.entries({ ARK: ark, ASK: ask, VCEK: vcek }))
+      checkValidityPeriod(name, one, now);
     return { vcek, root };
   }
   if (arks[0] === undefined)
@@ -37,7 +38,7 @@ export function verifyChain(
   throw new EvidenceRefused(`the root certificate ${digestOf(arks[0])} is not among the policy's "roots"`);
 }
 
-function signerOf(report: Report, certificates: readonly X509Certificate[]): X509Certificate {
+function findSigningCertificate(report: Report, certificates: readonly X509Certificate[]): X509Certificate {
   const leaves = certificates.filter((one) => !one.ca);
   if (leaves.length === 0)
     throw new EvidenceRefused(`the chip's certificate (the VCEK) is missing: ${REMEDY}`);
@@ -56,7 +57,7 @@ function digestOf(certificate: X509Certificate): string {
   return hash("sha256", certificate.raw, "hex");
 }
 
-function checkTime(name: string, { validFrom, validTo }: X509Certificate, now: Date): void {
+function checkValidityPeriod(name: string, { validFrom, validTo }: X509Certificate, now: Date): void {
   if (new Date(validFrom) <= now && now <= new Date(validTo)) return;
   throw new EvidenceRefused(
     `the ${name} is valid from ${validFrom} to ${validTo}, and the time is ${now.toUTCString()}: check the clock, or give a newer certificate with --certificates`,

@@ -7,21 +7,21 @@ import { EvidenceRefused, isZero, type Report } from "./report.ts";
 // The extensions are those of AMD's "Versioned Chip Endorsement Key (VCEK) Certificate and KDS Interface
 // Specification" (document 57230).
 
-const AMD = "1.3.6.1.4.1.3704.1";
-const LAYOUT_EXTENSION = `${AMD}.1`;
-const CHIP_EXTENSION = `${AMD}.4`;
-const PART_EXTENSIONS: Readonly<Record<Part, string>> = {
-  bootloader: `${AMD}.3.1`,
-  tee: `${AMD}.3.2`,
-  snp: `${AMD}.3.3`,
-  microcode: `${AMD}.3.8`,
-  fmc: `${AMD}.3.9`,
+const AMD_OID = "1.3.6.1.4.1.3704.1";
+const LAYOUT_EXTENSION = `${AMD_OID}.1`;
+const CHIP_EXTENSION = `${AMD_OID}.4`;
+const PART_EXTENSIONS: Readonly<Record<FirmwarePart, string>> = {
+  bootloader: `${AMD_OID}.3.1`,
+  tee: `${AMD_OID}.3.2`,
+  snp: `${AMD_OID}.3.3`,
+  microcode: `${AMD_OID}.3.8`,
+  fmc: `${AMD_OID}.3.9`,
 };
 const DER_INTEGER = 0x02;
 
-type Part = keyof Firmware;
+type FirmwarePart = keyof Firmware;
 
-interface Layout {
+interface FirmwareLayout {
   readonly chipIdBytes: number;
   /** Where each part's security version is, among the eight bytes of a firmware version. */
   readonly offsets: Firmware;
@@ -31,7 +31,7 @@ interface Layout {
  * The layouts by the layout number in the VCEK (the chip's certificate): 0 for Milan and Genoa processors, 1
  * for Turin.
  */
-const LAYOUTS: readonly Layout[] = [
+const LAYOUTS: readonly FirmwareLayout[] = [
   { chipIdBytes: 64, offsets: { bootloader: 0, tee: 1, snp: 6, microcode: 7 } },
   { chipIdBytes: 8, offsets: { fmc: 0, bootloader: 1, tee: 2, snp: 3, microcode: 7 } },
 ];
@@ -46,7 +46,7 @@ export function verifyFirmware(report: Report, vcek: X509Certificate, minimum: F
   if (layout === undefined)
     throw new EvidenceRefused("the VCEK is not that of a Milan, Genoa or Turin processor, the known kinds");
   checkChip(report.chipId, extensions.get(CHIP_EXTENSION), layout);
-  const reported = firmwareOf(report.firmware.reported, layout);
+  const reported = decodeFirmware(report.firmware.reported, layout);
   for (const [part, version] of partsOf(reported)) {
     // A key that leaked from old firmware could otherwise sign a report that claims new firmware.
     if (integerOf(extensions.get(PART_EXTENSIONS[part])) !== version)
@@ -55,11 +55,11 @@ export function verifyFirmware(report: Report, vcek: X509Certificate, minimum: F
   if ((reported.fmc === undefined) !== (minimum.fmc === undefined))
     throw new EvidenceRefused(`the policy's "minimumFirmware" must have "fmc" for Turin, and only for Turin`);
   for (const [name, bytes] of Object.entries(report.firmware))
-    checkMinimum(name, firmwareOf(bytes, layout), minimum);
+    checkMinimum(name, decodeFirmware(bytes, layout), minimum);
   return reported;
 }
 
-function checkChip(chipId: Buffer, certified: Buffer | undefined, { chipIdBytes }: Layout): void {
+function checkChip(chipId: Buffer, certified: Buffer | undefined, { chipIdBytes }: FirmwareLayout): void {
   if (isZero(chipId))
     throw new EvidenceRefused("the report names no chip: ask the machine's owner not to mask the chip's id");
   // AMD writes the chip's id as raw bytes. The specification also allows an OCTET STRING, which has two more
@@ -78,11 +78,11 @@ function checkMinimum(name: string, firmware: Firmware, minimum: Firmware): void
   }
 }
 
-function partsOf(firmware: Firmware): [Part, number][] {
-  return Object.entries(firmware) as [Part, number][];
+function partsOf(firmware: Firmware): [FirmwarePart, number][] {
+  return Object.entries(firmware) as [FirmwarePart, number][];
 }
 
-function firmwareOf(bytes: Buffer, { offsets }: Layout): Firmware {
+function decodeFirmware(bytes: Buffer, { offsets }: FirmwareLayout): Firmware {
   const firmware = { ...offsets };
   for (const [part, offset] of partsOf(offsets)) firmware[part] = bytes.readUInt8(offset);
   return firmware;

@@ -37,7 +37,7 @@ export interface Policy {
  * The shape of a digest in hex. Accepts upper and lower case, and colons between the bytes as OpenSSL prints
  * fingerprints.
  */
-function digest(bytes: number, what: string): z.ZodType<string> {
+function digestShape(bytes: number, what: string): z.ZodType<string> {
   const says = `must be ${what}, as ${2 * bytes} hex digits`;
   return z
     .string(says)
@@ -45,18 +45,24 @@ function digest(bytes: number, what: string): z.ZodType<string> {
     .regex(new RegExp(`^[0-9a-f]{${2 * bytes}}$`), says);
 }
 
-function someOf<T>(item: z.ZodType<T>, what: string): z.ZodArray<z.ZodType<T>> {
+function nonEmptyList<T>(item: z.ZodType<T>, what: string): z.ZodArray<z.ZodType<T>> {
   const says = `must be a list of at least one ${what}`;
   return z.array(item, says).min(1, says);
 }
 
-const version = whole(0, 255);
+const versionShape = whole(0, 255);
 
-const root = z.strictObject(
+const rootShape = z.strictObject(
   {
-    sha256: digest(32, "the SHA-256 of AMD's root certificate"),
+    sha256: digestShape(32, "the SHA-256 of AMD's root certificate"),
     minimumFirmware: z.strictObject(
-      { bootloader: version, tee: version, snp: version, microcode: version, fmc: version.optional() },
+      {
+        bootloader: versionShape,
+        tee: versionShape,
+        snp: versionShape,
+        microcode: versionShape,
+        fmc: versionShape.optional(),
+      },
       'must be an object with "bootloader", "tee", "snp" and "microcode"',
     ),
   },
@@ -64,8 +70,8 @@ const root = z.strictObject(
 );
 
 const shape: z.ZodType<Policy> = z.strictObject({
-  measurements: someOf(digest(48, "a launch measurement"), "launch measurement"),
-  roots: someOf(root, "root").refine(
+  measurements: nonEmptyList(digestShape(48, "a launch measurement"), "launch measurement"),
+  roots: nonEmptyList(rootShape, "root").refine(
     (roots) => new Set(roots.map(({ sha256 }) => sha256)).size === roots.length,
     "must name each root once",
   ),

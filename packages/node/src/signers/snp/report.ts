@@ -6,9 +6,10 @@ import { type KeyObject, verify } from "node:crypto";
 const REPORT_BYTES = 0x4a0;
 const VERSION_MIN = 2;
 /** The signature covers all bytes before this offset. */
-const SIGNATURE_AT = 0x2a0;
-/** The signature's R and S each have a field of 72 bytes, of which P-384 uses 48. */
-const FIELD_BYTES = 72;
+const SIGNATURE_OFFSET = 0x2a0;
+/** A report reserves 72 bytes for each of the two numbers (R and S) of its ECDSA signature. */
+const PADDED_SCALAR_BYTES = 72;
+/** The bytes of R or S that a P-384 signature uses. The remaining bytes are padding. */
 const SCALAR_BYTES = 48;
 const ECDSA_P384_SHA384 = 1;
 const SIGNED_BY_VCEK = 0;
@@ -82,11 +83,11 @@ function checkFormat(bytes: Buffer): void {
 /** Whether this key signed the report, and all unused bytes of the signature are zero. */
 export function isSignedBy({ bytes }: Report, key: KeyObject): boolean {
   if (key.asymmetricKeyDetails?.namedCurve !== "secp384r1") return false;
-  const [r, s] = [SIGNATURE_AT, SIGNATURE_AT + FIELD_BYTES];
+  const [r, s] = [SIGNATURE_OFFSET, SIGNATURE_OFFSET + PADDED_SCALAR_BYTES];
   if (!isZero(bytes.subarray(r + SCALAR_BYTES, s)) || !isZero(bytes.subarray(s + SCALAR_BYTES))) return false;
   const bigEndian = (at: number): Buffer => Buffer.from(bytes.subarray(at, at + SCALAR_BYTES)).reverse();
   const signature = Buffer.concat([bigEndian(r), bigEndian(s)]);
-  return verify("sha384", bytes.subarray(0, SIGNATURE_AT), { key, dsaEncoding: "ieee-p1363" }, signature);
+  return verify("sha384", bytes.subarray(0, SIGNATURE_OFFSET), { key, dsaEncoding: "ieee-p1363" }, signature);
 }
 
 /** Whether all bytes are zero. */

@@ -13,15 +13,15 @@ import { type VerifiedReport, verifyReport } from "./verify-report.ts";
 const REMEDY = `copy the ${EVIDENCE_FILE} from the signer's folder, unchanged`;
 const MEBIBYTES_MAX = 1;
 
-const hex = z
+const hexShape = z
   .string("must be bytes in hex")
   .refine((text) => text.length % 2 === 0 && !/[^0-9a-f]/i.test(text), "must be bytes in hex");
 
 const shape: z.ZodType<Evidence> = z.strictObject({
   format: z.literal(1, "must be 1: this is no signer's evidence, or a later program made it"),
   provider: z.literal(SNP_PROVIDER, `must be ${SNP_PROVIDER}: only AMD SEV-SNP is supported`),
-  report: hex,
-  certificates: hex,
+  report: hexShape,
+  certificates: hexShape,
 });
 
 /** A signer's card, and the files with which an administrator checks the card. */

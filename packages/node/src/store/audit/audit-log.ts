@@ -87,7 +87,7 @@ export class AuditLog {
    */
   append(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
     if (slot < this.#end) return;
-    if (this.#options.bytesMax > 0) this.#guard(() => this.#add(slot, parts));
+    if (this.#options.bytesMax > 0) this.#failOnError(() => this.#addSlot(slot, parts));
     this.#end = slot + 1;
   }
 
@@ -101,7 +101,7 @@ export class AuditLog {
   /** Begins to make all appended slots durable, and returns the last of them. */
   sync(): SequenceNumber {
     this.#syncUpToSlot = this.#end - 1;
-    this.#start();
+    this.#startBackgroundWrite();
     return this.#syncUpToSlot;
   }
 
@@ -111,7 +111,7 @@ export class AuditLog {
    */
   isDurable(slot: SequenceNumber, isUrgent: boolean): boolean {
     if (this.#durableSlot < slot && isUrgent) {
-      this.#guard(() => {
+      this.#failOnError(() => {
         for (const writer of this.#writers) writer.syncNow();
         syncDirectory(this.#options.dir);
         this.#durableSlot = Math.max(slot, this.#end - 1);
@@ -142,7 +142,7 @@ export class AuditLog {
    * them.
    */
   read(path: string, start: number, target: Uint8Array): boolean {
-    this.#guard(() => this.#writers.find(({ segment }) => segment.path === path)?.writeNow());
+    this.#failOnError(() => this.#writers.find(({ segment }) => segment.path === path)?.writeNow());
     let fd: number | undefined;
     try {
       fd = openSync(path, "r");
@@ -159,7 +159,7 @@ export class AuditLog {
     for (const writer of this.#writers.splice(0)) writer.close();
   }
 
-  #add(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
+  #addSlot(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
     const { dir, bytesMax } = this.#options;
     if (this.#currentWriter === null) {
       this.#currentWriter = new SegmentWriter(newSegment(dir, this.#end));
@@ -171,22 +171,23 @@ export class AuditLog {
     writer.add(slot, parts);
     if (writer.segment.bytes >= Math.min(SEGMENT_BYTES_MAX, bytesMax / SEGMENTS_MIN))
       this.#currentWriter = null;
-    if (writer.waitingBytes >= WRITE_BYTES) this.#start();
+    if (writer.waitingBytes >= WRITE_BYTES) this.#startBackgroundWrite();
     if (this.#writers.reduce((sum, each) => sum + each.waitingBytes, 0) > WAITING_BYTES_MAX)
       for (const each of this.#writers) each.writeNow();
   }
 
-  #start(): void {
-    if (!this.#hasFailed) this.#backgroundWrite ??= this.#work().catch((error) => this.#fail(error));
+  #startBackgroundWrite(): void {
+    if (!this.#hasFailed)
+      this.#backgroundWrite ??= this.#writeInBackground().catch((error) => this.#fail(error));
   }
 
-  async #work(): Promise<void> {
+  async #writeInBackground(): Promise<void> {
     do {
       const [wanted, writers, current] = [this.#syncUpToSlot, [...this.#writers], this.#currentWriter];
       await Promise.all(writers.map((writer) => writer.write()));
       if (wanted <= this.#durableSlot) continue;
       await Promise.all([...writers.map((writer) => writer.sync()), this.#syncFolder()]);
-      for (const writer of writers) if (writer !== current) this.#retire(writer);
+      for (const writer of writers) if (writer !== current) this.#closeWriter(writer);
       this.#durableSlot = Math.max(this.#durableSlot, wanted);
       this.#options.stored();
       await this.#deleteExcess();
@@ -201,7 +202,7 @@ export class AuditLog {
     await folder.sync().finally(() => folder.close());
   }
 
-  #retire(writer: SegmentWriter): void {
+  #closeWriter(writer: SegmentWriter): void {
     this.#writers.splice(this.#writers.indexOf(writer), 1);
     this.#indexes.set(writer.segment, writer.index);
     writer.close();
@@ -228,7 +229,7 @@ export class AuditLog {
     }
   }
 
-  #guard(work: () => void): void {
+  #failOnError(work: () => void): void {
     try {
       if (!this.#hasFailed) work();
     } catch (error) {

@@ -14,7 +14,7 @@ export const FRAME_HEAD_BYTES = 12;
 /** Puts fields, which are given in parts, into a frame without a batch. The parts are not copied. */
 export function frameOf(...fields: readonly Uint8Array[]): Uint8Array[] {
   const parts = fields.filter((part) => part.length > 0);
-  return [headOf(parts, 0), ...parts];
+  return [encodeHead(parts, 0), ...parts];
 }
 
 /**
@@ -23,10 +23,10 @@ export function frameOf(...fields: readonly Uint8Array[]): Uint8Array[] {
  */
 export function frameWith(fields: Writer, { bytes, digest }: Value): Uint8Array[] {
   const checked = fields.digest(digest).finish();
-  return [headOf([checked], bytes.length), checked, bytes];
+  return [encodeHead([checked], bytes.length), checked, bytes];
 }
 
-function headOf(fields: readonly Uint8Array[], batchLength: number): Buffer {
+function encodeHead(fields: readonly Uint8Array[], batchLength: number): Buffer {
   const head = Buffer.alloc(FRAME_HEAD_BYTES);
   const checksum = fields.reduce((sum, part) => crc32(part, sum), batchLength);
   head.writeUInt32LE(lengthOf(fields), 0);

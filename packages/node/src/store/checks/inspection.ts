@@ -61,12 +61,12 @@ type SlotsBefore = (epoch: number) => SequenceNumber;
  * @throws ConfigurationError when there is no store, its replica runs, or its file cannot be opened at all
  */
 export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () => 0): Promise<Inspection> {
-  if (!existsSync(dir)) throw noStore(dir);
+  if (!existsSync(dir)) throw noStoreError(dir);
   const lock = DirectoryLock.take(dir);
   let database: SealedDatabase | null = null;
   try {
     finishCompaction(dir);
-    if (!opening.checkDataFile(dir)) throw noStore(dir);
+    if (!opening.checkDataFile(dir)) throw noStoreError(dir);
     const opened = opening.openDatabase(dir, true);
     database = opened;
     return opening.withReadAdvice(dir, () => inspect(opened, dir, slotsBefore));
@@ -79,12 +79,12 @@ export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () =>
 function inspect(database: SealedDatabase, dir: string, slotsBefore: SlotsBefore): Inspection {
   const { cluster, replica, epoch = 0 } = opening.identityIn(database, dir);
   const damage: string[] = [];
-  attempt(damage, () => opening.restore(database, dir, new Retention(0, [])));
+  readOrNoteDamage(damage, () => opening.restore(database, dir, new Retention(0, [])));
   const records = inspectRecords(database, epoch, damage);
   const file = opening.openNodes(dir, true);
   try {
     const checkpoint = inspectCheckpoint(database, file, damage);
-    attempt(damage, () => opening.checkNodes(dir, file));
+    readOrNoteDamage(damage, () => opening.checkNodes(dir, file));
     const auditLog = inspectAuditLog(dir, slotsBefore(epoch) + (checkpoint?.seq ?? 0));
     return { cluster, replica, epoch, records, checkpoint, auditLog, damage };
   } finally {
@@ -98,7 +98,7 @@ function inspectRecords(database: SealedDatabase, epoch: number, damage: string[
   for (const bytes of database.keys(start, end)) {
     const key = parseLogKey(bytes);
     if (key === null) continue;
-    const valueBytes = attempt(damage, () => database.read(bytes)?.byteLength) ?? 0;
+    const valueBytes = readOrNoteDamage(damage, () => database.read(bytes)?.byteLength) ?? 0;
     const lane = lanes.at(-1);
     if (lane?.instance === key.instance && lane.kind === key.kind) {
       const { records, bytes: total } = lane;
@@ -123,17 +123,17 @@ function inspectCheckpoint(
 ): Inspection["checkpoint"] {
   let pages = 0;
   for (const key of database.keys(RANGES.pages.start, RANGES.pages.end)) {
-    attempt(damage, () => database.read(key));
+    readOrNoteDamage(damage, () => database.read(key));
     pages += 1;
   }
-  const table = attempt(damage, () => readOnlyNodes(database, file));
+  const table = readOrNoteDamage(damage, () => readOnlyNodes(database, file));
   if (table === undefined) return null;
-  const checkpoint = attempt(damage, () => new Checkpoints(database, table).newest());
+  const checkpoint = readOrNoteDamage(damage, () => new Checkpoints(database, table).newest());
   if (checkpoint === undefined) return null;
   const { seq, cut, pageCount, meta } = checkpoint;
   const seen = new Set<number>();
   for (const each of [checkpoint, ...checkpoint.older]) {
-    const record = attempt(damage, () => each.page(1));
+    const record = readOrNoteDamage(damage, () => each.page(1));
     if (record === undefined || !isTreeOnDisk([record, record])) continue;
     for (const id of findDamage(table, rootIn(record), { hash: digestOf, seen }))
       damage.push(`Node ${id} of the state's tree after slot ${each.seq} is damaged or missing.`);
@@ -142,7 +142,7 @@ function inspectCheckpoint(
 }
 
 /** Runs `read`. If it throws because of damage, adds the message to `damage` and returns undefined. */
-function attempt<T>(damage: string[], read: () => T): T | undefined {
+function readOrNoteDamage<T>(damage: string[], read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -152,7 +152,7 @@ function attempt<T>(damage: string[], read: () => T): T | undefined {
   }
 }
 
-function noStore(dir: string): ConfigurationError {
+function noStoreError(dir: string): ConfigurationError {
   return new ConfigurationError(
     `There is no store in ${dir}. Name the data directory of a replica that has run.`,
   );

@@ -7,11 +7,11 @@ const HEADER_PAGES = 2;
  */
 export class PageUsage {
   readonly #lastPage: number;
-  readonly #used: Uint8Array;
+  readonly #usedPages: Uint8Array;
 
   constructor(lastPage: number) {
     this.#lastPage = lastPage;
-    this.#used = new Uint8Array(Math.floor(lastPage / 8) + 1);
+    this.#usedPages = new Uint8Array(Math.floor(lastPage / 8) + 1);
   }
 
   /** Marks `count` pages from `first` on as used; false if any is outside the file or was used before. */
@@ -21,9 +21,9 @@ export class PageUsage {
     for (let page = first; page <= last; page += 1) {
       const bit = 1 << (page & 7);
       const at = page >>> 3;
-      const used = this.#used[at] ?? 0;
+      const used = this.#usedPages[at] ?? 0;
       if ((used & bit) !== 0) return false;
-      this.#used[at] = used | bit;
+      this.#usedPages[at] = used | bit;
     }
     return true;
   }

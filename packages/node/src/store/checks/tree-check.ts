@@ -73,10 +73,10 @@ export class TreeCheck {
     const check = new TreeCheck(file, header);
     const bounds = { from: null, to: null, transaction: file.transaction };
     if (header.rootPage !== null) check.#walk(header.rootPage, 1, bounds);
-    check.#compare();
+    check.#compareCountsWithHeader();
   }
 
-  #compare(): void {
+  #compareCountsWithHeader(): void {
     const { branchPages, leafPages, overflowPages, entries } = this.#header;
     const found = [this.#branchPages, this.#leafPages, this.#overflowPages, this.#entries];
     const said = [branchPages, leafPages, overflowPages, entries];
@@ -87,16 +87,16 @@ export class TreeCheck {
   }
 
   #walk(number: number, depth: number, bounds: Bounds): void {
-    if (depth > DEPTH_MAX) this.#damaged(number);
+    if (depth > DEPTH_MAX) this.#refusePage(number);
     this.#markUsed(number, 1);
     const page = this.#read(number, this.#file.pageBytes);
     const isLeaf = depth === this.#header.depth;
-    const { transaction } = this.#head(page, number, {
+    const { transaction } = this.#checkPageHead(page, number, {
       kind: isLeaf ? PageKind.Leaf : PageKind.Branch,
       youngest: bounds.transaction,
     });
     const nodes = nodesOf(page, isLeaf);
-    if (nodes === null || !checkNodes(page, nodes)) return this.#damaged(number);
+    if (nodes === null || !checkNodes(page, nodes)) return this.#refusePage(number);
     // The first key of a branch page is skipped, as LMDB ignores it too.
     this.#checkOrder(number, isLeaf ? nodes : nodes.slice(1), bounds);
     if (isLeaf) this.#readLeaf(number, nodes, transaction);
@@ -126,12 +126,12 @@ export class TreeCheck {
   /** Checks that the key of a free-list record is the number of a transaction that has already committed. */
   #checkFreed(number: number, { key }: Node): void {
     const isNumber = key.length === 8;
-    if (!isNumber || key.readBigUInt64LE(0) > this.#file.transaction) this.#damaged(number);
+    if (!isNumber || key.readBigUInt64LE(0) > this.#file.transaction) this.#refusePage(number);
   }
 
   #markFree(number: number, record: Buffer): void {
     for (const span of freeSpans(record)) {
-      if (span === null) return this.#damaged(number);
+      if (span === null) return this.#refusePage(number);
       this.#markUsed(span.first, span.count);
     }
   }
@@ -145,10 +145,10 @@ export class TreeCheck {
     for (const [at, node] of nodes.entries()) {
       const key = inSortingOrder(node.key, isFreeList);
       const order = last === null ? -1 : Buffer.compare(last, key);
-      if (order > 0 || (order === 0 && at > 0)) this.#damaged(number);
+      if (order > 0 || (order === 0 && at > 0)) this.#refusePage(number);
       last = key;
     }
-    if (last !== null && to !== null && Buffer.compare(last, to) >= 0) this.#damaged(number);
+    if (last !== null && to !== null && Buffer.compare(last, to) >= 0) this.#refusePage(number);
   }
 
   /**
@@ -161,21 +161,24 @@ export class TreeCheck {
     const written = value.readBigUInt64LE(8);
     const pages = Number(value.readBigUInt64LE(16));
     const needed = Math.floor((HEADER_BYTES - 1 + target) / this.#file.pageBytes) + 1;
-    if (pages < needed || written > youngest) this.#damaged(number);
+    if (pages < needed || written > youngest) this.#refusePage(number);
     this.#markUsed(first, pages);
-    const head = this.#head(this.#read(first, HEADER_BYTES), first, { kind: PageKind.Overflow, youngest });
-    if (head.overflowPages !== pages || head.transaction !== written) this.#damaged(first);
+    const head = this.#checkPageHead(this.#read(first, HEADER_BYTES), first, {
+      kind: PageKind.Overflow,
+      youngest,
+    });
+    if (head.overflowPages !== pages || head.transaction !== written) this.#refusePage(first);
     this.#overflowPages += pages;
     return first;
   }
 
-  #head(page: Buffer, number: number, expected: { kind: number; youngest: bigint }): PageHead {
+  #checkPageHead(page: Buffer, number: number, expected: { kind: number; youngest: bigint }): PageHead {
     const head = pageHead(page);
     const { kind, youngest } = expected;
     const isSame = head.number === BigInt(number) && head.kind === kind;
     // LMDB would treat a page with a future transaction number as that transaction's own, and modify it in
     // place.
-    if (!isSame || head.transaction > youngest) this.#damaged(number);
+    if (!isSame || head.transaction > youngest) this.#refusePage(number);
     return head;
   }
 
@@ -188,7 +191,7 @@ export class TreeCheck {
   #read(number: number, bytes: number): Buffer {
     const page = Buffer.alloc(bytes);
     const { fd, pageBytes } = this.#file;
-    if (readSync(fd, page, 0, bytes, number * pageBytes) !== bytes) this.#damaged(number);
+    if (readSync(fd, page, 0, bytes, number * pageBytes) !== bytes) this.#refusePage(number);
     return page;
   }
 
@@ -197,7 +200,7 @@ export class TreeCheck {
     return this.#read(first, HEADER_BYTES + bytes).subarray(HEADER_BYTES);
   }
 
-  #damaged(number: number): never {
+  #refusePage(number: number): never {
     return this.#file.refuse(`page ${number} is not what was written`);
   }
 }

@@ -7,10 +7,12 @@ export const BIG_DATA = 1;
 
 const TRANSACTION_OFFSET = 8;
 const FLAGS_OFFSET = 18;
+/** The header field that says where the page's free space begins, after the offsets of the entries. */
 const LOWER_OFFSET = 20;
+/** The header field that says where the page's free space ends and the entries begin. */
 const UPPER_OFFSET = 22;
 const OVERFLOW_PAGES_OFFSET = 20;
-const NODE_BYTES = 8;
+const NODE_HEADER_BYTES = 8;
 /** Size of a reference to an overflow value: first page, transaction and page count. */
 const BIG_DATA_BYTES = 24;
 
@@ -55,7 +57,7 @@ export function nodesOf(page: Buffer, isLeaf: boolean): Node[] | null {
   const nodes: Node[] = [];
   for (let at = 0; at < lower; at += 2) {
     const offset = page.readUInt16LE(HEADER_BYTES + at);
-    if (offset < upper || offset + NODE_BYTES > room) return null;
+    if (offset < upper || offset + NODE_HEADER_BYTES > room) return null;
     const node = nodeAt(page.subarray(HEADER_BYTES + offset), offset, isLeaf);
     if (node === null) return null;
     nodes.push(node);
@@ -81,8 +83,8 @@ export function inSortingOrder(key: Buffer, isNumber: boolean): Buffer {
 function nodeAt(bytes: Buffer, offset: number, isLeaf: boolean): Node | null {
   const low = bytes.readUInt32LE(0);
   const flags = bytes.readUInt16LE(4);
-  const end = NODE_BYTES + bytes.readUInt16LE(6);
-  const key = bytes.subarray(NODE_BYTES, end);
+  const end = NODE_HEADER_BYTES + bytes.readUInt16LE(6);
+  const key = bytes.subarray(NODE_HEADER_BYTES, end);
   if (!isLeaf) {
     if (end > bytes.length) return null;
     return { key, flags, target: low + flags * 2 ** 32, value: Buffer.alloc(0), offset, bytes: end };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { freeAddressSpace, limitIn, mapBytesFor, topIn } from "./address-space.ts";
+import { freeAddressSpace, mapBytesFor, parseAddressLimit, parseStackEnd } from "./address-space.ts";
 
 const GIB = 2 ** 30;
 
@@ -8,11 +8,11 @@ test("a limit and the kernel's width are read as Linux writes them", () => {
     `Limit                     Soft Limit           Hard Limit           Units
 Max processes             96223                96223                processes
 Max address space         ${soft}           unlimited            bytes`;
-  expect(limitIn(limits("2048000000"))).toBe(2_048_000_000);
-  expect(limitIn(limits("unlimited"))).toBe(Number.POSITIVE_INFINITY);
+  expect(parseAddressLimit(limits("2048000000"))).toBe(2_048_000_000);
+  expect(parseAddressLimit(limits("unlimited"))).toBe(Number.POSITIVE_INFINITY);
   const maps = `7fb1e0a000-7fb1e0c000 rw-p 00033000 fe:00 338944    /usr/lib/ld-linux-aarch64.so.1
 7fe5a1b000-7fe5a3c000 rw-p 00000000 00:00 0                          [stack]`;
-  expect(topIn(maps)).toBe(0x7f_e5a3_c000);
+  expect(parseStackEnd(maps)).toBe(0x7f_e5a3_c000);
   expect(freeAddressSpace()).toBeGreaterThan(GIB);
 });
 

@@ -17,12 +17,12 @@ export function mapBytesFor(fileBytes: number, free: number = freeAddressSpace()
   const least = Math.max(MAP_BYTES_MIN, 2 * fileBytes);
   if (bytes >= least) return bytes;
   throw new ConfigurationError(
-    `This process may map ${inGib(free)} more of memory, and a store needs ${inGib(2 * least)}. ` +
+    `This process may map ${formatGib(free)} more of memory, and a store needs ${formatGib(2 * least)}. ` +
       "Raise the limit on its address space (ulimit -v, or LimitAS in a unit of systemd).",
   );
 }
 
-function inGib(bytes: number): string {
+function formatGib(bytes: number): string {
   return `${(bytes / GIB).toFixed(1)} GiB`;
 }
 
@@ -32,24 +32,24 @@ function inGib(bytes: number): string {
  */
 export function freeAddressSpace(): number {
   if (process.platform !== "linux") return Number.POSITIVE_INFINITY;
-  const used = KIB * Number(/^VmSize:\s+(\d+) kB$/m.exec(proc("status"))?.[1] ?? 0);
-  return Math.min(limitIn(proc("limits")), topIn(proc("maps"))) - used;
+  const used = KIB * Number(/^VmSize:\s+(\d+) kB$/m.exec(readProcFile("status"))?.[1] ?? 0);
+  return Math.min(parseAddressLimit(readProcFile("limits")), parseStackEnd(readProcFile("maps"))) - used;
 }
 
 /** Parses the soft limit from `/proc/self/limits`: `Max address space  SOFT  HARD  bytes`. */
-export function limitIn(limits: string): number {
+export function parseAddressLimit(limits: string): number {
   const soft = /^Max address space\s+(\d+)/m.exec(limits)?.[1];
   return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
 }
 
 /** Parses the end of the stack from `/proc/self/maps`, which is the top of the usable address space. */
-export function topIn(maps: string): number {
+export function parseStackEnd(maps: string): number {
   const end = /^[0-9a-f]+-([0-9a-f]+) .*\[stack\]$/m.exec(maps)?.[1];
   return end === undefined ? Number.POSITIVE_INFINITY : Number.parseInt(end, 16);
 }
 
 /** Reads a file in `/proc/self`; returns the empty string if that fails. */
-function proc(name: string): string {
+function readProcFile(name: string): string {
   try {
     return readFileSync(`/proc/self/${name}`, "utf8");
   } catch {

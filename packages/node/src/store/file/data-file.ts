@@ -20,11 +20,11 @@ import { pageHead } from "../checks/tree-page.ts";
  * layout.
  */
 const MAGIC = 0xbeef_c0de;
-const VERSION = 2;
+const LMDB_FORMAT_VERSION = 2;
 const MAGIC_OFFSET = 24;
 const VERSION_OFFSET = 28;
 const ADDRESS_OFFSET = 32;
-const META_PAGE = 8;
+const META_PAGE_KIND = 8;
 const PAGE_BYTES_OFFSET = 48;
 /** Header offsets of the descriptors of LMDB's two trees: the free list and the records. */
 const TREE_OFFSETS = { free: 48, main: 96 } as const;
@@ -85,7 +85,7 @@ export class DataFile {
   #lastPageBound: number;
   /** Pages reserved for commits that have not ended. LMDB's headers do not count them yet. */
   #reservedPages = 0;
-  #growing: Promise<void> | null = null;
+  #pendingGrowth: Promise<void> | null = null;
 
   /** Opens the file of a store that is open. */
   constructor(path: string) {
@@ -167,7 +167,7 @@ export class DataFile {
 
   /** Closes the file after any pending growth has finished writing. */
   async close(): Promise<void> {
-    await this.#growing?.catch(() => undefined);
+    await this.#pendingGrowth?.catch(() => undefined);
     closeSync(this.#fd);
   }
 
@@ -184,10 +184,10 @@ export class DataFile {
    * step is complete, so LMDB never uses pages that are still being zeroed.
    */
   #grow(isSparse: boolean): Promise<void> {
-    this.#growing ??= this.#append(isSparse).finally(() => {
-      this.#growing = null;
+    this.#pendingGrowth ??= this.#append(isSparse).finally(() => {
+      this.#pendingGrowth = null;
     });
-    return this.#growing;
+    return this.#pendingGrowth;
   }
 
   async #append(isSparse: boolean): Promise<void> {
@@ -243,21 +243,24 @@ function readHeader(fd: number, offset: number, path: string): Header {
     flags: Object.values(TREE_OFFSETS)
       .map((at) => bytes.readUInt16LE(at + TREE_FLAGS_OFFSET))
       .join(),
-    trees: [treeIn(bytes, TREE_OFFSETS.free, true), treeIn(bytes, TREE_OFFSETS.main, false)],
+    trees: [
+      parseTreeHeader(bytes, TREE_OFFSETS.free, true),
+      parseTreeHeader(bytes, TREE_OFFSETS.main, false),
+    ],
   };
 }
 
 /** Validates the fixed fields of a header. LMDB's binding crashes on opening if some of them are wrong. */
 function isHeader(bytes: Buffer, offset: number): boolean {
   const { number, kind } = pageHead(bytes);
-  const isMeta = number === (offset === 0 ? 0n : 1n) && kind === META_PAGE;
+  const isMeta = number === (offset === 0 ? 0n : 1n) && kind === META_PAGE_KIND;
   const isKnown =
-    bytes.readUInt32LE(MAGIC_OFFSET) === MAGIC && bytes.readUInt32LE(VERSION_OFFSET) === VERSION;
+    bytes.readUInt32LE(MAGIC_OFFSET) === MAGIC && bytes.readUInt32LE(VERSION_OFFSET) === LMDB_FORMAT_VERSION;
   // The store never maps its file at a fixed address, so that field must be zero.
   return isMeta && isKnown && bytes.readBigUInt64LE(ADDRESS_OFFSET) === 0n;
 }
 
-function treeIn(bytes: Buffer, offset: number, isFreeList: boolean): TreeHeader {
+function parseTreeHeader(bytes: Buffer, offset: number, isFreeList: boolean): TreeHeader {
   const root = bytes.readBigUInt64LE(offset + TREE_ROOT_OFFSET);
   const [branchPages = 0, leafPages = 0, overflowPages = 0, entries = 0] = [0, 8, 16, 24].map((at) =>
     Number(bytes.readBigUInt64LE(offset + TREE_COUNTS_OFFSET + at)),

@@ -56,7 +56,8 @@ function nativeLock(): TryLock | undefined {
   }
 }
 
-const HELD = 1;
+/** The exit code of the `flock` command when another process holds the lock. */
+const FLOCK_EXIT_LOCKED = 1;
 
 /**
  * Locks a file by running the `flock` command. The lock belongs to the open file description, which the child
@@ -67,7 +68,7 @@ export function commandLock(fd: number): boolean {
     stdio: ["ignore", "ignore", "ignore", fd],
   });
   if (status === 0) return true;
-  if (status === HELD) return false;
+  if (status === FLOCK_EXIT_LOCKED) return false;
   throw new ConfigurationError(
     `No lock on the store can be had on ${process.platform} ${process.arch}: fs-native-extensions has no binary for it, and the ` +
       `command flock fails (${error?.message ?? `status ${status}`}). Install util-linux, or use another platform.`,

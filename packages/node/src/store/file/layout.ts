@@ -20,18 +20,19 @@ export const EPOCH_FORMAT = 4;
 export const KIND_MAX = 0xff;
 
 const INSTANCE_MAX = 0xffff;
-const INDEX_MAX = 0xffff_ffff;
+const PAGE_INDEX_MAX = 0xffff_ffff;
 
-const METADATA = 0;
-const LOG = 1;
-const PAGE = 2;
-const NODE = 3;
-const PLACES = 4;
+/** The first byte of a key says to which family of records the key belongs. */
+const METADATA_PREFIX = 0;
+const LOG_PREFIX = 1;
+const PAGE_PREFIX = 2;
+const NODE_PREFIX = 3;
+const PLACES_PREFIX = 4;
 /**
  * The first byte of the keys in the logs of later epochs. Each epoch has its own key range, so that the
  * previous log can be deleted while the next one is written.
  */
-const EPOCH_LOG = 5;
+const EPOCH_LOG_PREFIX = 5;
 /** Bytes of instance, kind and sequence number, with which the key of a log record ends. */
 const LOG_KEY_BYTES = 9;
 
@@ -48,11 +49,11 @@ export const METADATA_KEYS: {
   /** The caller's opaque metadata for the newest checkpoint. */
   readonly checkpointMeta: Buffer;
 } = {
-  identity: Buffer.of(METADATA, 1),
-  account: Buffer.of(METADATA, 2),
-  watermarks: Buffer.of(METADATA, 3),
-  checkpoints: Buffer.of(METADATA, 4),
-  checkpointMeta: Buffer.of(METADATA, 5),
+  identity: Buffer.of(METADATA_PREFIX, 1),
+  account: Buffer.of(METADATA_PREFIX, 2),
+  watermarks: Buffer.of(METADATA_PREFIX, 3),
+  checkpoints: Buffer.of(METADATA_PREFIX, 4),
+  checkpointMeta: Buffer.of(METADATA_PREFIX, 5),
 };
 
 /**
@@ -61,7 +62,7 @@ export const METADATA_KEYS: {
  */
 export function retirementKey(number: number): Buffer {
   const key = Buffer.alloc(8);
-  key.writeUInt8(METADATA, 0);
+  key.writeUInt8(METADATA_PREFIX, 0);
   key.writeUInt8(0x10, 1);
   key.writeUIntBE(number, 2, 6);
   return key;
@@ -73,9 +74,9 @@ export function retirementNumber(key: Uint8Array): number {
 }
 
 export function logKey(key: LogKey, epoch = 0): Buffer {
-  invariant(within(key.instance, INSTANCE_MAX), "an instance id has 16 bits");
-  invariant(within(key.kind, KIND_MAX), "a record's kind has 8 bits");
-  invariant(within(key.seq, COUNTER_MAX), "a sequence number has 48 bits");
+  invariant(isInRange(key.instance, INSTANCE_MAX), "an instance id has 16 bits");
+  invariant(isInRange(key.kind, KIND_MAX), "a record's kind has 8 bits");
+  invariant(isInRange(key.seq, COUNTER_MAX), "a sequence number has 48 bits");
   const bytes = beginLogKey(epoch, LOG_KEY_BYTES);
   const at = bytes.length - LOG_KEY_BYTES;
   bytes.writeUInt16BE(key.instance, at);
@@ -87,25 +88,28 @@ export function logKey(key: LogKey, epoch = 0): Buffer {
 /** The bytes with which all keys of an epoch's log begin, and `room` zeroes. */
 function beginLogKey(epoch: number, room: number): Buffer {
   const bytes = Buffer.alloc((epoch === 0 ? 1 : 7) + room);
-  bytes.writeUInt8(epoch === 0 ? LOG : EPOCH_LOG, 0);
+  bytes.writeUInt8(epoch === 0 ? LOG_PREFIX : EPOCH_LOG_PREFIX, 0);
   if (epoch > 0) bytes.writeUIntBE(epoch, 1, 6);
   return bytes;
 }
 
 /** The keys of an epoch's log. */
 export function logRange(epoch: number): KeyRange {
-  return { start: beginLogKey(epoch, 0), end: epoch === 0 ? Buffer.of(PAGE) : beginLogKey(epoch + 1, 0) };
+  return {
+    start: beginLogKey(epoch, 0),
+    end: epoch === 0 ? Buffer.of(PAGE_PREFIX) : beginLogKey(epoch + 1, 0),
+  };
 }
 
 /** The keys of the logs of all epochs before this one. */
 export function earlierLogs(epoch: number): readonly KeyRange[] {
-  return epoch === 0 ? [] : [logRange(0), { start: Buffer.of(EPOCH_LOG), end: beginLogKey(epoch, 0) }];
+  return epoch === 0 ? [] : [logRange(0), { start: Buffer.of(EPOCH_LOG_PREFIX), end: beginLogKey(epoch, 0) }];
 }
 
 /** The epoch of the log that has this key; null if it is not the key of a log record. */
 export function epochOfLogKey(bytes: Uint8Array): number | null {
-  if (bytes[0] === LOG && bytes.length === 1 + LOG_KEY_BYTES) return 0;
-  return bytes[0] === EPOCH_LOG && bytes.length === 7 + LOG_KEY_BYTES
+  if (bytes[0] === LOG_PREFIX && bytes.length === 1 + LOG_KEY_BYTES) return 0;
+  return bytes[0] === EPOCH_LOG_PREFIX && bytes.length === 7 + LOG_KEY_BYTES
     ? asBuffer(bytes).readUIntBE(1, 6)
     : null;
 }
@@ -119,10 +123,10 @@ export function parseLogKey(bytes: Uint8Array): LogKey | null {
 
 /** Key of the version of a page that the checkpoint at `seq` saved. Versions of one page sort by `seq`. */
 export function pageKey(index: number, seq: SequenceNumber): Buffer {
-  invariant(within(index, INDEX_MAX), "a page index has 32 bits");
-  invariant(within(seq, COUNTER_MAX), "a sequence number has 48 bits");
+  invariant(isInRange(index, PAGE_INDEX_MAX), "a page index has 32 bits");
+  invariant(isInRange(seq, COUNTER_MAX), "a sequence number has 48 bits");
   const bytes = Buffer.alloc(11);
-  bytes.writeUInt8(PAGE, 0);
+  bytes.writeUInt8(PAGE_PREFIX, 0);
   bytes.writeUInt32BE(index, 1);
   bytes.writeUIntBE(seq, 5, 6);
   return bytes;
@@ -132,7 +136,7 @@ export function pageKey(index: number, seq: SequenceNumber): Buffer {
 export function parsePageKey(
   bytes: Uint8Array,
 ): { readonly index: number; readonly seq: SequenceNumber } | null {
-  if (bytes.length !== 11 || bytes[0] !== PAGE) return null;
+  if (bytes.length !== 11 || bytes[0] !== PAGE_PREFIX) return null;
   const key = asBuffer(bytes);
   return { index: key.readUInt32BE(1), seq: key.readUIntBE(5, 6) };
 }
@@ -140,7 +144,7 @@ export function parsePageKey(
 /** Key of a node of the state's tree. */
 export function nodeKey(id: number): Buffer {
   const bytes = Buffer.alloc(7);
-  bytes.writeUInt8(NODE, 0);
+  bytes.writeUInt8(NODE_PREFIX, 0);
   bytes.writeUIntBE(id, 1, 6);
   return bytes;
 }
@@ -153,7 +157,7 @@ export function nodeNumber(key: Uint8Array): number {
 /** Key of a record of node locations: a snapshot of one group of nodes, or a numbered record of changes. */
 export function placesKey(kind: "group" | "change", number: number): Buffer {
   const bytes = Buffer.alloc(8);
-  bytes.writeUInt8(PLACES, 0);
+  bytes.writeUInt8(PLACES_PREFIX, 0);
   bytes.writeUInt8(kind === "group" ? 0 : 1, 1);
   bytes.writeUIntBE(number, 2, 6);
   return bytes;
@@ -182,14 +186,14 @@ export const RANGES: {
   readonly placeChanges: KeyRange;
 } = {
   counted: [
-    { start: Buffer.of(METADATA), end: Buffer.of(NODE) },
-    { start: Buffer.of(EPOCH_LOG), end: Buffer.of(EPOCH_LOG + 1) },
+    { start: Buffer.of(METADATA_PREFIX), end: Buffer.of(NODE_PREFIX) },
+    { start: Buffer.of(EPOCH_LOG_PREFIX), end: Buffer.of(EPOCH_LOG_PREFIX + 1) },
   ],
-  retirements: { start: Buffer.of(METADATA, 0x10), end: Buffer.of(METADATA, 0x11) },
-  pages: { start: Buffer.of(PAGE), end: Buffer.of(PAGE + 1) },
-  nodes: { start: Buffer.of(NODE), end: Buffer.of(NODE + 1) },
-  placeGroups: { start: Buffer.of(PLACES, 0), end: Buffer.of(PLACES, 1) },
-  placeChanges: { start: Buffer.of(PLACES, 1), end: Buffer.of(PLACES, 2) },
+  retirements: { start: Buffer.of(METADATA_PREFIX, 0x10), end: Buffer.of(METADATA_PREFIX, 0x11) },
+  pages: { start: Buffer.of(PAGE_PREFIX), end: Buffer.of(PAGE_PREFIX + 1) },
+  nodes: { start: Buffer.of(NODE_PREFIX), end: Buffer.of(NODE_PREFIX + 1) },
+  placeGroups: { start: Buffer.of(PLACES_PREFIX, 0), end: Buffer.of(PLACES_PREFIX, 1) },
+  placeChanges: { start: Buffer.of(PLACES_PREFIX, 1), end: Buffer.of(PLACES_PREFIX, 2) },
 };
 
 /** Checksum of a key alone. The account sums these checksums to detect missing or extra keys. */
@@ -206,7 +210,7 @@ export function seal(key: Uint8Array, value: Uint8Array): number {
   return value.length === 0 ? start : crc32(value, start);
 }
 
-function within(value: number, max: number): boolean {
+function isInRange(value: number, max: number): boolean {
   return Number.isInteger(value) && value >= 0 && value <= max;
 }
 

@@ -77,7 +77,7 @@ export class SealedDatabase {
   read(key: Buffer): Uint8Array | undefined {
     const entry = this.#database.getEntry(key);
     if (entry === undefined) return undefined;
-    if (entry.version !== seal(key, entry.value)) throw damagedRecord(key);
+    if (entry.version !== seal(key, entry.value)) throw damagedRecordError(key);
     return entry.value;
   }
 
@@ -129,7 +129,7 @@ async function causeOf(error: unknown): Promise<unknown> {
   return Promise.race([settled, new Promise((resolve) => setImmediate(resolve, error))]);
 }
 
-function damagedRecord(bytes: Buffer): DamagedRecordError {
+function damagedRecordError(bytes: Buffer): DamagedRecordError {
   const key: LogKey | null = parseLogKey(bytes);
   const where =
     key === null

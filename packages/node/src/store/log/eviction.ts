@@ -22,7 +22,7 @@ export class Eviction {
     this.#database = database;
     this.#retention = retention;
     this.#epoch = epoch;
-    this.#earlierEpochKeys = this.#earlierKeys();
+    this.#earlierEpochKeys = this.#keysOfEarlierEpochs();
   }
 
   /**
@@ -30,11 +30,11 @@ export class Eviction {
    * retirements have been written to the file.
    */
   next(): Unit | null {
-    const earlier = batchOf(this.#earlierEpochKeys);
+    const earlier = nextDeletions(this.#earlierEpochKeys);
     if (earlier.length > 0) return unitOf(earlier);
     this.#currentPiece ??= this.#nextPiece();
     if (this.#currentPiece === null) return null;
-    const changes = batchOf(this.#currentPiece.keys);
+    const changes = nextDeletions(this.#currentPiece.keys);
     if (changes.length < EVICTION_RECORDS) {
       changes.push({ key: retirementKey(this.#currentPiece.piece.number), value: null });
       this.#currentPiece = null;
@@ -64,12 +64,12 @@ export class Eviction {
     }
   }
 
-  *#earlierKeys(): Generator<Buffer> {
+  *#keysOfEarlierEpochs(): Generator<Buffer> {
     for (const { start, end } of earlierLogs(this.#epoch)) yield* this.#database.keys(start, end);
   }
 }
 
-function batchOf(keys: Iterator<Buffer>): Change[] {
+function nextDeletions(keys: Iterator<Buffer>): Change[] {
   const changes: Change[] = [];
   while (changes.length < EVICTION_RECORDS) {
     const next = keys.next();

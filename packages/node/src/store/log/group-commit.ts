@@ -51,7 +51,7 @@ export interface KeptRun {
 export class GroupCommit {
   readonly #database: SealedDatabase;
   readonly #file: DataFile;
-  readonly #observer: GroupCommitListener;
+  readonly #listener: GroupCommitListener;
   readonly #watchdog: NodeJS.Timeout;
   readonly #writeAhead: WriteAhead | null;
   #durableListeners: ((position: number) => void)[] = [];
@@ -60,7 +60,7 @@ export class GroupCommit {
   #account: Account;
   #position = 0;
   #storedPosition = 0;
-  #groups = 0;
+  #groupCount = 0;
   #pendingBytes = 0;
   /** Units up to this position must be written to the file without delay. */
   #urgentPosition = 0;
@@ -81,9 +81,9 @@ export class GroupCommit {
     this.#database = database;
     this.#file = file;
     this.#account = account;
-    this.#observer = observer;
+    this.#listener = observer;
     this.#writeAhead = kept === null ? null : new WriteAhead(kept.keeper, kept.run, () => this.#onKept());
-    this.#watchdog = setInterval(() => this.#watch(), WATCHDOG_MILLIS).unref();
+    this.#watchdog = setInterval(() => this.#checkCommitTime(), WATCHDOG_MILLIS).unref();
   }
 
   /** Whether the disk has failed, so that no further unit can become durable. */
@@ -111,7 +111,7 @@ export class GroupCommit {
 
   /** Groups made durable so far. */
   get groups(): number {
-    return this.#groups;
+    return this.#groupCount;
   }
 
   /** Bytes added but not yet in the file. There is no backpressure: the caller must bound this number. */
@@ -192,7 +192,7 @@ export class GroupCommit {
     this.#scheduled = true;
     queueMicrotask(() => {
       this.#scheduled = false;
-      this.#start();
+      this.#startCommit();
     });
   }
 
@@ -205,7 +205,7 @@ export class GroupCommit {
     }, millis);
   }
 
-  #start(): void {
+  #startCommit(): void {
     if (this.#queue.length === 0 || this.#failure !== null) return;
     const group = this.#takeGroup();
     const account: StoredAccount = {
@@ -222,7 +222,7 @@ export class GroupCommit {
     this.#startedMillis = performance.now();
     this.#checks = 0;
     this.#commit(operations, bytes).then(
-      () => this.#finish(group.length, bytes, account),
+      () => this.#finishCommit(group.length, bytes, account),
       (reason: unknown) => this.fail(reason),
     );
   }
@@ -259,18 +259,18 @@ export class GroupCommit {
     return group;
   }
 
-  #finish(units: number, bytes: number, account: Account): void {
+  #finishCommit(units: number, bytes: number, account: Account): void {
     if (this.#failure !== null) return;
     if (this.#startedMillis !== null)
-      this.#observer.synced(units, (performance.now() - this.#startedMillis) / 1_000);
+      this.#listener.synced(units, (performance.now() - this.#startedMillis) / 1_000);
     this.#startedMillis = null;
     this.#account = account;
     this.#storedPosition += units;
-    this.#groups += 1;
+    this.#groupCount += 1;
     this.#pendingBytes -= bytes;
     this.#writeAhead?.stored(this.#storedPosition);
     this.#schedule();
-    this.#advance();
+    this.#announceDurable();
     for (const ended of this.#onGroupEnd.splice(0)) ended();
   }
 
@@ -282,10 +282,10 @@ export class GroupCommit {
     if (this.#writeAhead?.isOver === true) {
       this.#urgentPosition = this.#position;
       this.#schedule();
-    } else this.#advance();
+    } else this.#announceDurable();
   }
 
-  #advance(): void {
+  #announceDurable(): void {
     const durable = this.durablePosition;
     const ready = this.#waiters.filter((waiter) => waiter.position <= durable);
     if (ready.length > 0) this.#waiters = this.#waiters.filter((waiter) => waiter.position > durable);
@@ -307,10 +307,10 @@ export class GroupCommit {
     for (const waiter of this.#waiters) waiter.reject(failure);
     this.#waiters = [];
     for (const ended of this.#onGroupEnd.splice(0)) ended();
-    this.#observer.failed(failure);
+    this.#listener.failed(failure);
   }
 
-  #watch(): void {
+  #checkCommitTime(): void {
     if (this.#startedMillis === null) return;
     this.#checks += 1;
     const seconds = (WATCHDOG_CHECKS_MAX * WATCHDOG_MILLIS) / 1_000;

@@ -39,10 +39,10 @@ const ENTRIES_PER_SLOT = 65_536;
 export class ResultLog {
   readonly #dir: string;
   readonly #savedSeq: () => SequenceNumber;
-  readonly #recorded = new Map<number, EntryResults>();
+  readonly #earlierResults = new Map<number, EntryResults>();
   #segments: Segment[] = [];
-  #nextNumber = 0;
-  #open: { readonly segment: Segment; readonly fd: number; bytes: number } | null = null;
+  #nextSegmentNumber = 0;
+  #openSegment: { readonly segment: Segment; readonly fd: number; bytes: number } | null = null;
 
   /**
    * Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable
@@ -56,18 +56,18 @@ export class ResultLog {
       const segment = { path, lastSeq: 0 };
       for (const record of decodeRecords(withAdvice(path, () => readFileSync(path)))) {
         segment.lastSeq = Math.max(segment.lastSeq, record.seq);
-        if (record.seq > saved) this.#recorded.set(keyOf(record), record);
+        if (record.seq > saved) this.#earlierResults.set(keyOf(record), record);
       }
       this.#segments.push(segment);
-      this.#nextNumber = number + 1;
+      this.#nextSegmentNumber = number + 1;
     }
-    this.#deleteCovered();
+    this.#deleteCoveredSegments();
   }
 
   /** Removes and returns the newest record that an earlier process wrote for this entry. */
   take(place: Pick<EntryResults, "seq" | "entry">): EntryResults | undefined {
-    const record = this.#recorded.get(keyOf(place));
-    this.#recorded.delete(keyOf(place));
+    const record = this.#earlierResults.get(keyOf(place));
+    this.#earlierResults.delete(keyOf(place));
     return record;
   }
 
@@ -76,24 +76,24 @@ export class ResultLog {
    * refuses it.
    */
   append(record: EntryResults): void {
-    withAdvice(this.#open?.segment.path ?? this.#dir, () => {
-      this.#open ??= this.#startSegment();
-      const open = this.#open;
+    withAdvice(this.#openSegment?.segment.path ?? this.#dir, () => {
+      this.#openSegment ??= this.#startSegment();
+      const open = this.#openSegment;
       const bytes = encodeRecord(record);
       writeAll(open.fd, bytes, open.bytes);
       open.bytes += bytes.length;
       open.segment.lastSeq = Math.max(open.segment.lastSeq, record.seq);
       if (open.bytes < SEGMENT_BYTES) return;
-      this.#open = null;
+      this.#openSegment = null;
       closeSync(open.fd);
-      this.#deleteCovered();
+      this.#deleteCoveredSegments();
     });
   }
 
   close(): void {
-    if (this.#open === null) return;
-    const { fd } = this.#open;
-    this.#open = null;
+    if (this.#openSegment === null) return;
+    const { fd } = this.#openSegment;
+    this.#openSegment = null;
     try {
       fdatasyncSync(fd);
     } finally {
@@ -106,14 +106,14 @@ export class ResultLog {
    * may end in a torn record.
    */
   #startSegment(): { readonly segment: Segment; readonly fd: number; bytes: number } {
-    const segment = { path: join(this.#dir, `results-${this.#nextNumber}.log`), lastSeq: 0 };
+    const segment = { path: join(this.#dir, `results-${this.#nextSegmentNumber}.log`), lastSeq: 0 };
     const fd = openSync(segment.path, "w", 0o600);
-    this.#nextNumber += 1;
+    this.#nextSegmentNumber += 1;
     this.#segments.push(segment);
     return { segment, fd, bytes: 0 };
   }
 
-  #deleteCovered(): void {
+  #deleteCoveredSegments(): void {
     const saved = this.#savedSeq();
     for (const { path, lastSeq } of this.#segments) if (lastSeq <= saved) rmSync(path, { force: true });
     this.#segments = this.#segments.filter(({ lastSeq }) => lastSeq > saved);

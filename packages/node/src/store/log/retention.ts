@@ -29,8 +29,8 @@ export interface Span {
   readonly last: SequenceNumber;
 }
 
-/** History is deleted in pieces of about `historyBytesMax / PIECES` bytes. */
-const PIECES = 64;
+/** History is deleted in pieces of about `historyBytesMax / HISTORY_PIECE_COUNT` bytes. */
+const HISTORY_PIECE_COUNT = 64;
 /** The largest record that LMDB stores within a leaf page. A larger value gets pages of its own. */
 const INLINE_BYTES_MAX = 1_900;
 const PAGE_BYTES = 4_096;
@@ -191,7 +191,7 @@ export class Retention {
    */
   #pieceFor(advanced: readonly Watermark[], bytes: number): Retirement {
     const newest = this.#history.at(-1);
-    if (newest === undefined || newest.bytes + bytes > this.#historyBytesMax / PIECES) {
+    if (newest === undefined || newest.bytes + bytes > this.#historyBytesMax / HISTORY_PIECE_COUNT) {
       return { number: this.#nextNumber++, watermarks: advanced, bytes };
     }
     this.#history.pop();
@@ -202,6 +202,7 @@ export class Retention {
   }
 }
 
+/** Packs a record's instance and kind into one number. The records with the same number form a lane. */
 function laneOf(key: LogKey): number {
   return key.instance * 256 + key.kind;
 }

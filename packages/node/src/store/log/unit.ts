@@ -62,7 +62,8 @@ export function accountAfter(account: Account, units: readonly Account[]): Accou
   return { keys, checksum };
 }
 
-const REMOVED = 0xffff_ffff;
+/** Stands in place of a value's length for an operation that removes its key. */
+const REMOVAL_MARKER = 0xffff_ffff;
 
 /** Encodes a unit for the keeper (the signer's journal). */
 export function encodeUnit({ operations, keys, checksum, bytes }: Unit): Uint8Array {
@@ -73,7 +74,7 @@ export function encodeUnit({ operations, keys, checksum, bytes }: Unit): Uint8Ar
     .u32(operations.length);
   for (const { key, value } of operations) {
     out.bytes(key);
-    if (value === null) out.u32(REMOVED);
+    if (value === null) out.u32(REMOVAL_MARKER);
     else out.bytes(value);
   }
   return out.finish();
@@ -90,7 +91,7 @@ export function decodeUnit(encoded: Uint8Array): Unit {
   for (let i = 0; i < count; i += 1) {
     const key = Buffer.from(input.bytes(encoded.length));
     const length = input.u32();
-    const value = length === REMOVED ? null : input.raw(length);
+    const value = length === REMOVAL_MARKER ? null : input.raw(length);
     bytes += value?.length ?? 0;
     operations.push({ key, value });
   }

@@ -77,7 +77,7 @@ export class WriteAhead {
     });
     if (records.some((record) => record.bytes.length > KEPT_RECORD_BYTES_MAX)) return false;
     this.#unsent = [];
-    this.#keep(records);
+    this.#sendToKeeper(records);
     return true;
   }
 
@@ -91,7 +91,7 @@ export class WriteAhead {
     this.#durablePosition = Math.max(this.#durablePosition, position);
   }
 
-  #keep(records: readonly KeptRecord[]): void {
+  #sendToKeeper(records: readonly KeptRecord[]): void {
     const last = records.at(-1)?.position ?? 0;
     const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
     this.#sent.push({ position: last, bytes });

@@ -167,7 +167,7 @@ export class Checkpoints {
     yield unitOf(changes);
     // Unless urgent, this runs after the last unit is stored, so dropped nodes can be deleted. Otherwise the
     // next checkpoint deletes them, as after a crash.
-    if (mayWait()) this.#nodes.remove(this.#garbage.take(others.map(rangeOf)));
+    if (mayWait()) this.#nodes.remove(this.#garbage.take(others.map(nodeRangeOf)));
     return null;
   }
 
@@ -204,7 +204,7 @@ export class Checkpoints {
    */
   discardAfter(seq: SequenceNumber): Unit {
     this.#headers = this.#headers.filter((header) => slotOf(header) <= seq);
-    this.#garbage.rollBack(rangeOf(this.#headers.at(-1) ?? { seq: 0, cut: [], pageCount: 0 }));
+    this.#garbage.rollBack(nodeRangeOf(this.#headers.at(-1) ?? { seq: 0, cut: [], pageCount: 0 }));
     return unitOf([
       { key: METADATA_KEYS.checkpoints, value: Buffer.from(JSON.stringify(this.#headers)) },
       { key: GARBAGE_KEY, value: this.#garbage.encode(), isNode: true },
@@ -217,14 +217,14 @@ export class Checkpoints {
     const header = headers.at(-1);
     const meta = this.#database.read(METADATA_KEYS.checkpointMeta);
     if (header === undefined || meta === undefined) return undefined;
-    const older = headers.slice(0, -1).map((each) => this.#stored(each));
-    return { ...this.#stored(header), meta, older };
+    const older = headers.slice(0, -1).map((each) => this.#toStoredCheckpoint(each));
+    return { ...this.#toStoredCheckpoint(header), meta, older };
   }
 
   /** A page of the checkpoint of slot `seq`; undefined unless that checkpoint is kept and durable. */
   page(seq: SequenceNumber, index: number): Uint8Array | undefined {
     const header = this.#headers.find((kept) => slotOf(kept) === seq);
-    return header === undefined ? undefined : this.#read(header, index);
+    return header === undefined ? undefined : this.#readPage(header, index);
   }
 
   /**
@@ -237,7 +237,7 @@ export class Checkpoints {
     const unneeded = [...this.#leftovers, ...this.#versions.prune(headers)];
     const dropped = new Set(unneeded.map((key) => key.toString("hex")));
     const pages = [...this.#database.keys(RANGES.pages.start, RANGES.pages.end)];
-    const free = new Set(this.#garbage.take(headers.slice(0, -1).map(rangeOf)));
+    const free = new Set(this.#garbage.take(headers.slice(0, -1).map(nodeRangeOf)));
     const end = Math.max(1, ...headers.map(({ nodesEnd = 1 }) => nodesEnd));
     return {
       records: [
@@ -249,13 +249,13 @@ export class Checkpoints {
     };
   }
 
-  #stored(header: StoredHeader): StoredCheckpoint {
+  #toStoredCheckpoint(header: StoredHeader): StoredCheckpoint {
     const version = (index: number): SequenceNumber | undefined => this.#versions.find(header, index);
     const { offset: _, ...fields } = header;
-    return { ...fields, seq: slotOf(header), version, page: (index) => this.#read(header, index) };
+    return { ...fields, seq: slotOf(header), version, page: (index) => this.#readPage(header, index) };
   }
 
-  #read(header: CheckpointHeader, index: number): Uint8Array | undefined {
+  #readPage(header: CheckpointHeader, index: number): Uint8Array | undefined {
     const version = this.#versions.find(header, index);
     return version === undefined ? undefined : this.#database.read(pageKey(index, version));
   }
@@ -265,6 +265,6 @@ function slotOf({ seq, offset = 0 }: StoredHeader): SequenceNumber {
   return seq - offset;
 }
 
-function rangeOf({ seq, nodesEnd = 0 }: CheckpointHeader): NodeRange {
+function nodeRangeOf({ seq, nodesEnd = 0 }: CheckpointHeader): NodeRange {
   return { seq, end: nodesEnd };
 }

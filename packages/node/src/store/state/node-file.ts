@@ -68,7 +68,7 @@ export class NodeFile {
   readonly #blocks = new FreeBlocks();
   /** Holds the first block of the node read last. A plain Uint8Array is faster to read than a Buffer. */
   readonly #firstBlock: Uint8Array = new Uint8Array(BLOCK_BYTES);
-  readonly #head: DataView = new DataView(this.#firstBlock.buffer);
+  readonly #firstBlockView: DataView = new DataView(this.#firstBlock.buffer);
   /** The write buffer, reused because it is large. */
   readonly #draft: Draft = newDraft();
 
@@ -105,12 +105,12 @@ export class NodeFile {
     const slot = kind < MULTI_BLOCK ? kind : 0;
     const from = Math.floor(place / PLACE_STEP) * BLOCK_BYTES + slot * SLOT_BYTES;
     const found = this.#read(this.#firstBlock, BLOCK_BYTES - slot * SLOT_BYTES, from);
-    const length = found < HEAD_BYTES ? 0 : this.#head.getUint32(0, true);
+    const length = found < HEAD_BYTES ? 0 : this.#firstBlockView.getUint32(0, true);
     const end = HEAD_BYTES + length;
-    if (length === 0 || end > blocksOf(place) * BLOCK_BYTES - slot * SLOT_BYTES) throw damagedNode(id);
+    if (length === 0 || end > blocksOf(place) * BLOCK_BYTES - slot * SLOT_BYTES) throw damagedNodeError(id);
     const bytes =
       end <= found ? this.#firstBlock.subarray(HEAD_BYTES, end) : this.#readLong(from, found, length);
-    if (checksumOf(id, bytes) !== this.#head.getUint32(4, true)) throw damagedNode(id);
+    if (checksumOf(id, bytes) !== this.#firstBlockView.getUint32(4, true)) throw damagedNodeError(id);
     return bytes;
   }
 
@@ -280,7 +280,7 @@ function blocksOf(place: number): number {
   return Math.max(1, (place % PLACE_STEP) - MULTI_BLOCK);
 }
 
-function damagedNode(id: number): DamagedRecordError {
+function damagedNodeError(id: number): DamagedRecordError {
   return new DamagedRecordError(
     `Node ${id} of the state's tree is damaged: its checksum does not match.`,
     null,

@@ -3,7 +3,7 @@ import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { placesKey, placesNumber, RANGES } from "../file/layout.ts";
 import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
-import { GROUP, PlaceGroup } from "./place-group.ts";
+import { GROUP_SIZE, PlaceGroup } from "./place-group.ts";
 
 const ENTRY_BYTES = 8;
 /**
@@ -41,10 +41,11 @@ export class NodePlaces {
   #nextChangeNumber = 1;
   #end = 1;
   /**
-   * Groups whose snapshots must be rewritten before the change records below `#roundStart` can be deleted.
+   * Groups whose snapshots must be rewritten before the change records below `#firstChangeOfRound` can be
+   * deleted.
    */
   #groupsToSnapshot: number[] = [];
-  #roundStart = 1;
+  #firstChangeOfRound = 1;
   /** Byte budget for rewriting snapshots. Each change record adds its own size. */
   #snapshotBudgetBytes = 0;
 
@@ -54,7 +55,7 @@ export class NodePlaces {
       const group = placesNumber(key);
       this.#groupsWithSnapshot.add(group);
       const input = new Reader(present(database.read(key), "a record that was listed"));
-      while (input.remaining > 0) this.#add(group * GROUP + input.u16(), input.u48());
+      while (input.remaining > 0) this.#add(group * GROUP_SIZE + input.u16(), input.u48());
     }
     const removed: number[] = [];
     for (const key of database.keys(RANGES.placeChanges.start, RANGES.placeChanges.end)) {
@@ -74,7 +75,7 @@ export class NodePlaces {
   }
 
   get(id: number): number | undefined {
-    return this.#groups.get(Math.floor(id / GROUP))?.get(indexOf(id));
+    return this.#groups.get(Math.floor(id / GROUP_SIZE))?.get(indexOf(id));
   }
 
   /** The place of a node's base, if the node is stored as a difference. */
@@ -99,9 +100,9 @@ export class NodePlaces {
   numbers(from: number): number[] {
     const found: number[] = [];
     for (const [group, places] of this.#groups) {
-      if ((group + 1) * GROUP <= from || group * GROUP >= BASE_ID_OFFSET) continue;
+      if ((group + 1) * GROUP_SIZE <= from || group * GROUP_SIZE >= BASE_ID_OFFSET) continue;
       places.visit((at) => {
-        if (group * GROUP + at >= from) found.push(group * GROUP + at);
+        if (group * GROUP_SIZE + at >= from) found.push(group * GROUP_SIZE + at);
       });
     }
     return found;
@@ -117,7 +118,7 @@ export class NodePlaces {
     for (const id of removed) this.#remove(id);
     const record = encodeChanges(added, removed);
     const operations: Operation[] = [{ key: placesKey("change", this.#nextChangeNumber), value: record }];
-    if (this.#groupsToSnapshot.length === 0) this.#startRound();
+    if (this.#groupsToSnapshot.length === 0) this.#startSnapshotRound();
     this.#changes.push(this.#nextChangeNumber);
     this.#nextChangeNumber += 1;
     this.#snapshotBudgetBytes += record.length;
@@ -133,14 +134,15 @@ export class NodePlaces {
       operations.push({ key: placesKey("group", group), value: this.#encodeGroup(group) });
     }
     for (const number of this.#changes)
-      if (number < this.#roundStart) operations.push({ key: placesKey("change", number), value: null });
-    this.#changes = this.#changes.filter((number) => number >= this.#roundStart);
+      if (number < this.#firstChangeOfRound)
+        operations.push({ key: placesKey("change", number), value: null });
+    this.#changes = this.#changes.filter((number) => number >= this.#firstChangeOfRound);
     return operations;
   }
 
-  #startRound(): void {
+  #startSnapshotRound(): void {
     this.#groupsToSnapshot = [...new Set([...this.#groups.keys(), ...this.#groupsWithSnapshot])];
-    this.#roundStart = this.#nextChangeNumber;
+    this.#firstChangeOfRound = this.#nextChangeNumber;
   }
 
   #encodeGroup(group: number): Uint8Array | null {
@@ -156,7 +158,7 @@ export class NodePlaces {
   }
 
   #add(id: number, place: number): void {
-    const group = Math.floor(id / GROUP);
+    const group = Math.floor(id / GROUP_SIZE);
     let places = this.#groups.get(group);
     if (places === undefined) {
       places = new PlaceGroup();
@@ -172,7 +174,7 @@ export class NodePlaces {
 
   #remove(id: number): void {
     this.#raiseEnd(id);
-    const group = Math.floor(id / GROUP);
+    const group = Math.floor(id / GROUP_SIZE);
     const places = this.#groups.get(group);
     places?.delete(indexOf(id));
     if (places?.size === 0) this.#groups.delete(group);
@@ -183,7 +185,7 @@ type PlaceEntry = readonly [id: number, place: number];
 
 /** A node's index within its group. A mask is used because `%` is many times slower above 2^31. */
 function indexOf(id: number): number {
-  return id & (GROUP - 1);
+  return id & (GROUP_SIZE - 1);
 }
 
 function entriesOf(nodes: readonly PlacedNode[]): readonly PlaceEntry[] {

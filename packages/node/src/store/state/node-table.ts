@@ -17,7 +17,7 @@ const PAUSE_MILLIS_MAX = 100;
 /**
  * Nodes deleted per transaction (a few milliseconds of work). A checkpoint can drop hundreds of thousands.
  */
-const REMOVED_MAX = 2_048;
+const DELETIONS_PER_COMMIT_MAX = 2_048;
 /**
  * Bounds on the time spent computing differences before yielding to the event loop. Slices are short because
  * a command needs about twenty turns of the loop.
@@ -69,14 +69,14 @@ export class NodeTable implements NodeStore {
    */
   readonly #unsyncedPlaces: Map<number, number> = new Map();
   #unsyncedBytes = 0;
-  #toDelete: number[] = [];
+  #idsToDelete: number[] = [];
   /** Nodes below this number must be written even if they do not fill a piece. */
   #writeBelow = 0;
   /** Nodes below this number are written without pauses. */
   #hurryBelow = 0;
   #end = 1;
-  #unreferenced: readonly number[] = [];
-  #committing: Promise<void> | null = null;
+  #unreferencedIds: readonly number[] = [];
+  #pendingCommit: Promise<void> | null = null;
   #hasFailed = false;
   #isClosing = false;
   /** Timer of the pause between pieces, which leaves the disk to the log. */
@@ -95,8 +95,9 @@ export class NodeTable implements NodeStore {
     return this.#end;
   }
 
+  /** The numbers of the nodes that were written before this process started and belong to no checkpoint. */
   get left(): readonly number[] {
-    return this.#unreferenced;
+    return this.#unreferencedIds;
   }
 
   get isBehind(): boolean {
@@ -144,6 +145,7 @@ export class NodeTable implements NodeStore {
     if (this.#heldBytes > heldBytesMax && !this.#hasFailed) this.#writeNow();
   }
 
+  /** Has all nodes that are buffered at present written without pauses. */
   hurry(): void {
     this.#hurryBelow = this.#end;
   }
@@ -171,12 +173,12 @@ export class NodeTable implements NodeStore {
 
   /** Nodes that are scheduled for deletion and may still exist. */
   get doomed(): readonly number[] {
-    return this.#toDelete;
+    return this.#idsToDelete;
   }
 
   /** Schedules nodes for deletion in the background. */
   remove(ids: readonly number[]): void {
-    this.#toDelete = this.#toDelete.concat(ids);
+    this.#idsToDelete = this.#idsToDelete.concat(ids);
     this.#startWriting();
   }
 
@@ -200,8 +202,8 @@ export class NodeTable implements NodeStore {
     const others = [this.#inDatabase, this.#unsyncedPlaces, this.#waiting];
     const isThere = (id: number): boolean =>
       this.#places.get(id) !== undefined || others.some((ids) => ids.has(id));
-    this.#unreferenced = [...loose.filter((id) => id < end && isThere(id)), ...this.numbers(end)];
-    this.#end = Math.max(this.#end, end, this.#places.end, (this.#unreferenced.at(-1) ?? 0) + 1);
+    this.#unreferencedIds = [...loose.filter((id) => id < end && isThere(id)), ...this.numbers(end)];
+    this.#end = Math.max(this.#end, end, this.#places.end, (this.#unreferencedIds.at(-1) ?? 0) + 1);
   }
 
   /**
@@ -210,11 +212,11 @@ export class NodeTable implements NodeStore {
    */
   async close(hasFailed: boolean): Promise<void> {
     this.#hasFailed ||= hasFailed;
-    this.#toDelete = [];
+    this.#idsToDelete = [];
     this.#writeBelow = this.#end;
     this.#isClosing = true;
     this.#resume();
-    while (this.#committing !== null) await this.#committing;
+    while (this.#pendingCommit !== null) await this.#pendingCommit;
     this.#hasFailed = true;
     this.#options.file.close();
   }
@@ -252,18 +254,18 @@ export class NodeTable implements NodeStore {
   }
 
   #startWriting(): void {
-    if (this.#committing !== null || this.#pause !== null || this.#hasFailed) return;
+    if (this.#pendingCommit !== null || this.#pause !== null || this.#hasFailed) return;
     const mustStore = this.#firstUndurableId < this.#writeBelow || this.waitingBytes >= PIECE_BYTES;
-    if (!mustStore && this.#toDelete.length === 0) return;
+    if (!mustStore && this.#idsToDelete.length === 0) return;
     const start = performance.now();
-    this.#committing = this.#store(mustStore ? this.#nextPiece() : []).then(
+    this.#pendingCommit = this.#store(mustStore ? this.#nextPiece() : []).then(
       () => {
-        this.#committing = null;
+        this.#pendingCommit = null;
         this.#options.stored();
         this.#pauseAfterPiece(performance.now() - start);
       },
       (reason: unknown) => {
-        this.#committing = null;
+        this.#pendingCommit = null;
         this.#hasFailed = true;
         this.#options.failed(reason);
       },
@@ -294,7 +296,7 @@ export class NodeTable implements NodeStore {
     const stored = await this.#shortenAll(nodes);
     const places = nodes.length + written.length === 0 ? [] : await file.write(stored);
     const isWaiting = (id: number): boolean => this.#waiting.has(id) || this.#unsyncedPlaces.has(id);
-    const next = this.#toDelete.slice(0, REMOVED_MAX);
+    const next = this.#idsToDelete.slice(0, DELETIONS_PER_COMMIT_MAX);
     const kept = next.filter(isWaiting);
     const removed = [...new Set(next.filter((id) => !isWaiting(id)))];
     // No progress was possible: the nodes to delete are still buffered, so they must be written first.
@@ -308,7 +310,7 @@ export class NodeTable implements NodeStore {
     for (const id of removed)
       if (this.#inDatabase.delete(id)) operations.push({ key: nodeKey(id), value: null });
     await commit(operations);
-    this.#toDelete.splice(0, next.length, ...(this.#isClosing ? [] : kept));
+    this.#idsToDelete.splice(0, next.length, ...(this.#isClosing ? [] : kept));
     for (const place of free) file.release(place);
     for (const [id] of written) this.#unsyncedPlaces.delete(id);
     this.#unsyncedBytes -= writtenBytes;

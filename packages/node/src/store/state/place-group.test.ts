@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { GROUP, PLACES_END, PlaceGroup } from "./place-group.ts";
+import { GROUP_SIZE, PLACES_END, PlaceGroup } from "./place-group.ts";
 
-const INDICES = [0, 1, 2, 3, 700, 701, GROUP - 2, GROUP - 1];
+const INDICES = [0, 1, 2, 3, 700, 701, GROUP_SIZE - 2, GROUP_SIZE - 1];
 const change = fc.tuple(
   fc.constantFrom(...INDICES),
   fc.constantFrom(null, null, 0, 1, 2 ** 32 + 5, PLACES_END - 1),

@@ -1,5 +1,5 @@
 /** How many consecutive node numbers form one group. */
-export const GROUP = 4_096;
+export const GROUP_SIZE = 4_096;
 /** Exclusive upper bound of places, which corresponds to a file of 32 TiB. */
 export const PLACES_END: number = 2 ** 41;
 

@@ -28,7 +28,7 @@ export function readNode(file: NodeFile, { id, place, base }: PlacedNode): Uint8
   // Copy the difference, because the next `look` overwrites it. `Buffer.from` uses Node's pool, which is
   // cheap.
   const bytes = Buffer.from(file.look(place, id));
-  return withDifference(file.look(base, baseIn(bytes)), bytes.subarray(ID_BYTES));
+  return withDifference(file.look(base, baseIdIn(bytes)), bytes.subarray(ID_BYTES));
 }
 
 /** Encodes a node as a difference to `former`, or to its base, if that at least halves the node's size. */
@@ -37,7 +37,7 @@ export function shorten(file: NodeFile, node: NewNode, former: PlacedNode): Stor
   const base = former.base ?? former.place;
   if (bytes.length > PAGE_BYTES_MAX || !file.isBase(base)) return node;
   try {
-    const other = former.base === undefined ? former.id : baseIn(file.look(former.place, former.id));
+    const other = former.base === undefined ? former.id : baseIdIn(file.look(former.place, former.id));
     const difference = differenceOf(file.look(base, other), bytes, DIFFERENCE_BYTES_MAX - ID_BYTES);
     if (difference === null || 2 * difference.length > bytes.length) return node;
     const head = Buffer.alloc(ID_BYTES);
@@ -50,6 +50,6 @@ export function shorten(file: NodeFile, node: NewNode, former: PlacedNode): Stor
   }
 }
 
-function baseIn(bytes: Uint8Array): number {
+function baseIdIn(bytes: Uint8Array): number {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).readUIntBE(0, ID_BYTES);
 }
