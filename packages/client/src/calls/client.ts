@@ -165,9 +165,10 @@ export class Client {
   }
 
   /**
-   * Returns the reply with all handovers from the genesis on, so that its proof verifies against the
-   * `client.json` of any epoch. Without them, the proof verifies only against the file with which this client
-   * began, and against later files. Returns the reply unchanged if no replica supplies the handovers.
+   * Returns the reply with all handovers (the signed transitions from one epoch's members to the next) from the
+   * genesis on, so that its proof verifies against the `client.json` of any epoch. Without the handovers, the
+   * proof verifies only against the file with which this client began, and against later files. Returns the
+   * reply unchanged if no replica supplies the handovers.
    */
   async withLineage(reply: VerifiedReply): Promise<VerifiedReply> {
     const { pool } = this.#parts;

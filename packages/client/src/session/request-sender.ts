@@ -6,7 +6,8 @@ import type { SessionPort } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
 
-type Assignment = NonNullable<Coordination["reassignment"]>;
+/** The client's signed request for another coordinator. */
+type ReassignmentRequest = NonNullable<Coordination["reassignment"]>;
 
 /** Sends a session's requests over the links that are up. The session decides when, and to which replicas. */
 export class RequestSender {
@@ -58,11 +59,11 @@ export class RequestSender {
   }
 
   /** Sends an assignment request to all linked replicas. */
-  announce(assign: Assignment): void {
+  announce(assign: ReassignmentRequest): void {
     for (const replica of this.#links.up()) this.#sendAssignment(replica, assign);
   }
 
-  #sendAssignment(replica: ReplicaId, assign: Assignment): void {
+  #sendAssignment(replica: ReplicaId, assign: ReassignmentRequest): void {
     this.#port.send(replica, encodeClientMessage({ type: "assign", assign }));
   }
 }

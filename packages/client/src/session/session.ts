@@ -42,6 +42,7 @@ export class Session {
   readonly #signer: RequestSigner;
   readonly #links: Links;
   readonly #submissions: Submissions;
+  /** Tracks which replica is this client's coordinator, and a pending request for another one. */
   readonly #coordination: Coordination;
   readonly #sender: RequestSender;
   readonly #retrySchedule: RetrySchedule;

@@ -48,6 +48,7 @@ export interface CheckpointerOptions extends StateFormsOptions {
   /** The store that holds the nodes of the state tree. */
   readonly nodes: NodeStore;
   readonly port: Port;
+  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   /** Peers that have sent no status for two periods. */
   readonly unheard: ReadonlySet<ReplicaId>;

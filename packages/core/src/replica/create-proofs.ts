@@ -28,7 +28,7 @@ export function createProofs(parts: ProofParts, handler: () => RequestHandler): 
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
       handler().onProven(proof, answered);
-      handler().passOn(proof, answered);
+      handler().sendProofToCoordinators(proof, answered);
     },
     relay,
     late: parts.replies === "proven" ? new LateProofs({ ...parts, answer: relay }) : undefined,

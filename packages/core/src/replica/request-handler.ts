@@ -309,7 +309,7 @@ export class RequestHandler {
   }
 
   /** Sends a proof that this replica has collected to the coordinators of deferred requests. Drivers may delay the proof's broadcast. */
-  passOn(proof: ExecProof, answered: readonly Answered[]): void {
+  sendProofToCoordinators(proof: ExecProof, answered: readonly Answered[]): void {
     const deferred = answered.filter(({ wasDeferred }) => wasDeferred === true);
     for (const coordinator of new Set(deferred.map(({ client }) => this.coordinatorOf(client))))
       if (coordinator !== this.#options.self) this.#options.port.send(coordinator, proof);

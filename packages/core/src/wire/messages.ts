@@ -104,7 +104,10 @@ export const MessageKind = {
   Roster: 56,
   /** Two proposals that a primary has signed for one slot. */
   Contradiction: 57,
-  /** The newest milestone of each replica, for detecting a replica that runs on old data. Also in the log. */
+  /**
+   * The newest milestone of each replica: a counter that a replica logs and announces after it has signed
+   * something. A replica whose peers know a higher value runs on old data. Also a log record.
+   */
   Milestones: 58,
   /** Certified reads, 59 to 63: asks a peer to sign its answer to a question. */
   ReadAsk: 59,

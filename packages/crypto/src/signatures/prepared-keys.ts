@@ -29,7 +29,10 @@ const TABLES_MAX = 512;
 /** Number of verifications between two evictions of unused tables. */
 const VERIFICATIONS_PER_EVICTION = 65_536;
 const POINT_BYTES = 32;
-/** Longest message verified with a table. Statements are shorter; longer messages go to the library. */
+/**
+ * The longest message that is verified with a key's table. The messages that replicas and clients sign are
+ * shorter. A longer message is verified without a table.
+ */
 const MESSAGE_BYTES_MAX = 448;
 
 /**

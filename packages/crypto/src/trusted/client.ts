@@ -39,7 +39,7 @@ const UNANSWERED_BYTES_MAX = 64 * 1024 * 1024;
 /** How to reach a signer. */
 export interface ConnectOptions {
   /** Aborting this signal ends the connection attempts. Defaults to a timeout of five seconds. */
-  readonly patience?: AbortSignal;
+  readonly deadline?: AbortSignal;
 }
 
 /** One call of `certify`, which may be spread over several frames. */
@@ -72,12 +72,12 @@ export async function connectSigner(
   path: string,
   options: ConnectOptions = {},
 ): Promise<TrustedSubsystem & RecordKeeper> {
-  const patience = options.patience ?? AbortSignal.timeout(CONNECT_TIMEOUT_MILLIS);
+  const deadline = options.deadline ?? AbortSignal.timeout(CONNECT_TIMEOUT_MILLIS);
   for (;;) {
     try {
-      return await connectOnce(path, patience);
+      return await connectOnce(path, deadline);
     } catch (error) {
-      if (patience.aborted) throw error;
+      if (deadline.aborted) throw error;
     }
     await sleep(RETRY_MILLIS);
   }
@@ -86,10 +86,10 @@ export async function connectSigner(
 const RETRY_MILLIS = 20;
 const CONNECT_TIMEOUT_MILLIS = 5_000;
 
-async function connectOnce(path: string, patience: AbortSignal): Promise<SignerConnection> {
+async function connectOnce(path: string, deadline: AbortSignal): Promise<SignerConnection> {
   const socket = connect(path);
   try {
-    return await SignerConnection.greet(socket, patience, "the signer");
+    return await SignerConnection.greet(socket, deadline, "the signer");
   } catch (cause) {
     socket.destroy();
     throw new SignerUnavailable(`no signer answers on ${path}`, { cause });
@@ -136,9 +136,9 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
   }
 
   /** Waits for the signer's hello. If this rejects, the caller destroys the socket. */
-  static async greet(socket: Socket, patience: AbortSignal, name: string): Promise<SignerConnection> {
+  static async greet(socket: Socket, deadline: AbortSignal, name: string): Promise<SignerConnection> {
     const cutter = new FrameCutter();
-    const hello = decodeHello(await readFirstPayload(socket, cutter, patience));
+    const hello = decodeHello(await readFirstPayload(socket, cutter, deadline));
     return new SignerConnection(socket, cutter, hello, name);
   }
 
@@ -343,12 +343,12 @@ function endOfFrame(asked: readonly QueuedRequest[], first: number): number {
   return end;
 }
 
-function readFirstPayload(socket: Socket, cutter: FrameCutter, patience: AbortSignal): Promise<Uint8Array> {
+function readFirstPayload(socket: Socket, cutter: FrameCutter, deadline: AbortSignal): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    const late = (): void => lost(patience.reason);
+    const late = (): void => lost(deadline.reason);
     const settle = (): void => {
       socket.off("error", lost).off("close", closed).off("data", received);
-      patience.removeEventListener("abort", late);
+      deadline.removeEventListener("abort", late);
     };
     const lost = (reason: unknown): void => {
       settle();
@@ -367,7 +367,7 @@ function readFirstPayload(socket: Socket, cutter: FrameCutter, patience: AbortSi
       }
     };
     socket.on("error", lost).on("close", closed).on("data", received);
-    patience.addEventListener("abort", late);
-    if (patience.aborted) late();
+    deadline.addEventListener("abort", late);
+    if (deadline.aborted) late();
   });
 }

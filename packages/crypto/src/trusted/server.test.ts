@@ -109,7 +109,7 @@ test("a call that no frame can hold is spread over several, and many calls are a
 test("a second host is turned away, and may come when the first has left", async () => {
   await listen();
   const first = await connectSigner(path);
-  await expect(connectSigner(path, { patience: AbortSignal.timeout(1) })).rejects.toThrow(SignerUnavailable);
+  await expect(connectSigner(path, { deadline: AbortSignal.timeout(1) })).rejects.toThrow(SignerUnavailable);
   await first.close();
   const second = await connectSigner(path);
   expect((await second.certify([ask("a")])).map(textOf)).toEqual(["a"]);
@@ -145,7 +145,7 @@ test("when the signer goes, all that is unanswered is rejected, and so is what c
   server = undefined;
   await rejected;
   await expect(client.certify([ask("c")])).rejects.toThrow(SignerUnavailable);
-  await expect(connectSigner(path, { patience: AbortSignal.timeout(1) })).rejects.toThrow(SignerUnavailable);
+  await expect(connectSigner(path, { deadline: AbortSignal.timeout(1) })).rejects.toThrow(SignerUnavailable);
 });
 
 test("a socket that a dead signer left is replaced; a living signer's, a file, and an open directory are not", async () => {

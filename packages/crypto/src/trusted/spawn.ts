@@ -66,7 +66,7 @@ export async function spawnSigner(directory: string, options: SpawnOptions): Pro
     // The child writes to its standard output once it is listening.
     await Promise.race([once(child.stdout, "data"), loss]);
     lost.signal.throwIfAborted();
-    const connection = await connectSigner(options.socketPath, { patience: lost.signal });
+    const connection = await connectSigner(options.socketPath, { deadline: lost.signal });
     const removeSocket = socketRemover(options.socketPath, directory);
     exited.then(removeSocket, removeSocket);
     const disconnect = connection.close.bind(connection);
@@ -97,7 +97,7 @@ function socketRemover(socketPath: string, directory: string): () => void {
   const own = createdAt();
   return () => {
     try {
-      // The socket is the journal's lock, so one that a later signer has made must stay.
+      // A listening socket keeps a second signer out of this folder, so the socket of a later signer must stay.
       if (own !== undefined && createdAt() === own) rmSync(socketPath);
       if (dirname(socketPath) !== directory) rmdirSync(dirname(socketPath));
     } catch {

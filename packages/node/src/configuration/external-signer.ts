@@ -8,6 +8,7 @@ import { APPROVALS_FILE } from "../signers/approval-file.ts";
  * Where a replica finds its external signer. The files may be absent, and are read when the replica connects.
  */
 export interface ExternalSigner {
+  /** The signer's card: a signed file with the signer's public keys and address. */
   readonly cardPath: string;
   readonly approvalsPath: string;
   /** If present, the replica connects here and not to the address in the signer's card. */

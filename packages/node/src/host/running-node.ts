@@ -64,6 +64,7 @@ export class RunningNode implements RunningReplica {
   readonly #backend: BlsBackend;
   readonly #signatures = new SignatureVerifier(openEd25519());
   readonly #startedAt: number = performance.now();
+  /** The actions that close what has been opened, run when the node stops. */
   readonly #stopList = new StopList();
   readonly #stopping = new AbortController();
   #configuration: ReplicaConfiguration;

@@ -15,6 +15,8 @@ test.each([2, 150])(
       ...content,
       kind: MessageKind.Prepare,
       value: null,
+      share: new Uint8Array(0),
+      evidence: [],
       certificate: prepare,
     });
     const commits = Array.from({ length: count }, (_, signer) => ({

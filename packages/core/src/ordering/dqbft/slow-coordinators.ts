@@ -5,7 +5,10 @@ import { DecisionDeadlines } from "./decision-deadlines.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 
-/** The shortest deadline for a decision is a pull delay divided by this number. */
+/**
+ * The deadline for a decision adapts to the cluster, but is at least the pull delay (the wait before a replica
+ * asks for a missing message) divided by this number.
+ */
 const DEADLINES_PER_PULL = 5;
 
 export interface SlowCoordinatorsOptions {

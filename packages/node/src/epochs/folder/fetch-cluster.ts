@@ -34,8 +34,8 @@ export async function fetchCluster(
   signal?: AbortSignal,
 ): Promise<KnownCluster> {
   const agreed = new AbortController();
-  const patience = AbortSignal.timeout(TIMEOUT_MILLIS);
-  const any = AbortSignal.any([agreed.signal, patience, ...(signal === undefined ? [] : [signal])]);
+  const deadline = AbortSignal.timeout(TIMEOUT_MILLIS);
+  const any = AbortSignal.any([agreed.signal, deadline, ...(signal === undefined ? [] : [signal])]);
   const answers: Answer[] = [];
   const reasons: string[] = [];
   const ask = async (replica: ReplicaAddress): Promise<void> => {
@@ -43,7 +43,7 @@ export async function fetchCluster(
       answers.push(await askMember(replica, description, any));
       if (agreedAnswer(answers, description) !== undefined) agreed.abort();
     } catch (error) {
-      const reason = patience.aborted ? "no answer" : (error as Error).message;
+      const reason = deadline.aborted ? "no answer" : (error as Error).message;
       reasons.push(`${replica.clientHost}:${replica.clientPort}: ${reason}`);
     }
   };

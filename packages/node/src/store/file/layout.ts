@@ -164,7 +164,7 @@ export function placesKey(kind: "group" | "change", number: number): Buffer {
 }
 
 /** The number in a key made by {@link placesKey}. */
-export function placesNumber(key: Uint8Array): number {
+export function numberInPlacesKey(key: Uint8Array): number {
   return asBuffer(key).readUIntBE(2, 6);
 }
 

@@ -1,7 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import { placesKey, placesNumber, RANGES } from "../file/layout.ts";
+import { numberInPlacesKey, placesKey, RANGES } from "../file/layout.ts";
 import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import { GROUP_SIZE, PlaceGroup } from "./place-group.ts";
 
@@ -52,7 +52,7 @@ export class NodePlaces {
   /** @throws DamagedRecordError when a snapshot or a change record cannot be read */
   constructor(database: SealedDatabase) {
     for (const key of database.keys(RANGES.placeGroups.start, RANGES.placeGroups.end)) {
-      const group = placesNumber(key);
+      const group = numberInPlacesKey(key);
       this.#groupsWithSnapshot.add(group);
       const input = new Reader(present(database.read(key), "a record that was listed"));
       while (input.remaining > 0) this.#add(group * GROUP_SIZE + input.u16(), input.u48());
@@ -62,7 +62,7 @@ export class NodePlaces {
       const input = new Reader(present(database.read(key), "a record that was listed"));
       for (let left = input.u32(); left > 0; left -= 1) this.#add(input.u48(), input.u48());
       while (input.remaining > 0) removed.push(input.u48());
-      this.#nextChangeNumber = placesNumber(key);
+      this.#nextChangeNumber = numberInPlacesKey(key);
       this.#changes.push(this.#nextChangeNumber);
       this.#nextChangeNumber += 1;
     }
