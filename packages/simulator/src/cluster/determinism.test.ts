@@ -7,7 +7,7 @@ import { uniformLatency } from "../network/latency.ts";
 import { Simulation } from "./simulation.ts";
 
 /** Of seed 42. It changes with every change of what replicas send, or when: look why, then put the new one here. */
-const GOLDEN = "1e9da04ae1c8f220";
+const GOLDEN = "18e57f63c57117bd";
 
 /** Twenty seconds of a cluster with jitter, loss and a crash. */
 function traceOf(seed: number): string {
