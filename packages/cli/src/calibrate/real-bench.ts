@@ -5,12 +5,14 @@ import { type ThrowawayScene, withThrowawayCluster } from "../cluster/throwaway-
 import { schemesOf } from "../commands/options.ts";
 import { ClusterUse } from "../load/cluster-use.ts";
 import { LoadRun } from "../load/load-run.ts";
-import { measure } from "../load/measurement.ts";
+import { type Measurement, measure } from "../load/measurement.ts";
 import { Failure } from "../output/failure.ts";
 import { placementOf } from "../wan/wan-option.ts";
 import { wanReport } from "../wan/wan-report.ts";
 
 const COMPILING_CLIENTS = 40;
+/** A cluster that those clients have overloaded may answer nothing for a whole measurement, which is then repeated. */
+const ATTEMPTS_MAX = 4;
 
 /** Runs a configuration on processes of this machine, as `destiny bench` does. Rejects if a command fails, or none is answered. */
 export function realBench(
@@ -41,8 +43,12 @@ async function underLoad(
     const first = await LoadRun.open({ ...shape, name: "compiling", clients: COMPILING_CLIENTS }, signal);
     await measure(first, { ...plan, warmupSeconds: 0, durationSeconds: compiling }, signal);
   }
-  const run = await LoadRun.open({ ...shape, name: "calibrate", clients }, signal);
-  const { tally, seconds, use } = await measure(run, { ...plan, warmupSeconds, durationSeconds }, signal);
+  const attempt = async (number: number): Promise<Measurement> => {
+    const run = await LoadRun.open({ ...shape, name: `calibrate-${number}`, clients }, signal);
+    const measured = await measure(run, { ...plan, warmupSeconds, durationSeconds }, signal);
+    return measured.tally.commands > 0 || number === ATTEMPTS_MAX ? measured : attempt(number + 1);
+  };
+  const { tally, seconds, use } = await attempt(1);
   if (tally.commands === 0 || tally.errorCount > 0) {
     throw new Failure(`the real cluster answered ${tally.commands} commands, and ${tally.errorCount} failed`);
   }
