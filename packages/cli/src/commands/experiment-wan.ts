@@ -2,7 +2,7 @@ import { CATALOGUE } from "@destiny/core/catalogue";
 import { acrossWan, type Configuration, WAN_SIZES } from "@destiny/experiments/calibrate/configurations";
 import { Placement } from "@destiny/experiments/calibrate/placement";
 import { wanTable } from "@destiny/experiments/calibrate/tables";
-import { compareAll, measureInTurns } from "@destiny/experiments/calibrate/turns";
+import { compareAll, compareCold, measureInTurns } from "@destiny/experiments/calibrate/turns";
 import { openProfile } from "@destiny/experiments/profiles/open-profile";
 import { LIST_REPLICAS_MAX } from "@destiny/node/configuration/init-cluster";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
@@ -68,10 +68,11 @@ async function run(options: WanOptions): Promise<void> {
   const real = await measureInTurns(plan);
   plan.stage("simulating the same clusters");
   const comparisons = compareAll(profile, real);
-  const table = wanTable(comparisons);
+  const cold = compareCold(profile, comparisons);
+  const table = wanTable(comparisons, cold);
   if ([wan, clients, protocols, replicas, quick].every((choice) => choice === undefined))
     writeToPage(NAME, table);
-  if (json) printJson({ comparisons });
+  if (json) printJson({ comparisons, cold });
   else printLine(describeTable(table, plan));
 }
 

@@ -1,7 +1,7 @@
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { openProfile } from "../profiles/open-profile.ts";
-import { compare, type Measured, overheadOf, type Shown } from "./compare.ts";
+import { coldOverheadOf, compare, type Measured, overheadOf, type Shown } from "./compare.ts";
 import { acrossWan, briefly, type Configuration } from "./configurations.ts";
 import { Placement } from "./placement.ts";
 
@@ -28,6 +28,12 @@ test("the overhead is found of machines that have it, one in the middle for all"
 
 test("pieces that add up to more than a real cluster takes have an overhead below 1", () => {
   expect(overheadOf(PIECES, [measured(0.7)])).toBeCloseTo(0.7, 1);
+});
+
+test("the overhead of cold code follows from the processor time, whatever the latency", () => {
+  const cold = measured(5);
+  const real = { ...cold.real, latencyMs: NOTHING.latencyMs };
+  expect(coldOverheadOf(PIECES, [compare(PIECES, { ...cold, real })]) / 5).toBeCloseTo(1, 0.7);
 });
 
 test("lists of signatures take small clusters less of the processor than BLS", () => {

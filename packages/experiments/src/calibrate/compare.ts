@@ -100,6 +100,15 @@ export function overheadOf(profile: CostProfile, measured: readonly Measured[]):
   return factor;
 }
 
+/**
+ * The overhead at low load, where V8 has not compiled the code and caches are cold. One number for all clusters: with it, the model's
+ * processor time is too high for half of the clusters and too low for the others. No latency enters this number.
+ */
+export function coldOverheadOf(profile: CostProfile, compared: readonly Comparison[]): number {
+  const ratios = compared.flatMap(({ errors }) => (errors.cpu === null ? [] : [1 / (1 + errors.cpu)]));
+  return profile.overhead.factor * (ratios.length === 0 ? 1 : median(ratios));
+}
+
 /** The model's answer for a real cluster, and the difference. */
 export function compare(profile: CostProfile, measured: Measured): Comparison {
   const { real } = measured;

@@ -1,4 +1,4 @@
-import type { Row } from "./turns.ts";
+import type { ColdRows, Row } from "./turns.ts";
 
 /** A comparison for people: a table, and the sentences that go with it. */
 export interface ErrorTable {
@@ -35,20 +35,27 @@ export function calibrationTable(rows: readonly Row[], overhead: number): ErrorT
 }
 
 /** The table of `destiny experiment wan`. */
-export function wanTable(rows: readonly Row[]): ErrorTable {
+export function wanTable(rows: readonly Row[], cold: ColdRows): ErrorTable {
+  const latencyOf = ({ simulated, errors }: Row) => [
+    tenths(simulated.latencyMs.mean),
+    percent(errors.latency),
+  ];
   return {
     headings: [
-      ...["protocol", "replicas", "mean ms, real", "simulated", "error"],
-      ...["median ms, real", "simulated", "slowest ms, real", "view changes, real"],
+      ...["protocol", "replicas", "mean ms, real", "simulated", "error", "simulated with cold code", "error"],
+      ...["median ms, real", "slowest ms, real", "view changes, real"],
     ],
-    rows: rows.map(({ configuration: { protocol, replicas }, real, turns, simulated, errors }) => [
-      ...[protocol, replicas],
-      ...[tenths(real.latencyMs.mean), tenths(simulated.latencyMs.mean), percent(errors.latency)],
-      ...[tenths(real.latencyMs.p50), tenths(simulated.latencyMs.p50)],
-      Math.max(...turns.map(({ latencyMs }) => latencyMs.max)),
-      real.viewChanges === null ? "-" : Math.max(...turns.map(({ viewChanges }) => viewChanges ?? 0)),
+    rows: rows.map((row, index) => [
+      ...[row.configuration.protocol, row.configuration.replicas, tenths(row.real.latencyMs.mean)],
+      ...latencyOf(row),
+      ...latencyOf(cold.rows[index] as Row),
+      tenths(row.real.latencyMs.p50),
+      Math.max(...row.turns.map(({ latencyMs }) => latencyMs.max)),
+      row.real.viewChanges === null ? "-" : Math.max(...row.turns.map(({ viewChanges }) => viewChanges ?? 0)),
     ]),
-    summary: `The mean latency is ${tally(rows, "latency", WAN_GOAL)}.\n${originOf(rows)}`,
+    summary:
+      `The mean latency is ${tally(rows, "latency", WAN_GOAL)}. With the overhead of cold code, ${cold.overhead}, ` +
+      `the mean latency is ${tally(cold.rows, "latency", WAN_GOAL)}.\n${originOf(rows)}`,
   };
 }
 

@@ -53,10 +53,14 @@ test("a table replaces what is between its marks, and counts the rows that meet 
       errors: { throughput: 0, cpu: null, latency: index === 0 ? 0.1 : -0.11 },
     };
   });
-  const page = withTable("before\n<!-- wan -->\nstale\n<!-- /wan -->\nafter", "wan", wanTable(rows));
+  const page = withTable(
+    "before\n<!-- wan -->\nstale\n<!-- /wan -->\nafter",
+    "wan",
+    wanTable(rows, { overhead: 4, rows }),
+  );
   expect(page).toMatch(
     /^before\n<!-- wan -->\n\nThe mean latency is within 10 % in 1 of 2 rows.*−11 %.*\n<!-- \/wan -->\nafter$/s,
   );
   expect(page).not.toContain("stale");
-  expect(withTable("no marks", "wan", wanTable(rows))).toBeNull();
+  expect(withTable("no marks", "wan", wanTable(rows, { overhead: 4, rows }))).toBeNull();
 });

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
-import { type Comparison, compare, type Measured, type Shown } from "./compare.ts";
+import { type Comparison, coldOverheadOf, compare, type Measured, type Shown } from "./compare.ts";
 import type { Configuration } from "./configurations.ts";
 import { type Measurements, medians, type Origin } from "./measurements.ts";
 
@@ -66,6 +66,19 @@ export function notMeasured(what: string, { path }: Measurements): Configuration
 /** Simulates each of the real clusters. */
 export function compareAll(profile: CostProfile, rows: readonly RealRow[]): Row[] {
   return rows.map((row) => ({ ...row, ...compare(profile, row) }));
+}
+
+/** The same clusters, simulated with the overhead of cold code. */
+export interface ColdRows {
+  readonly overhead: number;
+  readonly rows: readonly Row[];
+}
+
+/** Simulates the clusters again, with the overhead that their processor times show. `rows` were simulated with `profile`. */
+export function compareCold(profile: CostProfile, rows: readonly Row[]): ColdRows {
+  const overhead = Number(coldOverheadOf(profile, rows).toPrecision(2));
+  const cold = { ...profile, overhead: { ...profile.overhead, factor: overhead } };
+  return { overhead, rows: compareAll(cold, rows) };
 }
 
 function nameOf({ protocol, replicas, clients, bundle, certificates }: Configuration): string {
