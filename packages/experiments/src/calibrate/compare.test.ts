@@ -31,9 +31,10 @@ test("pieces that add up to more than a real cluster takes have an overhead belo
 });
 
 test("the overhead of cold code follows from the processor time, whatever the latency", () => {
-  const cold = measured(5);
-  const real = { ...cold.real, latencyMs: NOTHING.latencyMs };
-  expect(coldOverheadOf(PIECES, [compare(PIECES, { ...cold, real })]) / 5).toBeCloseTo(1, 0.7);
+  const configuration = briefly(acrossWan(CONFIGURATION, "azure", 1));
+  const real = { ...simulated(configuration, 5), latencyMs: NOTHING.latencyMs };
+  const compared = compare(PIECES, { configuration, processors: 2, real });
+  expect(coldOverheadOf(PIECES, [compared])).toBeCloseTo(5, 0);
 });
 
 test("lists of signatures take small clusters less of the processor than BLS", () => {
