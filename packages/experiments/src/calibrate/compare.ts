@@ -5,9 +5,9 @@ import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import { REQUEST_BYTES } from "../load/null-service.ts";
 import { closedLoad, type Scenario } from "../run/scenario.ts";
 import { simulateWith } from "../run/simulate.ts";
+import { medianOf } from "../statistics/numbers.ts";
 import { withListCertificates, withLoneCertificates } from "./certificates.ts";
 import { type Configuration, PAYLOAD_BYTES } from "./configurations.ts";
-import { median } from "./measurements.ts";
 import { Placement } from "./placement.ts";
 
 /** What a real or a simulated cluster showed. */
@@ -92,7 +92,7 @@ export function overheadOf(profile: CostProfile, measured: readonly Measured[]):
   let factor = FIRST_OVERHEAD;
   for (let trial = 0; trial < TRIALS; trial += 1) {
     const overhead = { ...profile.overhead, factor };
-    const error = median(measured.map((each) => compare({ ...profile, overhead }, each).errors.throughput));
+    const error = medianOf(measured.map((each) => compare({ ...profile, overhead }, each).errors.throughput));
     // Processors limit these clusters, so their throughput is about inversely proportional to the factor.
     factor *= Math.max(0.5, 1 + error);
     if (Math.abs(error) <= CLOSE_ENOUGH) break;
@@ -106,7 +106,7 @@ export function overheadOf(profile: CostProfile, measured: readonly Measured[]):
  */
 export function coldOverheadOf(profile: CostProfile, compared: readonly Comparison[]): number {
   const ratios = compared.flatMap(({ errors }) => (errors.cpu === null ? [] : [1 / (1 + errors.cpu)]));
-  return profile.overhead.factor * (ratios.length === 0 ? 1 : median(ratios));
+  return profile.overhead.factor * (ratios.length === 0 ? 1 : medianOf(ratios));
 }
 
 /** The model's answer for a real cluster, and the difference. */

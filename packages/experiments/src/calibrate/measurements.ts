@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isThere, readText } from "@destiny/system/files/read-text";
 import { codeVersion, sourcesHash } from "../records/code-version.ts";
+import { medianOf } from "../statistics/numbers.ts";
 
 /** Where and with which code something was measured. */
 export interface Origin {
@@ -93,17 +94,10 @@ function parseLine(line: string): Turn<unknown>[] {
   }
 }
 
-/** The median; of an even count, the mean of the two in the middle. */
-export function median(numbers: readonly number[]): number {
-  const ascending = [...numbers].sort((a, b) => a - b);
-  const middle = (ascending.length - 1) / 2;
-  return ((ascending[Math.floor(middle)] ?? 0) + (ascending[Math.ceil(middle)] ?? 0)) / 2;
-}
-
 /** An object like the given ones, with the median of each of their numbers. */
 export function medians<T>(values: readonly T[]): T {
   const [first] = values;
-  if (typeof first === "number") return median(values as readonly number[]) as T;
+  if (typeof first === "number") return medianOf(values as readonly number[]) as T;
   if (typeof first !== "object" || first === null) return first as T;
   const names = Object.keys(first) as (keyof T)[];
   return Object.fromEntries(names.map((name) => [name, medians(values.map((each) => each[name]))])) as T;

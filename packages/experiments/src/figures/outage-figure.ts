@@ -1,5 +1,6 @@
 import * as Plot from "@observablehq/plot";
 import { shownAs } from "../experiments/protocols.ts";
+import { medianOf } from "../statistics/numbers.ts";
 import type { Outages } from "../statistics/outages.ts";
 import type { Panel } from "./canvas.ts";
 import { significant, type Table } from "./report.ts";
@@ -43,19 +44,13 @@ export function outageTable(outages: readonly Outages[]): Table {
       .flatMap(([, own]) => own)
       .map(({ protocol, replicas, pausesMs, lostSeconds }) => [
         ...[replicas, shownAs(protocol).label, pausesMs.length],
-        ...[medianOf(pausesMs), lastOf(pausesMs), pausesMs.map(Math.round).join(" ")],
-        ...[medianOf(lostSeconds), lastOf(lostSeconds)],
+        ...medianAndMost(pausesMs),
+        pausesMs.map(Math.round).join(" "),
+        ...medianAndMost(lostSeconds),
       ]),
   };
 }
 
-/** Of values in ascending order. */
-function medianOf(values: readonly number[]): number {
-  const middle = values.length >> 1;
-  const upper = values[middle] ?? Number.NaN;
-  return significant(values.length % 2 === 1 ? upper : (upper + (values[middle - 1] ?? upper)) / 2);
-}
-
-function lastOf(values: readonly number[]): number {
-  return significant(values.at(-1) ?? Number.NaN);
+function medianAndMost(values: readonly number[]): number[] {
+  return [medianOf(values), Math.max(...values)].map((value) => significant(value));
 }

@@ -19,3 +19,10 @@ export function spreadOf(values: readonly number[]): Spread {
 export function meanOf(values: readonly number[]): number {
   return spreadOf(values).mean;
 }
+
+/** The median of at least one value; of an even count, the mean of the two in the middle. */
+export function medianOf(values: readonly number[]): number {
+  const ascending = [...values].sort((a, b) => a - b);
+  const middle = (ascending.length - 1) / 2;
+  return meanOf(ascending.slice(Math.floor(middle), Math.ceil(middle) + 1));
+}

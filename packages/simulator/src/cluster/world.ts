@@ -139,7 +139,12 @@ export class World {
         },
       }),
       ...(options.links !== undefined && { links: options.links(this.random.fork(2)), printOf }),
-      ...(options.aggregated === true && { ballots: new Ballots(faults.n, voteThresholds(faults)) }),
+      ...(options.aggregated === true && {
+        ballots: new Ballots(
+          { n: faults.n, isCountedInGroups: options.sliced === true },
+          voteThresholds(faults),
+        ),
+      }),
       deliver: this.probe?.network.delivering(arrive) ?? arrive,
     });
     const deliver: Deliver = (shipment, from, to) => this.host(to).onPeer(shipment, from);

@@ -26,6 +26,13 @@ class EqualVotes extends Vote {
 /** The kinds of vote that the core counts with `Votes`, and that are equal for all voters unless they are signed. */
 const COUNTED_IN_ONE_STEP: readonly number[] = [MessageKind.PbftPrepare, MessageKind.PbftCommit];
 
+/** How the votes of a cluster are counted. */
+export interface Counting {
+  readonly n: number;
+  /** Whether votes are counted for each group of replicas, as in time slices, or for each receiver. */
+  readonly isCountedInGroups: boolean;
+}
+
 /** The votes that replicas cast for one digest at one slot in one view, and how many of them each receiver or group has got. */
 export class Ballot implements VoteCounter {
   readonly view: View;
@@ -40,11 +47,12 @@ export class Ballot implements VoteCounter {
   readonly #voted = new ReplicaSet();
   /** By receiver, or in time slices by group. */
   readonly #arrived: Uint16Array;
-  #isCountedInGroups = false;
+  readonly #isCountedInGroups: boolean;
   /** The first `#threshold` votes in one object, if the protocol can count them in one step. */
   readonly #equal: EqualVotes | null;
 
-  constructor(n: number, vote: Vote, threshold: number) {
+  constructor({ n, isCountedInGroups }: Counting, vote: Vote, threshold: number) {
+    this.#isCountedInGroups = isCountedInGroups;
     this.view = vote.view;
     this.digest = vote.digest;
     this.#threshold = threshold;
@@ -67,7 +75,6 @@ export class Ballot implements VoteCounter {
   }
 
   completes(group: number): boolean {
-    this.#isCountedInGroups = true;
     return this.#count(group) === this.#threshold;
   }
 
@@ -124,13 +131,13 @@ const SLOTS_OF_LEADER = 64;
  * there are any is known later. Meant for runs in which replicas do no worse than to crash: whose votes they are is made up.
  */
 export class Ballots {
-  readonly #n: number;
+  readonly #counting: Counting;
   readonly #thresholds: ReadonlyMap<number, number>;
   /** By kind and instance, then by slot. */
   readonly #open = new Map<number, Map<SequenceNumber, Ballot>>();
 
-  constructor(n: number, thresholds: ReadonlyMap<number, number>) {
-    this.#n = n;
+  constructor(counting: Counting, thresholds: ReadonlyMap<number, number>) {
+    this.#counting = counting;
     this.#thresholds = thresholds;
   }
 
@@ -154,9 +161,9 @@ export class Ballots {
     }
     let ballot = slots.get(seq);
     if (ballot === undefined || ballot.view < view) {
-      ballot = new Ballot(this.#n, vote, threshold);
+      ballot = new Ballot(this.#counting, vote, threshold);
       slots.set(seq, ballot);
-      slots.delete(seq - SLOTS_MAX - (instance === 0 ? this.#n * SLOTS_OF_LEADER : 0));
+      slots.delete(seq - SLOTS_MAX - (instance === 0 ? this.#counting.n * SLOTS_OF_LEADER : 0));
     }
     return ballot;
   }

@@ -46,7 +46,6 @@ export class TimeSlices extends Occurrence {
   readonly #groups: VoteGroups;
   readonly #inboxes: Inboxes<Sent>;
   readonly #arrivals: Float64Array;
-  readonly #isLost = (sent: Sent, to: Address): boolean => this.#isTakenBack(sent, to);
 
   constructor(world: Engine, links: Links, deliver: Deliver, { chargeVotes, apart }: Slicing) {
     super();
@@ -91,7 +90,7 @@ export class TimeSlices extends Occurrence {
     this.#inboxes.close();
     this.#groups.close();
     for (const [group, members] of this.#groups.members.entries()) {
-      const votes = this.#groups.read(group, this.#isLost);
+      const votes = this.#groups.read(group, (sent, to) => this.#isTakenBack(sent, to));
       for (const replica of members) this.#run(replica, votes, now);
     }
     this.#world.schedule(now + SLICE, this);

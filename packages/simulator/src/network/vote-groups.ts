@@ -77,14 +77,14 @@ export class VoteGroups {
   }
 
   /** Counts the votes that reach a group in the closed slice, and returns their arrivals in the order of time. */
-  read(group: number, isLost: (sent: Sent, to: ReplicaId) => boolean): VoteArrival[] {
+  read(group: number, isTakenBack: (sent: Sent, to: ReplicaId) => boolean): VoteArrival[] {
     const inboxes = this.#inboxes;
     const first = this.members[group]?.[0] as ReplicaId;
     const arrivals: VoteArrival[] = [];
     let [spanEnd, at] = [0, 0];
     for (let place = 0, end = inboxes.read(group); place < end; place += 1) {
       const sent = inboxes.itemAt(place);
-      if (isLost(sent, first)) continue;
+      if (isTakenBack(sent, first)) continue;
       if (inboxes.timeAt(place) >= spanEnd) {
         this.#endSpan(at, arrivals);
         spanEnd = inboxes.timeAt(place) + CHARGED_TOGETHER;
