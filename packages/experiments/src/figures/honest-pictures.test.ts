@@ -63,17 +63,14 @@ test("slow replicas are shown against the run without one, and a slow primary ap
   ]);
 });
 
-test("old records bring warnings, and the known errors only if they have no digest", () => {
+test("records that are older than the code bring a warning", () => {
   const record: PointRecord = {
     experiment: "fig8",
     commit: "abc",
     sources: "old",
     outcome: run("rcc", 1, 1),
   };
-  expect(warningsOf(originOf([record]))).toEqual([
-    expect.stringContaining("changed for RCC"),
-    expect.stringContaining("known errors"),
-  ]);
+  expect(warningsOf(originOf([record]))).toEqual([expect.stringContaining("changed for RCC")]);
   const later = [{ ...record, behaviour: "1" }];
   expect(warningsOf(originOf(later, ["rcc"]))).toHaveLength(1);
   expect(warningsOf(originOf(later, []))).toEqual([]);

@@ -12,17 +12,9 @@ export interface Origin {
   readonly networks: readonly string[];
   /** Protocols that the present code simulates differently than the records show. */
   readonly outdated: readonly string[];
-  /** Whether some records were made with the errors of {@link KNOWN_ERRORS}. */
-  readonly hasKnownErrors: boolean;
 }
 
 const NAMED_MAX = 5;
-
-/** Records without a digest of behaviour were made before these were mended. */
-const KNOWN_ERRORS =
-  "These records have known errors of the model, which stay until they are run again: SBFT and DQSBFT pay PBFT's MAC over every batch, " +
-  "Hybster's enclave cost can vanish under load, Prime and Dispel pay for one message where they bundle many votes, " +
-  "RCC and MirBFT run below their peaks, and the load of Figure 10 was chosen to give DQPBFT the paper's gain.";
 
 let sources: string | undefined;
 
@@ -44,19 +36,14 @@ export function originOf(
     profiles: distinct(({ outcome }) => outcome.scenario.profile),
     networks: distinct(({ outcome }) => outcome.scenario.wan),
     outdated,
-    hasKnownErrors: records.some(
-      ({ behaviour, outcome }) => behaviour === undefined && outdated.includes(outcome.scenario.protocol),
-    ),
   };
 }
 
 /** The line above a picture. */
 export function stampOf(origin: Origin): string {
-  const age = origin.hasKnownErrors
-    ? " The records are older than the code and have known errors of the model."
-    : " The records are older than the code.";
+  const age = origin.outdated.length === 0 ? "" : " The records are older than the code.";
   const where = `machine ${listed(origin.profiles)}, network ${listed(origin.networks)}`;
-  return `All numbers are simulated: ${where}, ${commitsOf(origin)}.${origin.outdated.length === 0 ? "" : age}`;
+  return `All numbers are simulated: ${where}, ${commitsOf(origin)}.${age}`;
 }
 
 /** The sentence at the top of a page. */
@@ -66,13 +53,12 @@ export function originText(origin: Origin): string {
 }
 
 /** What a reader has to know before believing a number; nothing if the records are up to date. */
-export function warningsOf({ outdated, hasKnownErrors }: Origin): string[] {
+export function warningsOf({ outdated }: Origin): string[] {
   if (outdated.length === 0) return [];
   const labels = outdated.map((name) => shownAs(name).label);
   const names = labels.length > NAMED_MAX ? `${labels.length} protocols` : listed(labels);
   return [
     `The records are older than the code: the protocol or the model has changed for ${names}. "destiny experiment" runs them again.`,
-    ...(hasKnownErrors ? [KNOWN_ERRORS] : []),
   ];
 }
 

@@ -25,9 +25,8 @@ export function manualPages(findings: Findings, readme: string): Record<string, 
   };
 }
 
-function shortWarning({ outdated, hasKnownErrors }: Origin): string {
-  if (outdated.length === 0) return "";
-  return `**The records behind this are older than the code${hasKnownErrors ? ", and have known errors of the model" : ""}.**\n`;
+function shortWarning({ outdated }: Origin): string {
+  return outdated.length === 0 ? "" : "**The records behind this are older than the code.**\n";
 }
 
 /**
