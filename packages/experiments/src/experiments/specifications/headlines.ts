@@ -4,8 +4,11 @@ import { FIG8 } from "./fig8.ts";
 import { FIG10 } from "./fig10.ts";
 import { SLOW } from "./slow.ts";
 
-/** MirBFT is left out here: its peak is near RCC's, and the two are the dearest to simulate. */
-const COMPARED = ["destiny", "dqsbft", "prime", "dispel", "rcc"];
+/**
+ * Only the best prior system enters a headline. MirBFT is left out, because its peak is near RCC's. Dispel is left out, because it pays
+ * the same prices as RCC for half as many votes again.
+ */
+const COMPARED = ["destiny", "dqsbft", "prime", "rcc"];
 const UNEVEN = ["dqpbft", "rcc", "mirbft-static"];
 const USUAL = { batches: [200], payloadBytes: [PAYLOAD_BYTES] };
 const COMMON = { ...PAPER, kind: "headlines", protocols: [...new Set([...COMPARED, ...UNEVEN])] } as const;
