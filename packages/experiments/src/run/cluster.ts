@@ -173,6 +173,7 @@ export class EvaluationCluster {
       { length: replicas },
       (_, self) =>
         new ModelledMachine({
+          self,
           bills,
           checksOf: (instance, message) => peerOf(self)?.checks(instance, message) ?? null,
           prices,

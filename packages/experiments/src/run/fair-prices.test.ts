@@ -153,3 +153,13 @@ test.each([
   const [first] = run(protocol, {});
   expect((first?.sentBytes[kind] ?? 0) > BATCH_BYTES).toBe(hasClients);
 });
+
+test("a replica pays once for a certificate that arrives many times", () => {
+  // With a pull delay below the round trip, peers repeat their shares and proofs for every slot.
+  const roles = run("single-sbft", only("certificate"), { parameters: { pullDelay: 2_000 } });
+  const copies = ["SbftFast", "SbftPrepare", "SbftSlow"].reduce((sum, kind) => sum + sent(roles, kind), 0);
+  const verified = micros(roles, "receive") / 3_250;
+  const batches = total(roles, ({ sentBytes }) => sentBytes["PrePrepare"]) / BATCH_BYTES;
+  expect(verified).toBeGreaterThan(0.5 * batches);
+  expect(verified).toBeLessThan(0.5 * copies);
+});

@@ -1,11 +1,13 @@
 import { MESSAGES } from "@destiny/core/frames";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
-import type { InstanceId } from "@destiny/core/kernel/ids";
-import type { Check } from "@destiny/core/wire/check";
+import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReplicaSet } from "@destiny/core/kernel/replica-set";
+import type { CertificateCheck, Check, IdentityCheck } from "@destiny/core/wire/check";
 import { schemeOf } from "@destiny/core/wire/claim";
-import { type Message, Proposal } from "@destiny/core/wire/messages";
+import { type Message, Proposal, Vote } from "@destiny/core/wire/messages";
 import type { ModelledSizes } from "./modelled-sizes.ts";
 import type { PriceList, Quantity, Tariff } from "./tariff.ts";
+import { VerifiedClaims } from "./verified-claims.ts";
 
 /** Micros of the loop, of a worker before the loop goes on, and of a worker for which nobody waits. */
 interface Amounts {
@@ -19,6 +21,14 @@ export interface Bill {
   readonly receive: Amounts;
   readonly prepare: Amounts;
   readonly send: Amounts;
+  /** Whether the message has a signature or certificate that a receiver may have verified before. */
+  readonly isCacheable: boolean;
+}
+
+/** A signature or certificate in a message: the micros of a worker to verify it, and the replicas that have done so. */
+interface Verification {
+  readonly micros: number;
+  readonly verifiers: ReplicaSet;
 }
 
 /** The checks that a receiver lists for a message. */
@@ -48,6 +58,8 @@ export class Bills {
   /** By kind, where all messages of a kind have one size. */
   readonly #fixed: (Bill | undefined)[] = MESSAGES.map(() => undefined);
   readonly #others = new WeakMap<Message, Bill>();
+  readonly #verified = new VerifiedClaims();
+  readonly #verifications = new WeakMap<Message, readonly Verification[]>();
 
   constructor(options: BillsOptions) {
     this.#options = options;
@@ -67,18 +79,41 @@ export class Bills {
     return bill;
   }
 
+  /** Lists what the receivers of a message will verify. Called when a message whose bill {@link Bill.isCacheable} is sent. */
+  listVerifications(instance: InstanceId, message: Message, checksOf: ChecksOf): void {
+    const { prices, faults } = this.#options;
+    const { contents } = prices;
+    if (contents === null || this.#verifications.has(message)) return;
+    const factor = prices.factor("receive", message.kind, "before");
+    const checks = ownChecks(instance, message, checksOf).filter(isCached);
+    const verifications = checks.map((check) => {
+      const { before } = contents(check.type === "identity" ? "signature" : "certificate");
+      const micros = factor * before.of({ ...NOTHING, shares: sharesIn(check, faults) });
+      return { micros, verifiers: this.#verified.verifiersOf(check) };
+    });
+    this.#verifications.set(message, verifications);
+  }
+
+  /** Records that a replica verifies a message. Returns the micros that a worker saves, because the replica has verified parts before. */
+  verify(message: Message, receiver: ReplicaId): number {
+    let saved = 0;
+    for (const { micros, verifiers } of this.#verifications.get(message) ?? []) {
+      if (!verifiers.add(receiver)) saved += micros;
+    }
+    return saved;
+  }
+
   #price(instance: InstanceId, message: Message, checksOf: ChecksOf): Bill {
     const { prices, sizes, bundle } = this.#options;
     const count = sizes.messagesIn(message);
     const { requests } = sizes.carried(message);
     const each = { ...NOTHING, bytes: sizes.message(message) / count, requests, commands: requests * bundle };
-    const bill = { receive: amounts(), prepare: amounts(), send: amounts() };
+    const checks = prices.contents === null ? [] : ownChecks(instance, message, checksOf);
+    // Counted votes of different senders arrive as one object, which must not be taken for a copy.
+    const isCacheable = !(message instanceof Vote) && checks.some(isCached);
+    const bill = { receive: amounts(), prepare: amounts(), send: amounts(), isCacheable };
     for (const group of GROUPS) add(bill[group], prices[group][message.kind] as Tariff, each, count);
-    if (prices.contents !== null) {
-      // A receiver has verified what a proposal's evidence or value quotes when that came alone, and remembers the result.
-      const own = message instanceof Proposal ? message.header() : message;
-      this.#addContents(bill, message, checksOf(instance, own) ?? [], prices.contents);
-    }
+    if (prices.contents !== null) this.#addContents(bill, message, checks, prices.contents);
     for (const group of GROUPS) {
       for (const who of PAYERS) bill[group][who] *= prices.factor(group, message.kind, who);
     }
@@ -117,6 +152,16 @@ export class Bills {
 
 const GROUPS = ["receive", "prepare", "send"] as const;
 const PAYERS = ["loop", "before", "beside"] as const;
+
+/** Leaves out what a proposal's evidence or value quotes: a receiver has verified that when it came alone, and remembers the result. */
+function ownChecks(instance: InstanceId, message: Message, checksOf: ChecksOf): readonly Check[] {
+  return checksOf(instance, message instanceof Proposal ? message.header() : message) ?? [];
+}
+
+/** Replicas cache signatures and certificates, but neither shares nor MACs. */
+function isCached(check: Check): check is IdentityCheck | CertificateCheck {
+  return check.type === "certificate" || (check.type === "identity" && check.claim.type !== "unique");
+}
 
 /** Null for clients' signatures, which are counted by requests: the simulator's clients mark theirs as verified. */
 function priceNameOf(check: Check): string | null {

@@ -29,6 +29,7 @@ function machine(cpu = true, profile: CostProfile = PROFILE): ModelledMachine {
   const carried = () => ({ bytes: 0, requests: 0 });
   const sizes = { ...WEIGHTLESS, message: () => 1_000, messagesIn: () => 1, smallest: 0, carried };
   return new ModelledMachine({
+    self: 0,
     prices,
     bills: new Bills({ prices, sizes, bundle: 10, macs: false, payloadInside: false }),
     checksOf: () => [],

@@ -20,6 +20,7 @@ const NOTHING: Quantity = { bytes: 0, requests: 0, commands: 0, shares: 0, recei
 const DRAFTS_MAX = 512;
 
 export interface ModelledMachineOptions {
+  readonly self: ReplicaId;
   readonly bills: Bills;
   readonly checksOf: ChecksOf;
   readonly prices: PriceList;
@@ -79,9 +80,14 @@ export class ModelledMachine implements Machine {
   }
 
   arrive(message: Incoming, now: Micros): Instant {
-    const { beside, before } = this.#billOf(message).receive;
-    this.#beside(Activity.Receive, beside, now);
-    return this.#work(Activity.Receive, before, now);
+    const { bills, self } = this.#options;
+    const { receive, isCacheable } = this.#billOf(message);
+    this.#beside(Activity.Receive, receive.beside, now);
+    const saved = isCacheable ? bills.verify(message.content as Message, self) : 0;
+    if (saved === 0) return this.#work(Activity.Receive, receive.before, now);
+    // A copy still queues for a worker, so that it does not overtake the verification of the first copy.
+    this.lastWork = this.#spend(Activity.Receive, Math.max(0, receive.before - saved));
+    return this.#workers.serve(now, this.lastWork);
   }
 
   arriveFromClient(_message: ClientMessage, bytes: number, now: Micros): Instant {
@@ -236,7 +242,8 @@ export class ModelledMachine implements Machine {
     const { sentBytes, sentMessages } = this.#account;
     sentBytes[kind] = (sentBytes[kind] as number) + bytes * receivers;
     sentMessages[kind] = (sentMessages[kind] as number) + receivers;
-    const { prepare: once, send: each } = bills.of(instance, message, checksOf);
+    const { prepare: once, send: each, isCacheable } = bills.of(instance, message, checksOf);
+    if (isCacheable) bills.listVerifications(instance, message, checksOf);
     const beside = once.beside + receivers * each.beside;
     if (beside > 0 && receivers > 1) this.#spread(beside, now);
     else if (beside > 0) this.#beside(Activity.Send, beside, now);

@@ -1,0 +1,31 @@
+import { BoundedMap } from "@destiny/core/kernel/bounded-map";
+import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
+import { ReplicaSet } from "@destiny/core/kernel/replica-set";
+import type { CertificateCheck, IdentityCheck } from "@destiny/core/wire/check";
+import { statementOf } from "@destiny/core/wire/claim";
+import type { Preamble } from "@destiny/core/wire/statement";
+import { fastDigest } from "../trust/fast-digest.ts";
+
+/** As many as the cache of a real replica holds (`host/verifier.ts` of the node). */
+const CLAIMS_MAX = 4_096;
+const PREAMBLE: Preamble = { cluster: "\0".repeat(DIGEST_BYTES), configuration: 0 };
+
+/**
+ * Models the caches of verified signatures and certificates of all replicas of a cluster. Without these caches, every retransmission
+ * would cost a verification, and a busy cluster could collapse under its own repairs.
+ */
+export class VerifiedClaims {
+  readonly #verifiers = new BoundedMap<string, ReplicaSet>(CLAIMS_MAX);
+
+  /** The replicas that have verified what a check asks for. Certificates of one claim count as equal, as threshold signatures are. */
+  verifiersOf(check: IdentityCheck | CertificateCheck): ReplicaSet {
+    const signer = check.type === "identity" ? check.signer : "";
+    const key = `${fastDigest(statementOf(check.claim, PREAMBLE, fastDigest))}${signer}`;
+    let verifiers = this.#verifiers.get(key);
+    if (verifiers === undefined) {
+      verifiers = new ReplicaSet();
+      this.#verifiers.set(key, verifiers);
+    }
+    return verifiers;
+  }
+}
