@@ -1,4 +1,5 @@
 import type { ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import type { Delivery, OrdererContext, OrderingProtocol, Routing } from "@destiny/core/ordering/orderer";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 
@@ -19,6 +20,8 @@ export class OneOrder {
   readonly #entries: string[] = [];
   readonly #cursors: Float64Array;
   readonly #live: Set<ReplicaId>;
+  /** By slot of a checkpoint: the number of entries up to that slot. */
+  readonly #checkpoints = new Map<SequenceNumber, number>();
   #first = 0;
 
   constructor(n: number) {
@@ -43,6 +46,11 @@ export class OneOrder {
       create: (context) => {
         const { superior: _, ...rest } = context;
         const orderer = ordering.create({ superior: this.#watched(context), ...rest });
+        const stabilise = orderer.stabilise.bind(orderer);
+        orderer.stabilise = (anchor, own) => {
+          if (own === null) this.#skipTo(context.self, anchor.seq);
+          return stabilise(anchor, own);
+        };
         this.routing = orderer.routing;
         return orderer;
       },
@@ -61,6 +69,10 @@ export class OneOrder {
         this.#execute(self, request.client, request.nonce);
         superior.assign(request);
       },
+      checkpoint: (seq: SequenceNumber, part: Uint8Array) => {
+        if (!this.#checkpoints.has(seq)) this.#checkpoints.set(seq, this.#cursors[self] as number);
+        superior.checkpoint(seq, part);
+      },
     });
   }
 
@@ -74,6 +86,11 @@ export class OneOrder {
     } else if (known !== what && this.violations.length < FOUND_MAX) {
       this.violations.push(`replica ${replica} executed another entry ${cursor} than others, in slot ${seq}`);
     }
+  }
+
+  /** A replica has fetched the state after a slot, and so never executes the entries that it lacked up to that slot. */
+  #skipTo(replica: ReplicaId, seq: SequenceNumber): void {
+    this.#cursors[replica] = present(this.#checkpoints.get(seq), "a checkpoint that some replica has taken");
   }
 
   /** What all live replicas have executed. */

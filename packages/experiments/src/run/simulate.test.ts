@@ -132,3 +132,23 @@ test.each(["rcc", "mirbft-static"])(
     expect(throughput).toBeGreaterThan(10_000);
   },
 );
+
+test.each(["single-pbft", "mirbft-static", "destiny"])(
+  "%s: a replica that skips entries by a state transfer violates nothing",
+  (protocol) => {
+    const { violations, timeline } = simulate(
+      scenario({
+        ...{ protocol, wan: "uniform:10", duration: 3 * SECOND },
+        parameters: {
+          checkpointPeriod: 8,
+          statusPeriod: SECOND / 10,
+          pullDelay: SECOND / 10,
+          suspicionDelay: SECOND / 5,
+        },
+        events: [{ at: SECOND / 10, type: "partition", groups: [[0, 1, 2], [3]], until: 2 * SECOND }],
+      }),
+    );
+    expect(violations).toEqual([]);
+    expect(timeline[2]).toBeGreaterThan(0);
+  },
+);
