@@ -35,12 +35,14 @@ export function wholeClients(load: number, regions: number): number {
   return load >= 1 ? Math.round(load) : Math.max(1, Math.round(load * regions)) / regions;
 }
 
-/** Long steps while throughput grows with the load and resources have room. The latency follows from Little's law. */
+/**
+ * Long steps while throughput grows with the load and resources have room. The latency follows from Little's law. The first step is
+ * long even if a resource is busy, because protocols that vote on empty batches are busy far below their peaks.
+ */
 function higher(top: LoadPoint, below: LoadPoint | undefined, failed: LoadPoint | undefined): Trial {
   const busy = top.busy ?? 0;
-  const alone = busy < ROOMY ? 1 : 0.5;
   const slope = below && Math.log(top.throughput / below.throughput) / Math.log(top.load / below.load);
-  const growth = Math.min(1, Math.max(0, slope ?? alone));
+  const growth = Math.min(1, Math.max(0, slope ?? 1));
   const room = busy < ROOMY ? ROOMY / busy : STEP.most;
   const step = Math.max(STEP.least, Math.min(STEP.most ** (growth * growth), room));
   const load = Math.ceil(failed === undefined ? top.load * step : failed.load * STEP.least);
