@@ -70,6 +70,9 @@ class HotStuff implements Orderer {
   #low: SequenceNumber = 0;
   #checkpoint: SequenceNumber = 0;
   #viewChanges = 0;
+  /** The last answers to a peer's status. Many peers get the same answers, so each is made once. */
+  #sync = new HotStuffSync(null, null);
+  #commitSync = this.#sync;
 
   constructor(context: OrdererContext) {
     const { self, faults, outbox, parameters, unheard } = context;
@@ -188,7 +191,9 @@ class HotStuff implements Orderer {
   pursue(from: ReplicaId, { decided: [decided = 0], views: [view = 0] }: Status): void {
     if (decided < this.executed || view < this.#pacemaker.view) this.#sendSync(from);
     const proof = this.#chain.commitProofFor(decided);
-    if (proof !== null) this.#port.send(from, new HotStuffSync(proof, null));
+    if (proof === null) return;
+    if (this.#commitSync.high !== proof) this.#commitSync = new HotStuffSync(proof, null);
+    this.#port.send(from, this.#commitSync);
   }
 
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[] {
@@ -368,7 +373,9 @@ class HotStuff implements Orderer {
   }
 
   #sendSync(to: ReplicaId): void {
-    this.#port.send(to, new HotStuffSync(this.#chain.high, this.#pacemaker.end));
+    const [{ high }, { end }] = [this.#chain, this.#pacemaker];
+    if (this.#sync.high !== high || this.#sync.viewEnd !== end) this.#sync = new HotStuffSync(high, end);
+    this.#port.send(to, this.#sync);
   }
 
   /** Runs after every event: votes, re-queues the batches of abandoned blocks, and updates the view timer. */

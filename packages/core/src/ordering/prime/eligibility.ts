@@ -16,8 +16,7 @@ export function eligibleBy(rows: readonly PrimeSummary[], faults: Pick<FaultMode
   if (rows.length >= quorum) {
     for (let coordinator = 0; coordinator < n; coordinator += 1) {
       for (let row = 0; row < rows.length; row += 1) column[row] = rows[row]?.reached[coordinator] ?? 0;
-      column.sort();
-      eligible[coordinator] = column[rows.length - quorum] ?? 0;
+      eligible[coordinator] = selectLargest(column, quorum);
     }
   }
   for (const { signer, start } of rows) {
@@ -27,14 +26,47 @@ export function eligibleBy(rows: readonly PrimeSummary[], faults: Pick<FaultMode
 }
 
 /**
+ * The rank-th largest of some whole numbers, by quickselect; reorders `values`. Replicas report few different
+ * numbers for one coordinator, so this takes few passes.
+ */
+function selectLargest(values: Float64Array, rank: number): number {
+  let first = 0;
+  let end = values.length;
+  for (;;) {
+    const pivot = values[rank - 1] as number;
+    const larger = partition(values, first, end, pivot);
+    if (rank <= larger) end = larger;
+    else {
+      first = partition(values, larger, end, pivot - 1);
+      if (rank <= first) return pivot;
+    }
+  }
+}
+
+/** Moves the values above `bound` to the front of a range. Returns the index after the last of these values. */
+function partition(values: Float64Array, first: number, end: number, bound: number): number {
+  let next = first;
+  for (let index = first; index < end; index += 1) {
+    const value = values[index] as number;
+    if (value <= bound) continue;
+    values[index] = values[next] as number;
+    values[next] = value;
+    next += 1;
+  }
+  return next;
+}
+
+/**
  * Tracks whether a changing set of summaries makes any batch beyond fixed numbers eligible. A change of one
- * summary takes n steps, whereas `eligibleBy` sorts n columns.
+ * summary takes n steps, whereas `eligibleBy` reads n columns.
  */
 export class Lead {
-  readonly #numbers: Numbers;
+  readonly #numbers: Float64Array;
   readonly #quorum: number;
   /** By coordinator: the number of summaries that report a batch beyond `#numbers`. */
-  readonly #above: number[];
+  readonly #above: Int32Array;
+  /** Number of coordinators for which a quorum of summaries reports such a batch. */
+  #ahead = 0;
   /** Number of summaries whose signers have abandoned own batches beyond `#numbers`. */
   #restarted = 0;
 
@@ -43,30 +75,37 @@ export class Lead {
     numbers: Numbers,
     { n, quorum }: Pick<FaultModel, "n" | "quorum">,
   ) {
-    this.#numbers = numbers;
+    this.#numbers = Float64Array.from({ length: n }, (_, coordinator) => numberOf(numbers, coordinator));
     this.#quorum = quorum;
-    this.#above = new Array<number>(n).fill(0);
-    for (const row of rows) this.#count(row, 1);
+    this.#above = new Int32Array(n);
+    for (const row of rows) this.replace(undefined, row);
   }
 
   get isAhead(): boolean {
-    return this.#restarted > 0 || this.#above.some((count) => count >= this.#quorum);
+    return this.#restarted > 0 || this.#ahead > 0;
   }
 
   /** Counts a summary in place of its signer's previous one, if there was one. */
   replace(previous: PrimeSummary | undefined, row: PrimeSummary): void {
-    if (previous !== undefined) this.#count(previous, -1);
-    this.#count(row, 1);
+    if (previous !== undefined && this.#hasRestarted(previous)) this.#restarted -= 1;
+    if (this.#hasRestarted(row)) this.#restarted += 1;
+    const numbers = this.#numbers;
+    for (let coordinator = 0; coordinator < numbers.length; coordinator += 1) {
+      const number = numbers[coordinator] as number;
+      const wasAbove = previous !== undefined && (previous.reached[coordinator] ?? 0) > number;
+      const isAbove = (row.reached[coordinator] ?? 0) > number;
+      if (isAbove !== wasAbove) this.#count(coordinator, isAbove ? 1 : -1);
+    }
   }
 
-  #count({ signer, start, reached }: PrimeSummary, step: 1 | -1): void {
-    const numbers = this.#numbers;
-    const above = this.#above;
-    if (start - 1 > numberOf(numbers, signer)) this.#restarted += step;
-    for (let coordinator = 0; coordinator < above.length; coordinator += 1) {
-      if (numberOf(reached, coordinator) > numberOf(numbers, coordinator))
-        above[coordinator] = (above[coordinator] as number) + step;
-    }
+  #hasRestarted({ signer, start }: PrimeSummary): boolean {
+    return start - 1 > (this.#numbers[signer] ?? 0);
+  }
+
+  #count(coordinator: ReplicaId, step: 1 | -1): void {
+    const before = this.#above[coordinator] as number;
+    this.#above[coordinator] = before + step;
+    if (Math.max(before, before + step) === this.#quorum) this.#ahead += step;
   }
 }
 

@@ -1,4 +1,5 @@
 import { bytes, hash } from "@destiny/testkit/wire/vectors";
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { noop } from "../../wire/batch.ts";
@@ -75,4 +76,25 @@ test("a matrix of the largest cluster fits into a value", () => {
   const signature = bytes(80, 0);
   const rows = reached.map((signer) => new PrimeSummary({ signer, start: 1, reached, signature }));
   expect(encodeMatrix(rows, largest, hash).bytes.length).toBeLessThan(2_097_152);
+});
+
+test("prime.md 5: eligibility agrees with sorting each column, also after summaries are replaced", () => {
+  const ten = FaultModel.byzantine(10);
+  const numbers = fc.array(fc.nat(5), { minLength: 10, maxLength: 10 });
+  const summaries = fc.array(fc.tuple(fc.nat(9), numbers), { maxLength: 40, size: "max" });
+  const property = fc.property(summaries, numbers, (sent, proposed) => {
+    const newest = new Map<number, PrimeSummary>();
+    const lead = new Lead([], proposed, ten);
+    for (const [signer, reached] of sent) {
+      const summary = row(signer, reached);
+      lead.replace(newest.get(signer), summary);
+      newest.set(signer, summary);
+    }
+    const rows = [...newest.values()];
+    const column = (of: number): number[] => rows.map(({ reached }) => reached[of] ?? 0);
+    const sorted = proposed.map((_, of) => column(of).sort((a, b) => b - a)[ten.quorum - 1] ?? 0);
+    expect(eligibleBy(rows, ten)).toEqual(sorted);
+    expect(lead.isAhead).toBe(sorted.some((number, of) => number > (proposed[of] ?? 0)));
+  });
+  fc.assert(property);
 });

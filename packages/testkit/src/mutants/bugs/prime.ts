@@ -12,8 +12,8 @@ export const PRIME_BUGS: readonly PlantedBug[] = plant("prime", 4, {
     title: "executes what one replica says that it has",
     source: "prime.md 5 and 9",
     file: `${FOLDER}/eligibility.ts`,
-    find: "column[rows.length - quorum] ?? 0",
-    replace: "column[rows.length - 1] ?? 0",
+    find: "selectLargest(column, quorum)",
+    replace: "selectLargest(column, 1)",
   },
   "prime-two-batches": {
     title: "acknowledges two batches with one number",
