@@ -1,5 +1,5 @@
 import { byLoad, type LoadPoint, peakOf } from "../statistics/knee.ts";
-import { searchResultOf } from "../statistics/search.ts";
+import { plateauWidthAt, searchResultOf } from "../statistics/search.ts";
 
 /** A load to try, and the latency that is expected of it. */
 export type Trial = Pick<LoadPoint, "load" | "latencyMs">;
@@ -11,6 +11,8 @@ export const FIRST_TRIAL: Trial = { load: 2, latencyMs: 400 };
 const STEP = { least: 1.5, most: 4 } as const;
 /** Below this busy share, the busiest resource tells how much room is left. A step aims at this share. */
 const ROOMY = 0.85;
+/** A quantity follows the load if it grows at least with this power of the load. */
+const PROPORTIONAL = 0.75;
 /** Shares of the peak between two neighbouring points: at most, and at most where latency rises by more than `STEEP`. */
 const GAP = { flat: 0.45, steep: 0.25 } as const;
 const STEEP = 1.3;
@@ -35,18 +37,32 @@ export function wholeClients(load: number, regions: number): number {
   return load >= 1 ? Math.round(load) : Math.max(1, Math.round(load * regions)) / regions;
 }
 
-/**
- * Long steps while throughput grows with the load and resources have room. The latency follows from Little's law. The first step is
- * long even if a resource is busy, because protocols that vote on empty batches are busy far below their peaks.
- */
+/** Long steps while throughput grows with the load and resources have room. The latency follows from Little's law. */
 function higher(top: LoadPoint, below: LoadPoint | undefined, failed: LoadPoint | undefined): Trial {
-  const busy = top.busy ?? 0;
-  const slope = below && Math.log(top.throughput / below.throughput) / Math.log(top.load / below.load);
-  const growth = Math.min(1, Math.max(0, slope ?? 1));
-  const room = busy < ROOMY ? ROOMY / busy : STEP.most;
-  const step = Math.max(STEP.least, Math.min(STEP.most ** (growth * growth), room));
+  const growth = below ? Math.min(1, Math.max(0, exponentOf("throughput", below, top))) : 1;
+  const step = Math.max(leastStep(top, growth), Math.min(STEP.most ** (growth * growth), roomOf(top, below)));
   const load = Math.ceil(failed === undefined ? top.load * step : failed.load * STEP.least);
   return { load, latencyMs: top.latencyMs * (load / top.load) ** (1 - growth) };
+}
+
+/** Where the curve flattens although no resource is busy, one step is as wide as the plateau has to be. */
+function leastStep(top: LoadPoint, growth: number): number {
+  return growth < PROPORTIONAL && (top.busy ?? 0) < ROOMY ? plateauWidthAt(top) : STEP.least;
+}
+
+/**
+ * The factor of load for which the busiest resource has room. A busy share that does not follow the load tells nothing: protocols that
+ * vote on empty batches are busy far below their peaks.
+ */
+function roomOf(top: LoadPoint, below: LoadPoint | undefined): number {
+  const busy = top.busy ?? 0;
+  const followsLoad = below !== undefined && exponentOf("busy", below, top) >= PROPORTIONAL;
+  return followsLoad && busy < ROOMY ? ROOMY / busy : STEP.most;
+}
+
+/** 1 if the quantity is proportional to the load between two points, 0 if the quantity is constant. */
+function exponentOf(quantity: "throughput" | "busy", below: LoadPoint, top: LoadPoint): number {
+  return Math.log((top[quantity] ?? 0) / (below[quantity] ?? 0)) / Math.log(top.load / below.load);
 }
 
 /** Loads beside a peak whose higher neighbour is far and worse, and between points whose throughputs are far apart. */

@@ -21,7 +21,7 @@ const LOADS_MAX = 14;
 const RUNS_OF_LOAD_MAX = 5;
 /** The measured span is doubled until it is so many times the first. */
 const STRETCH_MAX = 4;
-/** A run is steady if the counted throughput and that of Little's law differ by less than this share. */
+/** A run is steady if its throughput is within this share of what Little's law gives, or of a shorter run's throughput. */
 const AGREEMENT = 0.1;
 /** Lengths are multiples of this. */
 const GRAIN_MS = 20;
@@ -51,18 +51,25 @@ function* settle(searching: Searching, subject: Subject, first: Trial): Plan<Fou
   const underWay = first.load * regionsOf(searching.wan) * subject.batch;
   let { latencyMs } = first;
   let stretch = 1;
+  let before: LoadPoint | undefined;
   for (let runs = 1; ; runs += 1) {
     const scenario = scenarioOf(searching, subject, { load: first.load, latencyMs }, stretch);
     const outcome = present((yield [scenario])[0], "an outcome");
     const point = { ...loadPointOf(outcome), scenario };
     const byLittle = (underWay * 1_000) / outcome.throughput;
-    const isSteady = point.settled && Math.abs(point.latencyMs / byLittle - 1) <= AGREEMENT;
+    const isConfirmed = before?.settled === true && agree(point.throughput, before.throughput);
+    const isSteady = point.settled && (isConfirmed || agree(point.latencyMs, byLittle));
     if (isSteady || runs === RUNS_OF_LOAD_MAX) return point;
+    before = point;
     const seen = Math.max(point.latencyMs, byLittle);
     if (seen > 1.5 * latencyMs) latencyMs = Math.min(seen, 4 * latencyMs);
     else if (stretch < STRETCH_MAX) stretch *= 2;
     else return point;
   }
+}
+
+function agree(one: number, other: number): boolean {
+  return Math.abs(one / other - 1) <= AGREEMENT;
 }
 
 /** The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in waves of that period. */

@@ -21,7 +21,7 @@ const SPECIFICATION: SweepSpecification = {
 };
 
 /** All runs that a course makes, in their order. */
-function follow(course: Course, capacity: number): RunResult[] {
+function follow(course: Course, capacity: number, changes: Partial<RunResult> = {}): RunResult[] {
   const outcomes = new Map<string, RunResult>();
   for (;;) {
     const wanted = course.next((scenario) => outcomes.get(keyOf(scenario)));
@@ -29,7 +29,7 @@ function follow(course: Course, capacity: number): RunResult[] {
     for (const scenario of wanted)
       outcomes.set(
         keyOf(scenario),
-        fakeResult(scenario, () => capacity),
+        fakeResult(scenario, () => capacity, changes),
       );
   }
 }
@@ -50,6 +50,18 @@ test.each([4_000, 50_000, 300_000])("a peak of %d is found and shown, with a cur
   expect(line.kneeThroughput.count).toBe(3);
   expect(latencyAt(line.points, capacity / 2)).toBeCloseTo(200);
   expect(linesOf([line.peak.outcome])).toMatchObject([{ search: "open" }]);
+});
+
+test("a resource that is equally busy at every load does not shorten the steps", () => {
+  const bottleneck = { role: "primary", resource: "latency", busy: 0.7 } as const;
+  const points = follow(only(sweepCourses(SPECIFICATION)), 900_000, { bottleneck }).map(loadPointOf);
+  expect(points.slice(0, 3).map(({ load }) => load)).toEqual([2, 8, 32]);
+});
+
+test("a run that disagrees with Little's law is repeated once, if the longer run gives the same throughput", () => {
+  const latencyMs = { mean: 160, p50: 160, p90: 160, p99: 160, max: 160 };
+  const points = follow(only(sweepCourses(SPECIFICATION)), 50_000, { latencyMs }).map(loadPointOf);
+  expect(points.slice(0, 3).map(({ load }) => load)).toEqual([2, 2, 8]);
 });
 
 test("a run that has not settled is made again for longer", () => {

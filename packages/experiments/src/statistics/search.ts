@@ -24,6 +24,10 @@ export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
   const peak = peakOf(settled);
   const level = settled.find(({ throughput }) => throughput * (1 + TOLERANCE) >= peak.throughput) ?? peak;
   if (last.throughput * (1 + TOLERANCE) < peak.throughput) return peak === settled[0] ? "open" : "bracketed";
-  const width = (last.busy ?? 0) >= SATURATION ? PLATEAU.saturated : PLATEAU.unsaturated;
-  return last.load >= level.load * width ? "plateau" : "open";
+  return last.load >= level.load * plateauWidthAt(last) ? "plateau" : "open";
+}
+
+/** The ratio of loads over which throughput has to be level, for a plateau that ends at this point. */
+export function plateauWidthAt({ busy = 0 }: LoadPoint): number {
+  return busy >= SATURATION ? PLATEAU.saturated : PLATEAU.unsaturated;
 }
