@@ -79,7 +79,16 @@ function scenarioOf(searching: Searching, subject: Subject, trial: Trial, stretc
   const warmUp = loadFrom + 2 * latency;
   const duration = warmUp + stretch * Math.ceil(searching.measuredMin / latency) * latency;
   const scenario = paperScenario(searching, { ...choice, load: trial.load, warmUp, duration });
-  return loadFrom === 0 ? scenario : { ...scenario, loadFrom };
+  return { ...scenario, ...(loadFrom > 0 && { loadFrom }), ...timersOf(subject) };
+}
+
+/**
+ * A replica of Dispel repeats all its votes of an epoch that lasts longer than the pull delay. The votes of the open epochs take about
+ * 10 ms for each replica, so with the usual second a large cluster would mostly count repeated votes.
+ */
+function timersOf({ protocol, replicas }: Subject): Pick<Scenario, "parameters"> {
+  const pullDelay = 20 * MILLI * replicas;
+  return protocol === "dispel" && pullDelay > SECOND ? { parameters: { pullDelay } } : {};
 }
 
 const regionCounts = new Map<string, number>();

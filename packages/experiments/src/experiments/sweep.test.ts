@@ -84,6 +84,13 @@ test("a load whose answers come in waves has not settled", () => {
   expect(loadPointOf({ ...run, regions, throughput: 2 * throughput }).throughput).toBeCloseTo(throughput);
 });
 
+test("only large clusters of Dispel wait longer before they repeat their votes", () => {
+  const grids = [{ replicas: [49, 301], batches: [200], payloadBytes: [512] }];
+  const courses = sweepCourses({ ...SPECIFICATION, protocols: ["dispel", "rcc"], grids });
+  const delays = courses.map((course) => only(course.next(() => undefined)).parameters?.pullDelay);
+  expect(delays).toEqual([undefined, 6.02 * SECOND, undefined, undefined]);
+});
+
 test("a sweep uses exactly the runs that it has asked for", () => {
   const course = only(sweepCourses(SPECIFICATION));
   const runs = follow(course, 50_000);
