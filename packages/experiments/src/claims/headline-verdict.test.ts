@@ -104,7 +104,7 @@ test("one slow replica, against the rival that keeps more; the summary follows t
     sizes: [{ value: 3, rival: "mirbft-static" }],
   });
   expect(summaryOf(results)).toMatch(
-    /^The simulation provisionally confirms .* when a replica lags \(the share .* is 3\.00× the greater share of RCC and MirBFT\)\. It does not confirm that Destiny has 35 .* \(Destiny's peak is 1\.00× DQSBFT's\); it has not yet measured 5 of the 7 headline results\.$/,
+    /^The simulation provisionally confirms .* when a replica lags \(3\.00× their share\)\. It does not confirm that Destiny has 35 .* \(1\.00× DQSBFT's peak\); it has not yet measured 5 of the 7 headline results\.$/,
   );
 });
 

@@ -32,8 +32,8 @@ export interface Headline {
   readonly id: string;
   /** Completes "The paper says that". */
   readonly statement: string;
-  /** What is divided by what. The two complete "`of` is 1.2× `to`". */
-  readonly ratio: { readonly of: string; readonly to: string };
+  /** What is divided by what. `short` completes "1.2×" after the statement. */
+  readonly ratio: { readonly of: string; readonly to: string; readonly short: string };
   /** At the size that is run on every variant of the profile. */
   readonly target: Target;
   /** At the paper's own size, which is too costly for that. */
@@ -68,7 +68,7 @@ function againstPriorArt(as: AsClaim): Headline[] {
     {
       id: "throughput",
       statement: "DQBFT has three times the throughput of prior systems",
-      ratio: { of: "the best DQBFT peak", to: "the best prior peak" },
+      ratio: { of: "the best DQBFT peak", to: "the best prior peak", short: "the best prior peak" },
       ...{ target: as("S7", 97), also: as("S7", 301) },
       read: (runs, replicas) =>
         against(best(runs, names.DQBFT, replicas), priorArt(runs, replicas), peakRatio),
@@ -79,6 +79,7 @@ function againstPriorArt(as: AsClaim): Headline[] {
       ratio: {
         of: "the latency of the DQBFT protocol with the highest peak",
         to: "that of the prior system with the highest peak, at equal throughput",
+        short: "the latency at equal throughput",
       },
       ...{ target: as("S8", 97), also: as("S8", 301) },
       read: (runs, replicas) =>
@@ -96,21 +97,25 @@ function ofDestiny(as: AsClaim): Headline[] {
     {
       id: "throughput-dqsbft",
       statement: "Destiny has 35 to 40 % more throughput than DQSBFT",
-      ratio: { of: "Destiny's peak", to: "DQSBFT's" },
+      ratio: { of: "Destiny's peak", to: "DQSBFT's", short: "DQSBFT's peak" },
       ...{ target: as("B11", 97), also: as("S5", 301) },
       read: againstDqsbft(peakRatio),
     },
     {
       id: "latency-dqsbft",
       statement: "Destiny has 40 to 70 % lower latency than DQSBFT",
-      ratio: { of: "Destiny's latency", to: "DQSBFT's at equal throughput" },
+      ratio: { of: "Destiny's latency", to: "DQSBFT's at equal throughput", short: "DQSBFT's latency" },
       ...{ target: as("B12", 97), also: as("S6", 301) },
       read: againstDqsbft(latencyRatioOf),
     },
     {
       id: "scale",
       statement: "Destiny scales to 301 replicas",
-      ratio: { of: "Destiny's peak with 301 replicas", to: `its peak with ${SMALLEST}` },
+      ratio: {
+        of: "Destiny's peak with 301 replicas",
+        to: `its peak with ${SMALLEST}`,
+        short: `its peak with ${SMALLEST}`,
+      },
       // The paper has no number for this. The bound allows 20 %, the smallest difference that the paper reports.
       target: { replicas: 301, paper: null, accept: [0.833, null] },
       read: (runs, replicas) => {
@@ -129,6 +134,7 @@ function underImbalance(as: AsClaim): Headline[] {
       ratio: {
         of: "the factor by which DQPBFT's throughput grows",
         to: "the greater factor of RCC and MirBFT",
+        short: "their growth",
       },
       ...{ target: as("T3", 20), also: as("T3", 97) },
       read: ({ timelines }, replicas) =>
@@ -144,6 +150,7 @@ function underImbalance(as: AsClaim): Headline[] {
       ratio: {
         of: "the share of its throughput that DQPBFT keeps with one slow replica",
         to: "the greater share of RCC and MirBFT",
+        short: "their share",
       },
       target: as("T5", SMALLEST),
       read: ({ slow }, replicas) =>

@@ -63,7 +63,7 @@ export function summaryOf(results: readonly HeadlineResult[]): string {
 function clauseOf({ statement, ratio, sizes, range }: HeadlineResult): string {
   const values = [...sizes.flatMap(({ value }) => value ?? []), ...(range ?? [])];
   const [low, high] = [Math.min(...values).toFixed(2), Math.max(...values).toFixed(2)];
-  return `${statement} (${ratio.of} is ${low === high ? low : `${low} to ${high}`}× ${ratio.to})`;
+  return `${statement} (${low === high ? low : `${low} to ${high}`}× ${ratio.short})`;
 }
 
 /** The page of results in Markdown, for the manual's folder `experiments`. */
