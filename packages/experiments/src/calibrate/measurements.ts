@@ -3,7 +3,7 @@ import { availableParallelism, cpus, loadavg } from "node:os";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isThere, readText } from "@destiny/system/files/read-text";
-import { codeVersion, sourcesHash } from "../records/code-version.ts";
+import { lastCommitOf, sourcesHash } from "../records/code-version.ts";
 import { medianOf } from "../statistics/numbers.ts";
 
 /** Where and with which code something was measured. */
@@ -36,7 +36,7 @@ const MEASURED = [
 /** This machine and this code. */
 export function presentOrigin(): Origin {
   return {
-    commit: codeVersion().commit,
+    commit: lastCommitOf(MEASURED),
     sources: sourcesHash(PACKAGES, MEASURED),
     processor: cpus()[0]?.model ?? "an unknown processor",
     processors: availableParallelism(),

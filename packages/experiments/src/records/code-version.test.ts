@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { codeVersion, sourcesHash } from "./code-version.ts";
+import { codeVersion, lastCommitOf, sourcesHash } from "./code-version.ts";
 
 let root: string;
 beforeAll(() => {
@@ -28,4 +28,8 @@ test("this code has a version", () => {
   const { commit, sources } = codeVersion();
   expect(commit).toMatch(/^(unknown|[0-9a-f]{12}(\+changes)?)$/);
   expect(sources).toMatch(/^[0-9a-f]{16}$/);
+});
+
+test("files that no commit has changed have no commit, whatever is checked out", () => {
+  expect(lastCommitOf(["no-such-package/src"])).toBe("unknown");
 });

@@ -27,7 +27,7 @@ export function codeVersion(): CodeVersion {
     const built = DEPENDED_ON.map((path) => path.replace("/src", "/dist"));
     return { commit: "an installed package", sources: sourcesHash(PACKAGES, built) };
   }
-  return { commit: commit(), sources: sourcesHash(PACKAGES, DEPENDED_ON) };
+  return { commit: lastCommitOf(DEPENDED_ON), sources: sourcesHash(PACKAGES, DEPENDED_ON) };
 }
 
 /** Hash of these files, and of all in these folders that are no tests: names and contents. */
@@ -50,10 +50,16 @@ function filesUnder(folder: string): string[] {
     .sort();
 }
 
-function commit(): string {
+/**
+ * The last commit that changed these files or folders of the packages, tests aside. All pieces of one experiment thus name one commit,
+ * even if records are committed between the pieces.
+ */
+export function lastCommitOf(folders: readonly string[]): string {
+  const paths = ["--", ...folders, ":!*.test.ts", ":!*.bench.ts"];
   try {
-    const changes = git("status", "--porcelain", "--", ...DEPENDED_ON);
-    return git("rev-parse", "--short=12", "HEAD") + (changes === "" ? "" : "+changes");
+    const changes = git("status", "--porcelain", ...paths);
+    const last = git("log", "-1", "--format=%h", "--abbrev=12", ...paths);
+    return last === "" ? "unknown" : last + (changes === "" ? "" : "+changes");
   } catch {
     return "unknown";
   }

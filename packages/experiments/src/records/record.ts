@@ -3,7 +3,7 @@ import type { Scenario } from "../run/scenario.ts";
 
 /** What code made a record. */
 export interface CodeVersion {
-  /** Git's name for the commit; "+changes" follows if the files that a run depends on differ from it; "unknown" without Git. */
+  /** The last commit that changed the files that a run depends on; "+changes" follows if these files differ from it; "unknown" without Git. */
   readonly commit: string;
   /** Hash of the sources that a run depends on: the same for all commits that do not touch them. */
   readonly sources: string;
