@@ -2,6 +2,9 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { PrimeSummary } from "./messages.ts";
 
+/** Maximum number of pivots that quickselect tries for one coordinator. */
+const PIVOTS_MAX = 8;
+
 /** One batch number per coordinator, indexed by replica id. */
 export type Numbers = readonly SequenceNumber[];
 
@@ -26,13 +29,14 @@ export function eligibleBy(rows: readonly PrimeSummary[], faults: Pick<FaultMode
 }
 
 /**
- * The rank-th largest of some whole numbers, by quickselect; reorders `values`. Replicas report few different
- * numbers for one coordinator, so this takes few passes.
+ * The rank-th largest of some whole numbers, by quickselect; reorders `values`. Correct replicas report few
+ * different numbers for one coordinator, so few pivots suffice. Faulty replicas can choose numbers that make
+ * every pivot bad, so the values are sorted after {@link PIVOTS_MAX} pivots.
  */
 function selectLargest(values: Float64Array, rank: number): number {
   let first = 0;
   let end = values.length;
-  for (;;) {
+  for (let pivots = 0; pivots < PIVOTS_MAX; pivots += 1) {
     const pivot = values[rank - 1] as number;
     const larger = partition(values, first, end, pivot);
     if (rank <= larger) end = larger;
@@ -41,6 +45,7 @@ function selectLargest(values: Float64Array, rank: number): number {
       if (rank <= first) return pivot;
     }
   }
+  return values.sort()[values.length - rank] as number;
 }
 
 /** Moves the values above `bound` to the front of a range. Returns the index after the last of these values. */

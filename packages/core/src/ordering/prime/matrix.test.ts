@@ -98,3 +98,11 @@ test("prime.md 5: eligibility agrees with sorting each column, also after summar
   });
   fc.assert(property);
 });
+
+test("numbers that make every pivot bad give the same eligibility", () => {
+  const large = FaultModel.byzantine(100);
+  // The first pivot is the number of the quorum-th row, and each further pivot that of the next row from the top.
+  const numberOf = (signer: number): number => (signer === large.quorum - 1 ? 2_000 : 1_000 - signer);
+  const rows = Array.from({ length: large.n }, (_, signer) => row(signer, [numberOf(signer)]));
+  expect(eligibleBy(rows, large)[0]).toBe(1_000 - (large.quorum - 2));
+});
