@@ -14,7 +14,7 @@ import { slowPointsOf } from "../statistics/slow.ts";
 import { costTable, processorSecondsOf } from "./cost-table.ts";
 import { countReport } from "./count-report.ts";
 import { notRun } from "./not-run.ts";
-import { type Origin, originOf, stampOf, warningsOf } from "./origin.ts";
+import { type Origin, originOf, originText, stampOf, warningsOf } from "./origin.ts";
 import { markdownOf, type Report } from "./report.ts";
 import { slowReport } from "./slow-figure.ts";
 import type { Axis } from "./sweep-figure.ts";
@@ -80,8 +80,10 @@ function notesOf(
     `Made by \`destiny experiment ${figure}${quick ? " --quick" : ""}\`; not edited by hand.` +
       (quick ? " **The quick version: small clusters, few loads, one seed.**" : ""),
     ...warningsOf(origin).map((warning) => `**${warning}**`),
-    `${records.length} simulated runs, which took ${formatSeconds(seconds)} of one processor together, by the code of ${origin.commits.join(", ") || "no commit"}. ` +
-      `Safety oracles were on in all of them and found nothing. Requests given up or refused: ${errors}.`,
+    records.length === 0
+      ? originText(origin)
+      : `${records.length} simulated runs, which took ${formatSeconds(seconds)} of one processor together, by the code of ${origin.commits.join(", ")}. ` +
+        `Safety oracles were on in all of them and found nothing. Requests given up or refused: ${errors}.`,
     `Machine \`${specification.profile}\`, network \`${specification.wan}\`.`,
     ...(missing.length === 0 ? [] : [`Not in the catalogue yet, so not here: ${missing.join(", ")}.`]),
     ...(lacking.length === 0 ? [] : [`Not run: ${lacking.join("; ")}. The command runs what is missing.`]),

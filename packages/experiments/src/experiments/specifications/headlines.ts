@@ -5,8 +5,8 @@ import { FIG10 } from "./fig10.ts";
 import { SLOW } from "./slow.ts";
 
 /**
- * Only the best prior system enters a headline. MirBFT is left out, because its peak is near RCC's. Dispel is left out, because it pays
- * the same prices as RCC for half as many votes again.
+ * Only the best prior system enters a headline. MirBFT is left out, because its peak is near RCC's. Dispel is left out, because it counts
+ * 3n votes for a batch where RCC counts 2n, at the same prices.
  */
 const COMPARED = ["destiny", "dqsbft", "prime", "rcc"];
 const UNEVEN = ["dqpbft", "rcc", "mirbft-static"];
