@@ -10,9 +10,10 @@ export class Program {
 
   constructor(folder: string, [command = "", ...args]: readonly string[]) {
     this.#command = [command, ...args].join(" ");
-    // What npm and the test runner say about this process is not about that one.
+    // The variables of npm, of the test runner and of the developer's own cluster do not apply to the program. The port range is
+    // inherited, so that the program's clusters do not take the ports of another test file (port-range.ts).
     const inherited = Object.entries(process.env).filter(
-      ([name]) => !/^(npm_|node_|vitest|destiny_)/i.test(name),
+      ([name]) => name === "DESTINY_PORT_RANGE" || !/^(npm_|node_|vitest|destiny_)/i.test(name),
     );
     this.child = spawn(command, args, {
       cwd: folder,
