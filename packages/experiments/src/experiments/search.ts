@@ -7,6 +7,7 @@ import { FIRST_TRIAL, nextTrial, type Trial, wholeClients } from "./next-load.ts
 import type { Plan } from "./plan.ts";
 import { type Choice, loadPointOf, paperScenario } from "./scenarios.ts";
 import { SECOND, type Searching } from "./specification.ts";
+import { timersOf } from "./timers.ts";
 
 /** The runs of one search differ only in load and length. */
 export type Subject = Omit<Choice, "load" | "warmUp" | "duration"> & Pick<Scenario, "loadFrom">;
@@ -31,7 +32,8 @@ const MILLI = SECOND / 1_000;
 export function* search(searching: Searching, subject: Subject): Plan<Found[]> {
   const regions = regionsOf(searching.wan);
   const points: Found[] = [];
-  let trial: Trial | undefined = FIRST_TRIAL;
+  const latencyMs = timersOf(subject).firstLatencyMs ?? FIRST_TRIAL.latencyMs;
+  let trial: Trial | undefined = { ...FIRST_TRIAL, latencyMs };
   while (trial !== undefined && points.length < LOADS_MAX) {
     points.push(yield* settle(searching, subject, trial));
     trial = nextTrial(points, regions);
@@ -74,21 +76,13 @@ function agree(one: number, other: number): boolean {
 
 /** The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in waves of that period. */
 function scenarioOf(searching: Searching, subject: Subject, trial: Trial, stretch: number): Scenario {
-  const { loadFrom = 0, ...choice } = subject;
+  const { loadFrom: common = 0, ...choice } = subject;
+  const { parameters, loadFrom = common } = timersOf(subject);
   const latency = Math.max(1, Math.ceil(trial.latencyMs / GRAIN_MS)) * GRAIN_MS * MILLI;
   const warmUp = loadFrom + 2 * latency;
   const duration = warmUp + stretch * Math.ceil(searching.measuredMin / latency) * latency;
   const scenario = paperScenario(searching, { ...choice, load: trial.load, warmUp, duration });
-  return { ...scenario, ...(loadFrom > 0 && { loadFrom }), ...timersOf(subject) };
-}
-
-/**
- * A replica of Dispel repeats all its votes of an epoch that lasts longer than the pull delay. The votes of the open epochs take about
- * 10 ms for each replica, so with the usual second a large cluster would mostly count repeated votes.
- */
-function timersOf({ protocol, replicas }: Subject): Pick<Scenario, "parameters"> {
-  const pullDelay = 20 * MILLI * replicas;
-  return protocol === "dispel" && pullDelay > SECOND ? { parameters: { pullDelay } } : {};
+  return { ...scenario, ...(loadFrom > 0 && { loadFrom }), ...(parameters && { parameters }) };
 }
 
 const regionCounts = new Map<string, number>();

@@ -91,6 +91,17 @@ test("only large clusters of Dispel wait longer before they repeat their votes",
   expect(delays).toEqual([undefined, 6.02 * SECOND, undefined, undefined]);
 });
 
+test("only large clusters of Chained HotStuff have time-outs that outlast a turn of all leaders", () => {
+  const grids = [{ replicas: [19, 301], batches: [200], payloadBytes: [512] }];
+  const failed = { protocols: ["chained-hotstuff", "rcc"], crashed: "f", loadFrom: 18 * SECOND } as const;
+  const runs = sweepCourses({ ...SPECIFICATION, ...failed, grids }).map((course) =>
+    only(course.next(() => undefined)),
+  );
+  const delays = runs.map(({ parameters }) => parameters?.suspicionDelay);
+  expect(delays).toEqual([undefined, 90.3 * SECOND, undefined, undefined]);
+  expect(runs.map(({ loadFrom = 0 }) => loadFrom / SECOND)).toEqual([18, 98.3, 18, 18]);
+});
+
 test("a sweep uses exactly the runs that it has asked for", () => {
   const course = only(sweepCourses(SPECIFICATION));
   const runs = follow(course, 50_000);
