@@ -1,7 +1,7 @@
-import { totalmem } from "node:os";
 import type { RunResult } from "../run/run-result.ts";
 import type { Scenario } from "../run/scenario.ts";
 import type { Course, Lookup } from "./course.ts";
+import { MEMORY_BYTES, memoryOf } from "./memory.ts";
 import type { RunScenario } from "./processes.ts";
 
 /** Where outcomes are kept. */
@@ -31,15 +31,6 @@ export interface Execution {
   readonly isTimeUp?: (() => boolean) | undefined;
 }
 
-const GIGABYTE = 1e9;
-/** Bytes that runs may need together. */
-const MEMORY = 0.8 * Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-
-/** What the dearest protocols have needed: 4.2 GB with 301 replicas, and 7.3 GB if f of them crash. */
-function memoryOf({ replicas, events }: Scenario): number {
-  return (0.4 + (events.length > 0 ? 7 : 4) * (replicas / 301) ** 2) * GIGABYTE;
-}
-
 /** A run in which safety was violated: nothing of the experiment can be believed. */
 export class SafetyViolation extends Error {
   override readonly name = "SafetyViolation";
@@ -63,7 +54,8 @@ export class SafetyViolation extends Error {
 export async function execute({ courses, ...execution }: Execution): Promise<void> {
   const { outcomes, run, jobs, signal, observer, isTimeUp } = execution;
   let reserved = 0;
-  const fits = (scenario: Scenario): boolean => running.size === 0 || reserved + memoryOf(scenario) <= MEMORY;
+  const fits = (scenario: Scenario): boolean =>
+    running.size === 0 || reserved + memoryOf(scenario) <= MEMORY_BYTES;
   const byCost = [...courses].sort((a, b) => b.weight - a.weight);
   const running = new Map<string, Promise<void>>();
   const aborted = new Promise<never>((_, reject) => {

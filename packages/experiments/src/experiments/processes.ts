@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import type { RunResult } from "../run/run-result.ts";
 import type { Scenario } from "../run/scenario.ts";
+import { HEAP_MEBIBYTES_MAX } from "./memory.ts";
 
 /** What a process that runs scenarios is sent: one, and the next after its outcome. */
 export interface ToWorker {
@@ -24,12 +25,12 @@ const KEPT_BYTES_MAX = 2 * 1_073_741_824;
  */
 const SHARED_REPLICAS_MAX = 32;
 
-/** Every processor has a run of its own, so helper threads gain nothing. A run with 301 replicas can exceed the default heap. */
+/** Every processor has a run of its own, so helper threads gain nothing. */
 const RUNTIME_OPTIONS = [
   "--single-threaded-gc",
   "--max-semi-space-size=128",
   "--initial-old-space-size=1000",
-  "--max-old-space-size=8000",
+  `--max-old-space-size=${HEAP_MEBIBYTES_MAX}`,
 ];
 
 /** Processes that run scenarios, made when wanted and used again. */
