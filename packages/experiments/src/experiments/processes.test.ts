@@ -13,7 +13,7 @@ let entry: URL;
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), "destiny-processes-"));
   const file = join(folder, "worker.mjs");
-  // Answers with its process id as the trace hash; seed 2 fails, seed 3 dies, seed 4 never answers.
+  // Answers with its process id as the trace hash; seed 2 fails, seed 3 exits, seed 4 never answers, seed 5 is killed.
   writeFileSync(
     file,
     `process.on("message", ({ scenario, outcome }) => {
@@ -21,6 +21,7 @@ beforeAll(() => {
       if (scenario.seed === 2) return process.send({ type: "failed", message: "no such network" });
       if (scenario.seed === 3) return process.exit(7);
       if (scenario.seed === 4) return;
+      if (scenario.seed === 5) return process.kill(process.pid, "SIGKILL");
       process.send({ type: "outcome", outcome: { traceHash: String(process.pid), wall: { residentBytes: scenario.seed * 1e9 } } });
     });`,
   );
@@ -64,7 +65,8 @@ test("a run that throws, and a process that dies, reject", async () => {
   const processes = new Processes(entry);
   try {
     await expect(processes.run(withSeed(2), () => undefined)).rejects.toThrow("no such network");
-    await expect(processes.run(withSeed(3), () => undefined)).rejects.toThrow(/ended \(status 7\)/);
+    await expect(processes.run(withSeed(3), () => undefined)).rejects.toThrow(/ended \(status 7\)$/);
+    await expect(processes.run(withSeed(5), () => undefined)).rejects.toThrow("for lack of memory");
   } finally {
     processes.close();
   }

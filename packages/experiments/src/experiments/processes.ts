@@ -53,7 +53,7 @@ export class Processes {
     const worker = this.#workerFor(scenario);
     return new Promise<RunResult>((resolve, reject) => {
       const onExit = (code: number | null, signal: string | null): void =>
-        reject(new Error(`a process that ran ${scenario.protocol} ended (${signal ?? `status ${code}`})`));
+        reject(endedError(scenario, signal ?? `status ${code}`));
       const onMessage = (message: FromWorker): void => {
         if (message.type === "progress") return onProgress(message.share);
         worker.off("exit", onExit).off("message", onMessage);
@@ -105,4 +105,12 @@ export class Processes {
     this.#all.delete(worker);
     worker.kill("SIGKILL");
   }
+}
+
+/** V8 aborts a process whose heap is full, and the system kills one when the machine's memory is full. */
+function endedError({ protocol, replicas }: Scenario, how: string): Error {
+  const cause = ["SIGABRT", "SIGKILL"].includes(how)
+    ? ", probably for lack of memory; try fewer --jobs, or leave this size out with --replicas"
+    : "";
+  return new Error(`the process that ran ${protocol} with ${replicas} replicas ended (${how})${cause}`);
 }

@@ -84,11 +84,15 @@ test("a load whose answers come in waves has not settled", () => {
   expect(loadPointOf({ ...run, regions, throughput: 2 * throughput }).throughput).toBeCloseTo(throughput);
 });
 
-test("only large clusters of Dispel wait longer before they repeat their votes", () => {
-  const grids = [{ replicas: [49, 301], batches: [200], payloadBytes: [512] }];
-  const courses = sweepCourses({ ...SPECIFICATION, protocols: ["dispel", "rcc"], grids });
-  const delays = courses.map((course) => only(course.next(() => undefined)).parameters?.pullDelay);
-  expect(delays).toEqual([undefined, 6.02 * SECOND, undefined, undefined]);
+test("only large clusters of Dispel and RCC have a longer pull delay", () => {
+  const grids = [{ replicas: [49, 97, 301], batches: [200], payloadBytes: [512] }];
+  const delaysOf = (protocol: string): (number | undefined)[] =>
+    sweepCourses({ ...SPECIFICATION, protocols: [protocol], grids }).map(
+      (course) => only(course.next(() => undefined)).parameters?.pullDelay,
+    );
+  expect(delaysOf("dispel")).toEqual([undefined, 1.94 * SECOND, 6.02 * SECOND]);
+  expect(delaysOf("rcc")).toEqual([undefined, undefined, 6.02 * SECOND]);
+  expect(delaysOf("destiny")).toEqual([undefined, undefined, undefined]);
 });
 
 test("only large clusters of Chained HotStuff have time-outs that outlast a turn of all leaders", () => {

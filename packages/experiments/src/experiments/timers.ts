@@ -2,11 +2,13 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import type { Scenario } from "../run/scenario.ts";
 import { SECOND } from "./specification.ts";
 
-// The two exceptions from the common timers of `evaluation-parameters.ts`. Both concern large clusters, in which a step of the
+// The exceptions from the common timers of `evaluation-parameters.ts`. All concern large clusters, in which a step of the
 // protocol lasts longer than the common timer although nothing has failed.
 
 const MILLI = SECOND / 1_000;
 const COMMON = { pullDelay: SECOND, suspicionDelay: 10 * SECOND } as const;
+/** Up to this size, RCC reaches its peak before replicas begin to pull. */
+const RCC_COMMON_REPLICAS_MAX = 100;
 
 /** What a protocol needs in place of the common settings of a search. */
 export interface Timers extends Pick<Scenario, "parameters" | "loadFrom"> {
@@ -18,6 +20,7 @@ export interface Timers extends Pick<Scenario, "parameters" | "loadFrom"> {
 export function timersOf(subject: Pick<Scenario, "protocol" | "replicas" | "loadFrom">): Timers {
   const { protocol, replicas, loadFrom = 0 } = subject;
   if (protocol === "dispel") return dispelTimers(replicas);
+  if (protocol === "rcc") return rccTimers(replicas);
   return protocol === "chained-hotstuff" ? hotStuffTimers(replicas, loadFrom) : {};
 }
 
@@ -28,6 +31,15 @@ export function timersOf(subject: Pick<Scenario, "protocol" | "replicas" | "load
 function dispelTimers(replicas: number): Timers {
   const pullDelay = 20 * MILLI * replicas;
   return pullDelay > COMMON.pullDelay ? { parameters: { pullDelay } } : {};
+}
+
+/**
+ * Near the peak of a large cluster, votes of RCC wait for the processor longer than the common pull delay. Replicas would pull decisions
+ * that are already queued, and the answers would lengthen the queues further.
+ */
+function rccTimers(replicas: number): Timers {
+  if (replicas <= RCC_COMMON_REPLICAS_MAX) return {};
+  return { parameters: { pullDelay: 20 * MILLI * replicas }, firstLatencyMs: 5 * replicas };
 }
 
 /**
