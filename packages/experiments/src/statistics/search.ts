@@ -15,6 +15,10 @@ const TOLERANCE = 0.05;
 const SATURATION = 0.97;
 /** A plateau is at least this wide, as a ratio of loads. Without a saturated resource it has to be wider. */
 const PLATEAU = { saturated: 1.4, unsaturated: 2 } as const;
+/** A resource that is this busy at this share of the peak is busy with work that does not follow the load. */
+const EARLY = { busy: 0.9, shareOfPeak: 0.75 } as const;
+/** Beyond this latency, the next higher load would reach the evaluation's time-outs of 10 s. */
+const LATENCY_MS_MAX = 6_000;
 
 /** Whether the settled points show the peak. One load never does. */
 export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
@@ -24,7 +28,20 @@ export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
   const peak = peakOf(settled);
   const level = settled.find(({ throughput }) => throughput * (1 + TOLERANCE) >= peak.throughput) ?? peak;
   if (last.throughput * (1 + TOLERANCE) < peak.throughput) return peak === settled[0] ? "open" : "bracketed";
-  return last.load >= level.load * plateauWidthAt(last) ? "plateau" : "open";
+  const needsWide = isBusyEarly(settled, peak) && last.latencyMs <= LATENCY_MS_MAX;
+  const width = needsWide ? PLATEAU.unsaturated : plateauWidthAt(last);
+  return last.load >= level.load * width ? "plateau" : "open";
+}
+
+/**
+ * Whether a resource was busy far below the peak. Protocols that vote on empty batches are, so their saturation does not show the peak,
+ * and their throughput can rise again after two equal points.
+ */
+function isBusyEarly(settled: readonly LoadPoint[], peak: LoadPoint): boolean {
+  return settled.some(
+    ({ load, throughput, busy = 0 }) =>
+      load < peak.load && busy >= EARLY.busy && throughput <= EARLY.shareOfPeak * peak.throughput,
+  );
 }
 
 /** The ratio of loads over which throughput has to be level, for a plateau that ends at this point. */

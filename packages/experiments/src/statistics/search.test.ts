@@ -1,0 +1,24 @@
+import { expect, test } from "vitest";
+import type { LoadPoint } from "./knee.ts";
+import { searchResultOf } from "./search.ts";
+
+function point(load: number, throughput: number, busy: number, latencyMs = 1_000): LoadPoint {
+  return { load, throughput, busy, latencyMs, settled: true };
+}
+
+const LEVEL = [point(40, 66_000, 1), point(60, 67_000, 1)];
+
+test("one step without gain shows the peak if a resource has just become saturated", () => {
+  expect(searchResultOf([point(20, 40_000, 0.6), ...LEVEL])).toBe("plateau");
+});
+
+test("where a resource was busy far below the peak, only twice the load shows the peak", () => {
+  const busyEarly = [point(20, 40_000, 1), ...LEVEL];
+  expect(searchResultOf(busyEarly)).toBe("open");
+  expect(searchResultOf([...busyEarly, point(90, 67_000, 1)])).toBe("plateau");
+});
+
+test("a search does not go on to a load whose latency would reach the time-outs", () => {
+  const slow = [point(20, 40_000, 1), point(40, 66_000, 1), point(60, 67_000, 1, 7_000)];
+  expect(searchResultOf(slow)).toBe("plateau");
+});
