@@ -18,7 +18,7 @@ test("where a resource was busy far below the peak, only twice the load shows th
   expect(searchResultOf([...busyEarly, point(90, 67_000, 1)])).toBe("plateau");
 });
 
-test("a search does not go on to a load whose latency would reach the time-outs", () => {
+test("one step without gain suffices where the next load would reach the time-outs", () => {
   const slow = [point(20, 40_000, 1), point(40, 66_000, 1), point(60, 67_000, 1, 7_000)];
   expect(searchResultOf(slow)).toBe("plateau");
 });
