@@ -1,5 +1,5 @@
 import { byLoad, type LoadPoint, peakOf } from "../statistics/knee.ts";
-import { plateauWidthAt, searchResultOf } from "../statistics/search.ts";
+import { LATENCY_MS_MAX, plateauWidthAt, searchResultOf } from "../statistics/search.ts";
 
 /** A load to try, and the latency that is expected of it. */
 export type Trial = Pick<LoadPoint, "load" | "latencyMs">;
@@ -13,20 +13,31 @@ const STEP = { least: 1.5, most: 4 } as const;
 const ROOMY = 0.85;
 /** A quantity follows the load if it grows at least with this power of the load. */
 const PROPORTIONAL = 0.75;
+/** A curve flattens where throughput grows with less than this power of the load. */
+const FLATTENING = 0.5;
 /** Shares of the peak between two neighbouring points: at most, and at most where latency rises by more than `STEEP`. */
 const GAP = { flat: 0.45, steep: 0.25 } as const;
 const STEEP = 1.3;
 /** Higher loads are given up after so many that have not settled. */
 const UNSETTLED_MAX = 2;
 
-/** A higher load while the peak is not shown, then loads in the gaps of the curve. Undefined when the search has ended. */
-export function nextTrial(points: readonly LoadPoint[], regions: number): Trial | undefined {
+/**
+ * A higher load while the peak is not shown, then loads in the gaps of the curve. Undefined when the search has ended. A rough search
+ * tries no higher load once the curve flattens.
+ */
+export function nextTrial(points: readonly LoadPoint[], regions: number, isRough = false): Trial | undefined {
   const settled = byLoad(points.filter((point) => point.settled));
   const top = settled.at(-1);
   if (top === undefined) return undefined;
   const failed = points.filter((point) => !point.settled && point.load > top.load);
   const isRising = searchResultOf(points) === "open" && top.throughput >= 0.95 * peakOf(points).throughput;
-  if (isRising && failed.length < UNSETTLED_MAX) return higher(top, settled.at(-2), failed.at(-1));
+  const below = settled.at(-2);
+  const isFlat = below !== undefined && exponentOf("throughput", below, top) < FLATTENING;
+  if (isRising && failed.length < UNSETTLED_MAX && !(isRough && isFlat)) {
+    const lower = isFlat ? belowTimeOuts(top, below) : undefined;
+    const isNew = lower !== undefined && points.every(({ load }) => load !== lower.load);
+    return isNew ? lower : higher(top, below, failed.at(-1));
+  }
   return inGaps(settled)
     .map((trial) => ({ ...trial, load: wholeClients(trial.load, regions) }))
     .find(({ load }) => points.every((point) => point.load !== load));
@@ -43,6 +54,14 @@ function higher(top: LoadPoint, below: LoadPoint | undefined, failed: LoadPoint 
   const step = Math.max(leastStep(top, growth), Math.min(STEP.most ** (growth * growth), roomOf(top, below)));
   const load = Math.ceil(failed === undefined ? top.load * step : failed.load * STEP.least);
   return { load, latencyMs: top.latencyMs * (load / top.load) ** (1 - growth) };
+}
+
+/** Where a long step has ended near the time-outs, a load just below the top can show the plateau as well as a higher load. */
+function belowTimeOuts(top: LoadPoint, below: LoadPoint): Trial | undefined {
+  const load = Math.floor(top.load / STEP.least);
+  const hasNearedTimeOuts = below.latencyMs <= LATENCY_MS_MAX && top.latencyMs > LATENCY_MS_MAX;
+  if (!hasNearedTimeOuts || load < STEP.least * below.load) return undefined;
+  return { load, latencyMs: top.latencyMs / STEP.least };
 }
 
 /** Where the curve flattens although no resource is busy, one step is as wide as the plateau has to be. */

@@ -23,7 +23,7 @@ const RUNS_OF_LOAD_MAX = 5;
 /** The measured span is doubled until it is so many times the first. */
 const STRETCH_MAX = 4;
 /** A run is steady if its throughput is within this share of what Little's law gives, or of a shorter run's throughput. */
-const AGREEMENT = 0.1;
+const AGREEMENT = { exact: 0.1, rough: 0.25 } as const;
 /** Lengths are multiples of this. */
 const GRAIN_MS = 20;
 const MILLI = SECOND / 1_000;
@@ -36,7 +36,7 @@ export function* search(searching: Searching, subject: Subject): Plan<Found[]> {
   let trial: Trial | undefined = { ...FIRST_TRIAL, latencyMs };
   while (trial !== undefined && points.length < LOADS_MAX) {
     points.push(yield* settle(searching, subject, trial));
-    trial = nextTrial(points, regions);
+    trial = nextTrial(points, regions, searching.rough);
   }
   return points;
 }
@@ -59,8 +59,8 @@ function* settle(searching: Searching, subject: Subject, first: Trial): Plan<Fou
     const outcome = present((yield [scenario])[0], "an outcome");
     const point = { ...loadPointOf(outcome), scenario };
     const byLittle = (underWay * 1_000) / outcome.throughput;
-    const isConfirmed = before?.settled === true && agree(point.throughput, before.throughput);
-    const isSteady = point.settled && (isConfirmed || agree(point.latencyMs, byLittle));
+    const isConfirmed = before?.settled === true && agree(searching, point.throughput, before.throughput);
+    const isSteady = point.settled && (isConfirmed || agree(searching, point.latencyMs, byLittle));
     if (isSteady || runs === RUNS_OF_LOAD_MAX) return point;
     before = point;
     const seen = Math.max(point.latencyMs, byLittle);
@@ -70,8 +70,8 @@ function* settle(searching: Searching, subject: Subject, first: Trial): Plan<Fou
   }
 }
 
-function agree(one: number, other: number): boolean {
-  return Math.abs(one / other - 1) <= AGREEMENT;
+function agree({ rough }: Searching, one: number, other: number): boolean {
+  return Math.abs(one / other - 1) <= (rough ? AGREEMENT.rough : AGREEMENT.exact);
 }
 
 /** The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in waves of that period. */

@@ -20,6 +20,8 @@ export interface Surroundings {
 export interface Searching extends Surroundings {
   /** The shortest span that a run of the search measures. */
   readonly measuredMin: Micros;
+  /** Whether the search ends where the curve flattens, and repeats fewer runs. Its peaks are often lower bounds. */
+  readonly rough?: boolean;
 }
 
 /** Points of one kind: every combination of what stands in it. */

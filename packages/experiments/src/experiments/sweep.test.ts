@@ -5,6 +5,7 @@ import type { RunResult } from "../run/run-result.ts";
 import { latencyAt } from "../statistics/interpolation.ts";
 import { linesOf } from "../statistics/line.ts";
 import { type Course, usedBy } from "./course.ts";
+import { nextTrial } from "./next-load.ts";
 import { crashedAtStart, crashedReplicas, loadPointOf } from "./scenarios.ts";
 import { SECOND, type SweepSpecification } from "./specification.ts";
 import { sweepCourses } from "./sweep.ts";
@@ -50,6 +51,23 @@ test.each([4_000, 50_000, 300_000])("a peak of %d is found and shown, with a cur
   expect(line.kneeThroughput.count).toBe(3);
   expect(latencyAt(line.points, capacity / 2)).toBeCloseTo(200);
   expect(linesOf([line.peak.outcome])).toMatchObject([{ search: "open" }]);
+});
+
+test("a rough search ends where the curve flattens, and calls its peak a lower bound", () => {
+  const exact = follow(only(sweepCourses(SPECIFICATION)), 100_000);
+  const rough = follow(only(sweepCourses({ ...SPECIFICATION, rough: true })), 100_000);
+  const highestLoad = (runs: RunResult[]): number => Math.max(...runs.map((run) => loadPointOf(run).load));
+  expect(highestLoad(rough)).toBeLessThan(highestLoad(exact));
+  expect(only(linesOf(rough))).toMatchObject({ search: "open", peak: { throughput: 100_000 } });
+});
+
+test("after a long step that ends near the time-outs, a lower load is tried before a higher one", () => {
+  const point = (load: number, throughput: number, latencyMs: number) =>
+    ({ load, throughput, latencyMs, busy: 1, settled: true }) as const;
+  const stepTo = (latencyMs: number) => [point(75, 83_000, 1_900), point(300, 94_000, latencyMs)];
+  expect(nextTrial(stepTo(5_000), 10)?.load).toBe(450);
+  expect(nextTrial(stepTo(6_400), 10)?.load).toBe(200);
+  expect(nextTrial([...stepTo(6_400), point(200, 85_000, 4_700)], 10)?.load).toBe(450);
 });
 
 test("a resource that is equally busy at every load does not shorten the steps", () => {

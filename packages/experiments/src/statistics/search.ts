@@ -18,7 +18,7 @@ const PLATEAU = { saturated: 1.4, unsaturated: 2 } as const;
 /** A resource that is this busy at this share of the peak is busy with work that does not follow the load. */
 const EARLY = { busy: 0.9, shareOfPeak: 0.75 } as const;
 /** Beyond this latency, the next higher load would reach the evaluation's time-outs of 10 s. */
-const LATENCY_MS_MAX = 6_000;
+export const LATENCY_MS_MAX = 6_000;
 
 /** Whether the settled points show the peak. One load never does. */
 export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
@@ -34,8 +34,8 @@ export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
 }
 
 /**
- * Whether a resource was busy far below the peak. Protocols that vote on empty batches are, so their saturation does not show the peak,
- * and their throughput can rise again after two equal points.
+ * Whether a resource was busy far below the peak. A protocol that votes on empty batches keeps its processor busy at any load. A busy
+ * processor then does not show the peak, and throughput can rise again after two equal points.
  */
 function isBusyEarly(settled: readonly LoadPoint[], peak: LoadPoint): boolean {
   return settled.some(

@@ -7,8 +7,8 @@ export const PAPER: Surroundings = { wan: "azure", profile: "paper-2022" };
 /** The search of all figures, so that figures with a setting in common share its runs. */
 export const SEARCH: Searching = { ...PAPER, measuredMin: SECOND };
 
-/** The same with shorter runs. */
-export const QUICK_SEARCH: Searching = { ...PAPER, measuredMin: SECOND / 2 };
+/** The search of the quick figures: shorter runs, and few of the costly runs beyond the knee. */
+export const QUICK_SEARCH: Searching = { ...PAPER, measuredMin: SECOND / 2, rough: true };
 
 /** RCC over SBFT: the paper compares it at N = 97 with batches of 200, in one sentence. */
 export const MENTIONED = "rcc-sbft";

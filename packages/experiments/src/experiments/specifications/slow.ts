@@ -25,5 +25,13 @@ const FULL: SlowSpecification = {
 /** Throughput and latency with up to f slow replicas. */
 export const SLOW: Specifications<SlowSpecification> = {
   full: FULL,
-  quick: { ...FULL, ...QUICK_SEARCH, replicas: 7, share: 0.5, counts: [0, 1, 2], countsWithPrimary: [] },
+  quick: {
+    ...FULL,
+    ...QUICK_SEARCH,
+    replicas: 7,
+    share: 0.25,
+    counts: [0, 1, 2],
+    countsWithPrimary: [],
+    duration: 17 * SECOND,
+  },
 };
