@@ -255,3 +255,16 @@ test("a NewView that says anything else than what follows does not follow (pbft.
   expect(follows(newView({ count: 2 }), decision)).toBe(false);
   expect(follows(newView({ extension: 1 }), decision)).toBe(false);
 });
+
+test("a digest that all view changes report is tested once, not once for each", () => {
+  const faults = FaultModel.byzantine(100);
+  let tests = 0;
+  const countTest = (): number => {
+    tests += 1;
+    return faults.oneCorrect;
+  };
+  const counting: FaultModel = Object.create(faults, { oneCorrect: { get: countTest } });
+  const changes = Array.from({ length: faults.quorum }, (_, sender) => change(sender, 1, held("d", 0)));
+  expect(decide(changes, rules(counting, "mac"))?.candidates).toEqual([["d"]]);
+  expect(tests).toBe(1);
+});

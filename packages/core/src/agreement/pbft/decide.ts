@@ -72,12 +72,16 @@ function admit(reports: readonly Report[], seq: SequenceNumber, rules: Rules): r
   return found;
 }
 
-/** The digests that the view changes report as prepared at this slot, highest view first. */
+/**
+ * The digests that the view changes report as prepared at this slot, highest view first. Equal reports count
+ * once, because testing a claim takes a pass over all view changes.
+ */
 function claims(
   reports: readonly Report[],
   seq: SequenceNumber,
 ): readonly { readonly digest: Digest; readonly view: View }[] {
   return reports
     .flatMap(({ prepared }) => prepared.get(seq) ?? [])
-    .sort((a, b) => b.view - a.view || (a.digest < b.digest ? -1 : 1));
+    .sort((a, b) => b.view - a.view || (a.digest < b.digest ? -1 : 1))
+    .filter(({ view, digest }, at, all) => view !== all[at - 1]?.view || digest !== all[at - 1]?.digest);
 }
