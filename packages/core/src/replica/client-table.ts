@@ -202,7 +202,7 @@ export class ClientTable implements PagedState {
     const records = clients.map((client): readonly [Digest, Uint8Array | null] => {
       const record = this.#find(client);
       if (record === undefined) return [client, null];
-      const out = new Writer(256);
+      const out = Writer.pooled(256);
       writeRecord(client, record, out);
       return [client, out.finish()];
     });
