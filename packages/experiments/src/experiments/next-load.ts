@@ -1,3 +1,4 @@
+import { COMMON_TIMERS } from "../run/timer-exceptions.ts";
 import { byLoad, type LoadPoint, peakOf } from "../statistics/knee.ts";
 import { LATENCY_MS_MAX, plateauWidthAt, searchResultOf } from "../statistics/search.ts";
 
@@ -18,25 +19,22 @@ const FLATTENING = 0.5;
 /** Shares of the peak between two neighbouring points: at most, and at most where latency rises by more than `STEEP`. */
 const GAP = { flat: 0.45, steep: 0.25 } as const;
 const STEEP = 1.3;
+/** A rough search tries no higher load once latency is so many times that of the lowest load. */
+const ROUGH_LATENCY_FACTOR = 3;
 /** Higher loads are given up after so many that have not settled. */
 const UNSETTLED_MAX = 2;
 
-/**
- * A higher load while the peak is not shown, then loads in the gaps of the curve. Undefined when the search has ended. A rough search
- * tries no higher load once the curve flattens.
- */
+/** A higher load while the peak is not shown, then loads in the gaps of the curve. Undefined when the search has ended. */
 export function nextTrial(points: readonly LoadPoint[], regions: number, isRough = false): Trial | undefined {
   const settled = byLoad(points.filter((point) => point.settled));
-  const top = settled.at(-1);
-  if (top === undefined) return undefined;
+  const [lowest, below, top] = [settled[0], settled.at(-2), settled.at(-1)];
+  if (lowest === undefined || top === undefined) return undefined;
   const failed = points.filter((point) => !point.settled && point.load > top.load);
   const isRising = searchResultOf(points) === "open" && top.throughput >= 0.95 * peakOf(points).throughput;
-  const below = settled.at(-2);
-  const isFlat = below !== undefined && exponentOf("throughput", below, top) < FLATTENING;
-  if (isRising && failed.length < UNSETTLED_MAX && !(isRough && isFlat)) {
-    const lower = isFlat ? belowTimeOuts(top, below) : undefined;
-    const isNew = lower !== undefined && points.every(({ load }) => load !== lower.load);
-    return isNew ? lower : higher(top, below, failed.at(-1));
+  if (isRising && failed.length < UNSETTLED_MAX) {
+    const lower = below && belowTimeOuts(top, below);
+    if (lower !== undefined && points.every(({ load }) => load !== lower.load)) return lower;
+    if (top.latencyMs <= latencyLimitOf(lowest, isRough)) return higher(top, below, failed.at(-1));
   }
   return inGaps(settled)
     .map((trial) => ({ ...trial, load: wholeClients(trial.load, regions) }))
@@ -56,11 +54,22 @@ function higher(top: LoadPoint, below: LoadPoint | undefined, failed: LoadPoint 
   return { load, latencyMs: top.latencyMs * (load / top.load) ** (1 - growth) };
 }
 
+/**
+ * The latency above which no higher load is tried, because requests would queue for longer than the suspicion delay. A protocol that is
+ * that slow at the lowest load has no limit.
+ */
+function latencyLimitOf(lowest: LoadPoint, isRough: boolean): number {
+  if (isRough) return ROUGH_LATENCY_FACTOR * lowest.latencyMs;
+  const limit = COMMON_TIMERS.suspicionDelay / 1_000 / STEP.least;
+  return lowest.latencyMs > LATENCY_MS_MAX ? Number.POSITIVE_INFINITY : limit;
+}
+
 /** Where a long step has ended near the time-outs, a load just below the top can show the plateau as well as a higher load. */
 function belowTimeOuts(top: LoadPoint, below: LoadPoint): Trial | undefined {
   const load = Math.floor(top.load / STEP.least);
   const hasNearedTimeOuts = below.latencyMs <= LATENCY_MS_MAX && top.latencyMs > LATENCY_MS_MAX;
-  if (!hasNearedTimeOuts || load < STEP.least * below.load) return undefined;
+  const isFlat = exponentOf("throughput", below, top) < FLATTENING;
+  if (!hasNearedTimeOuts || !isFlat || load < STEP.least * below.load) return undefined;
   return { load, latencyMs: top.latencyMs / STEP.least };
 }
 

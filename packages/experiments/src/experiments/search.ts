@@ -1,13 +1,13 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { openWan } from "@destiny/simulator/network/wan";
 import type { Scenario } from "../run/scenario.ts";
+import { COMMON_TIMERS, timerExceptionsOf } from "../run/timer-exceptions.ts";
 import { loadAt } from "../statistics/interpolation.ts";
 import { type LoadPoint, peakOf } from "../statistics/knee.ts";
 import { FIRST_TRIAL, nextTrial, type Trial, wholeClients } from "./next-load.ts";
 import type { Plan } from "./plan.ts";
 import { type Choice, loadPointOf, paperScenario } from "./scenarios.ts";
 import { SECOND, type Searching } from "./specification.ts";
-import { timersOf } from "./timers.ts";
 
 /** The runs of one search differ only in load and length. */
 export type Subject = Omit<Choice, "load" | "warmUp" | "duration"> & Pick<Scenario, "loadFrom">;
@@ -27,13 +27,14 @@ const AGREEMENT = { exact: 0.1, rough: 0.25 } as const;
 /** Lengths are multiples of this. */
 const GRAIN_MS = 20;
 const MILLI = SECOND / 1_000;
+/** Latency at the lowest load, for each replica, in clusters that are large enough to have timer exceptions. */
+const FIRST_LATENCY_MS_PER_REPLICA: Readonly<Record<string, number>> = { rcc: 5, "chained-hotstuff": 150 };
 
 /** Finds the peak of one protocol in one setting, and the curve below the peak. */
 export function* search(searching: Searching, subject: Subject): Plan<Found[]> {
   const regions = regionsOf(searching.wan);
   const points: Found[] = [];
-  const latencyMs = timersOf(subject).firstLatencyMs ?? FIRST_TRIAL.latencyMs;
-  let trial: Trial | undefined = { ...FIRST_TRIAL, latencyMs };
+  let trial: Trial | undefined = firstTrialOf(subject);
   while (trial !== undefined && points.length < LOADS_MAX) {
     points.push(yield* settle(searching, subject, trial));
     trial = nextTrial(points, regions, searching.rough);
@@ -46,6 +47,14 @@ export function* loadForShare(searching: Searching, subject: Subject, share: num
   const points = yield* search(searching, subject);
   const load = loadAt(points, share * peakOf(points).throughput) ?? 1;
   return wholeClients(Math.max(1, load), regionsOf(searching.wan));
+}
+
+/** A first run that expects too short a latency would not settle, and would be wasted. */
+function firstTrialOf(subject: Subject): Trial {
+  const perReplica = timerExceptionsOf(subject) && FIRST_LATENCY_MS_PER_REPLICA[subject.protocol];
+  return perReplica === undefined
+    ? FIRST_TRIAL
+    : { ...FIRST_TRIAL, latencyMs: perReplica * subject.replicas };
 }
 
 /** Runs one load, and again for longer until the run is steady. */
@@ -77,7 +86,11 @@ function agree({ rough }: Searching, one: number, other: number): boolean {
 /** The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in waves of that period. */
 function scenarioOf(searching: Searching, subject: Subject, trial: Trial, stretch: number): Scenario {
   const { loadFrom: common = 0, ...choice } = subject;
-  const { parameters, loadFrom = common } = timersOf(subject);
+  // The scenario names the exceptions, so that its record shows them.
+  const parameters = timerExceptionsOf(subject);
+  // Clients that wait until failed replicas are suspected begin later if the suspicion comes later.
+  const { suspicionDelay } = { ...COMMON_TIMERS, ...parameters };
+  const loadFrom = common === 0 ? 0 : common + suspicionDelay - COMMON_TIMERS.suspicionDelay;
   const latency = Math.max(1, Math.ceil(trial.latencyMs / GRAIN_MS)) * GRAIN_MS * MILLI;
   const warmUp = loadFrom + 2 * latency;
   const duration = warmUp + stretch * Math.ceil(searching.measuredMin / latency) * latency;

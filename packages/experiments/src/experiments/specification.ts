@@ -20,7 +20,7 @@ export interface Surroundings {
 export interface Searching extends Surroundings {
   /** The shortest span that a run of the search measures. */
   readonly measuredMin: Micros;
-  /** Whether the search ends where the curve flattens, and repeats fewer runs. Its peaks are often lower bounds. */
+  /** Whether the search ends once latency has tripled, and repeats fewer runs. Its peaks are often lower bounds. */
   readonly rough?: boolean;
 }
 

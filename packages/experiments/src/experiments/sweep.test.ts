@@ -53,7 +53,7 @@ test.each([4_000, 50_000, 300_000])("a peak of %d is found and shown, with a cur
   expect(linesOf([line.peak.outcome])).toMatchObject([{ search: "open" }]);
 });
 
-test("a rough search ends where the curve flattens, and calls its peak a lower bound", () => {
+test("a rough search ends once latency has tripled, and calls its peak a lower bound", () => {
   const exact = follow(only(sweepCourses(SPECIFICATION)), 100_000);
   const rough = follow(only(sweepCourses({ ...SPECIFICATION, rough: true })), 100_000);
   const highestLoad = (runs: RunResult[]): number => Math.max(...runs.map((run) => loadPointOf(run).load));
@@ -68,6 +68,13 @@ test("after a long step that ends near the time-outs, a lower load is tried befo
   expect(nextTrial(stepTo(5_000), 10)?.load).toBe(450);
   expect(nextTrial(stepTo(6_400), 10)?.load).toBe(200);
   expect(nextTrial([...stepTo(6_400), point(200, 85_000, 4_700)], 10)?.load).toBe(450);
+  const beyond = [
+    point(10, 30_000, 900),
+    point(30, 60_000, 1_000),
+    point(60, 70_000, 1_700),
+    point(400, 85_000, 6_500),
+  ];
+  expect(nextTrial([...beyond, point(600, 94_000, 9_100)], 10)).toBeUndefined();
 });
 
 test("a resource that is equally busy at every load does not shorten the steps", () => {

@@ -1,6 +1,7 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import type { Scenario } from "./scenario.ts";
+import { COMMON_TIMERS, timerExceptionsOf } from "./timer-exceptions.ts";
 
 const SECOND: Micros = 1_000_000;
 
@@ -14,9 +15,9 @@ export const PATIENCE = 1.5;
 const ORDER_BATCH = { entries: 24, delay: 50_000 } as const;
 
 /**
- * Timers and windows of the evaluation, the same for all protocols: nothing is asked again before a round trip around the world
- * and a full queue, and nobody is suspected of being slow before several of these. `requestBytes` is what a request has without
- * its payload.
+ * Timers and windows of the evaluation. A replica asks again only after a round trip around the world and a full queue, and suspects
+ * another only after several such delays. All protocols have the same values, except for {@link timerExceptionsOf}. `requestBytes` is
+ * the size of a request without its payload.
  */
 export function evaluationParameters(scenario: Scenario, requestBytes: number): Parameters {
   const { replicas, batch, bundle, load, events } = scenario;
@@ -35,12 +36,12 @@ export function evaluationParameters(scenario: Scenario, requestBytes: number): 
     orderEntriesMax: ORDER_BATCH.entries,
     orderBatchDelay: ORDER_BATCH.delay,
     batchBytes: Math.max(1, Math.round(batch / bundle)) * requestBytes,
-    pullDelay: SECOND,
+    ...COMMON_TIMERS,
     statusPeriod: 2 * SECOND,
-    suspicionDelay: 10 * SECOND,
     viewChangeDelay: 10 * SECOND,
     graceDelay: 2 * SECOND,
     pipeline: Math.ceil(inFlight * most),
+    ...timerExceptionsOf(scenario),
     ...scenario.parameters,
   });
 }

@@ -1,3 +1,4 @@
+import { COMMON_TIMERS } from "../run/timer-exceptions.ts";
 import { byLoad, type LoadPoint, peakOf } from "./knee.ts";
 
 /** What the loads of a line show of its peak. */
@@ -17,8 +18,8 @@ const SATURATION = 0.97;
 const PLATEAU = { saturated: 1.4, unsaturated: 2 } as const;
 /** A resource that is this busy at this share of the peak is busy with work that does not follow the load. */
 const EARLY = { busy: 0.9, shareOfPeak: 0.75 } as const;
-/** Beyond this latency, the next higher load would reach the evaluation's time-outs of 10 s. */
-export const LATENCY_MS_MAX = 6_000;
+/** Beyond this latency, the next higher load would come near the evaluation's time-outs. */
+export const LATENCY_MS_MAX: number = (0.6 * COMMON_TIMERS.suspicionDelay) / 1_000;
 
 /** Whether the settled points show the peak. One load never does. */
 export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
