@@ -18,5 +18,5 @@ export const HEAP_MEBIBYTES_MAX: number = Math.round(
 
 /** Bytes that a run of the most expensive protocols needs at its peak load, including garbage. */
 export function memoryOf({ replicas }: Scenario): number {
-  return (0.4 + 12 * (replicas / 301) ** 2) * GIGABYTE;
+  return (0.4 + 18 * (replicas / 301) ** 2) * GIGABYTE;
 }
