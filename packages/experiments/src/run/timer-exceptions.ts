@@ -5,7 +5,10 @@ import type { Scenario } from "./scenario.ts";
 const MILLI: Micros = 1_000;
 
 /** The timers of the evaluation that have exceptions. */
-export const COMMON_TIMERS = { pullDelay: 1_000 * MILLI, suspicionDelay: 10_000 * MILLI } as const;
+export const COMMON_TIMERS: Pick<Parameters, "pullDelay" | "suspicionDelay"> = {
+  pullDelay: 1_000 * MILLI,
+  suspicionDelay: 10_000 * MILLI,
+};
 
 /** Twice the time that the votes under way take for each replica, in Dispel and in RCC near its peak. */
 const PULL_DELAY_PER_REPLICA = 20 * MILLI;
