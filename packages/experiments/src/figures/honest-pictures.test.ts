@@ -9,6 +9,7 @@ import type { ScenarioEvent } from "../run/scenario.ts";
 import { latencyOf, latencyRatio } from "../statistics/equal-throughput.ts";
 import { type Line, linesOf } from "../statistics/line.ts";
 import { slowPointsOf } from "../statistics/slow.ts";
+import { latencyAxis } from "./latency-axis.ts";
 import { originOf, stampOf, warningsOf } from "./origin.ts";
 import { slowReport } from "./slow-figure.ts";
 import { peaksDrawing } from "./sweep-figure.ts";
@@ -38,6 +39,15 @@ test("latencies are compared at four fifths of the lower peak, and only where a 
   expect(latencyRatio(fast, slow)).toBeCloseTo(200 / 300);
   expect(latencyRatio(line("destiny", 200_000, [18, 20]), slow)).toBeUndefined();
   expect(latencyOf(slow, 60_000)).toBeUndefined();
+});
+
+test("a protocol that is far slower only at some points stays on the latency axis", () => {
+  const rows = [
+    { protocol: "destiny", latencies: [300, 400, 500] },
+    { protocol: "dqpbft", latencies: [300, 400, 500] },
+    { protocol: "rcc", latencies: [300, 4_000, 9_000] },
+  ];
+  expect(latencyAxis(rows, ({ latencies }) => latencies).shown).toEqual(rows);
 });
 
 test("an open peak gets an arrow, and a far slower protocol does not stretch the axis", () => {

@@ -4,6 +4,8 @@ import { significant } from "./report.ts";
 
 /** A protocol whose usual latency is this many times that of the usual protocol would squeeze all other lines together. */
 const OUTLIER = 5;
+/** A protocol stays on the axis if its lowest latency is at most this many times that of the usual protocol. */
+const COMPARABLE = 2;
 const MILLIS_PER_SECOND = 1_000;
 /** Room above and below the points, as a ratio. */
 const MARGIN = 1.12;
@@ -28,7 +30,9 @@ export function latencyAxis<Row extends { readonly protocol: string }>(
     rows.flatMap((row) => (row.protocol === name ? latenciesOf(row) : [])).filter((value) => value > 0);
   const names = [...new Set(rows.map(({ protocol }) => protocol))].filter((name) => of(name).length > 0);
   const usual = lowerMedian(names.map((name) => lowerMedian(of(name))));
-  const outliers = names.filter((name) => lowerMedian(of(name)) > OUTLIER * usual);
+  const outliers = names.filter(
+    (name) => lowerMedian(of(name)) > OUTLIER * usual && Math.min(...of(name)) > COMPARABLE * usual,
+  );
   const values = names.filter((name) => !outliers.includes(name)).flatMap(of);
   const [low, high] =
     values.length === 0 ? [1, 10] : [Math.min(...values) / MARGIN, Math.max(...values) * MARGIN];
