@@ -16,14 +16,14 @@ export type Subject = Omit<Choice, "load" | "warmUp" | "duration"> & Pick<Scenar
 type Found = LoadPoint & { readonly scenario: Scenario };
 
 /** About how many runs a search takes, and how many virtual seconds each. */
-export const TYPICAL_SEARCH = { runs: 6, seconds: 2 } as const;
+export const TYPICAL_SEARCH = { runs: 8, seconds: 2 } as const;
 
 const LOADS_MAX = 14;
 const RUNS_OF_LOAD_MAX = 5;
 /** The measured span is doubled until it is so many times the first. */
 const STRETCH_MAX = 4;
 /** A run is steady if its throughput is within this share of what Little's law gives, or of a shorter run's throughput. */
-const AGREEMENT = { exact: 0.1, rough: 0.25 } as const;
+const AGREEMENT = { full: 0.1, rough: 0.25 } as const;
 /** Lengths are multiples of this. */
 const GRAIN_MS = 20;
 const MILLI = SECOND / 1_000;
@@ -80,7 +80,7 @@ function* settle(searching: Searching, subject: Subject, first: Trial): Plan<Fou
 }
 
 function agree({ rough }: Searching, one: number, other: number): boolean {
-  return Math.abs(one / other - 1) <= (rough ? AGREEMENT.rough : AGREEMENT.exact);
+  return Math.abs(one / other - 1) <= (rough ? AGREEMENT.rough : AGREEMENT.full);
 }
 
 /** The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in waves of that period. */

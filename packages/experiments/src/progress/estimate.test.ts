@@ -36,6 +36,17 @@ test("the time left follows what runs of the protocol took, or of any protocol, 
   expect([estimate.finished, estimate.runsLeft(() => undefined)]).toEqual([1, 5]);
 });
 
+test("a course with runs is estimated by its own runs, not by the protocol's cheaper courses", () => {
+  const [small, large] = [course("same", 1, []), course("same", 10, [])];
+  const scenario = paperScenario(PAPER, { ...choice, protocol: "same", load: 1 });
+  const taking = (seconds: number): RunResult =>
+    fakeResult(scenario, () => 1, { wall: { seconds, delivered: 0, residentBytes: 0 } });
+  const estimate = new Estimate([small, large], 1);
+  estimate.add(small, taking(1));
+  estimate.add(large, taking(100));
+  expect(estimate.secondsLeft(() => undefined)).toBe(2 * 1 + 2 * 100);
+});
+
 test("time for people", () => {
   expect([0.2, 89, 200, 7_200].map(formatSeconds)).toEqual(["1 s", "89 s", "3 min", "2.0 h"]);
 });

@@ -1,19 +1,25 @@
 import { type Course, type Lookup, usedBy } from "../experiments/course.ts";
 import type { RunResult } from "../run/run-result.ts";
 
+/** Sums over the runs that have been made. */
 interface Spent {
-  seconds: number;
-  weight: number;
+  readonly runs: number;
+  readonly seconds: number;
+  readonly weight: number;
 }
 
-/** How long an experiment will take: from what runs have taken, per unit of their courses' weight. */
+const NOTHING: Spent = { runs: 0, seconds: 0, weight: 0 };
+
+/**
+ * Estimates how long an experiment will take. A further run of a course is expected to take as long as the course's earlier runs. A
+ * course without runs is estimated by its weight, from the runs of its protocol or else from all runs.
+ */
 export class Estimate {
   readonly #courses: readonly Course[];
   readonly #jobs: number;
   readonly #byProtocol = new Map<string, Spent>();
-  readonly #all: Spent = { seconds: 0, weight: 0 };
-  readonly #runs = new Map<Course, number>();
-  #finished = 0;
+  readonly #byCourse = new Map<Course, Spent>();
+  #all = NOTHING;
 
   constructor(courses: readonly Course[], jobs: number) {
     this.#courses = courses;
@@ -22,7 +28,7 @@ export class Estimate {
 
   /** Runs that have been made since the beginning. */
   get finished(): number {
-    return this.#finished;
+    return this.#all.runs;
   }
 
   /** Takes in the runs that were made earlier. */
@@ -35,15 +41,16 @@ export class Estimate {
 
   /** A run was made. */
   add(course: Course, outcome: RunResult): void {
-    const { protocol } = course;
-    const spent = this.#byProtocol.get(protocol) ?? { seconds: 0, weight: 0 };
-    for (const each of [spent, this.#all]) {
-      each.seconds += outcome.wall.processorSeconds ?? outcome.wall.seconds;
-      each.weight += course.weight;
-    }
-    this.#byProtocol.set(protocol, spent);
-    this.#runs.set(course, (this.#runs.get(course) ?? 0) + 1);
-    this.#finished += 1;
+    const { protocol, weight } = course;
+    const seconds = outcome.wall.processorSeconds ?? outcome.wall.seconds;
+    const withRun = (spent = NOTHING): Spent => ({
+      runs: spent.runs + 1,
+      seconds: spent.seconds + seconds,
+      weight: spent.weight + weight,
+    });
+    this.#byCourse.set(course, withRun(this.#byCourse.get(course)));
+    this.#byProtocol.set(protocol, withRun(this.#byProtocol.get(protocol)));
+    this.#all = withRun(this.#all);
   }
 
   /** Runs that are probably still to be made. */
@@ -56,8 +63,8 @@ export class Estimate {
     if (this.#all.weight === 0) return undefined;
     let seconds = 0;
     for (const course of this.#courses) {
-      const { seconds: spent, weight } = this.#byProtocol.get(course.protocol) ?? this.#all;
-      seconds += this.#left(course, outcomeOf) * course.weight * (spent / weight);
+      const spent = this.#byCourse.get(course) ?? this.#byProtocol.get(course.protocol) ?? this.#all;
+      seconds += this.#left(course, outcomeOf) * course.weight * (spent.seconds / spent.weight);
     }
     return seconds / this.#jobs;
   }
@@ -65,7 +72,7 @@ export class Estimate {
   #left(course: Course, outcomeOf: Lookup): number {
     const wanted = course.next(outcomeOf).length;
     if (wanted === 0) return 0;
-    return Math.max(wanted, course.expectedRuns - (this.#runs.get(course) ?? 0));
+    return Math.max(wanted, course.expectedRuns - (this.#byCourse.get(course) ?? NOTHING).runs);
   }
 }
 

@@ -10,7 +10,7 @@ export const COMMON_TIMERS: Pick<Parameters, "pullDelay" | "suspicionDelay"> = {
   suspicionDelay: 10_000 * MILLI,
 };
 
-/** Twice the time that the votes under way take for each replica, in Dispel and in RCC near its peak. */
+/** Twice the time that an epoch of Dispel takes for each replica. RCC uses the same delay, which was not measured for RCC. */
 const PULL_DELAY_PER_REPLICA = 20 * MILLI;
 /** Twice the time that Chained HotStuff takes to pass from one leader to the next. */
 const SUSPICION_DELAY_PER_REPLICA = 300 * MILLI;
