@@ -269,6 +269,8 @@ export interface AgreementProtocol {
    * sending a Pull to all replicas.
    */
   readonly primaryCollects?: boolean;
+  /** The names under which recordings show an instance's timers, by timer id. A timer without a name is shown by its number. */
+  readonly timerNames?: Readonly<Record<TimerId, string>>;
   create(context: AgreementContext): Agreement;
   /** The checks that authenticate the message, or null if it does not belong to this protocol. */
   checks(address: InstanceAddress, message: Message): readonly Check[] | null;

@@ -269,6 +269,13 @@ export interface OrderingProtocol {
    * name is shown by its number.
    */
   readonly timerNames?: Readonly<Record<TimerId, string>>;
+  /** The names of timers that exist once for each replica, by the id of the timer for replica 0. */
+  readonly replicaTimerNames?: Readonly<Record<TimerId, string>>;
+  /** The names of the timers of one instance in a cluster of `n` replicas, by timer id. */
+  readonly instanceTimerNames?: (
+    instance: InstanceId,
+    n: number,
+  ) => Readonly<Record<TimerId, string>> | undefined;
   /**
    * How many windows of slots a correct replica may execute above its last stable checkpoint. Defaults to 1.
    */

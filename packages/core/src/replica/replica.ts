@@ -36,15 +36,23 @@ import type { HistoryObserver } from "./history-observer.ts";
 import { LogRequests } from "./log-requests.ts";
 import { MemoryCheck } from "./memory-check.ts";
 import { Readmission } from "./readmission.ts";
-import { CertifiedReads, READ_TIMER } from "./reads/certified-reads.ts";
+import { CertifiedReads } from "./reads/certified-reads.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import type { ReplicaStatus } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
-import { BATCH_TIMER, HELP_TIMER, STATUS_TIMER, TAKING_TIMER, TRANSFER_TIMER } from "./root-timers.ts";
+import {
+  BATCH_TIMER,
+  HELP_TIMER,
+  READ_TIMER,
+  STATUS_TIMER,
+  TAKING_TIMER,
+  TIME_TIMER,
+  TRANSFER_TIMER,
+} from "./root-timers.ts";
 import { Silence } from "./silence.ts";
 import { StatusExchange } from "./status-exchange.ts";
-import { ClockReader, TIME_TIMER } from "./time/clock-reader.ts";
+import { ClockReader } from "./time/clock-reader.ts";
 
 export { type ReplicaOptions, type ReplicaStatus, STATUS_TIMER };
 

@@ -35,9 +35,11 @@ test.each(
     SIMULATED.map(({ name }) => name),
     5,
   ),
-)("%s: recording changes nothing, and every latency is explained", (name) => {
+)("%s: recording changes nothing, names every timer, and explains every latency", (name) => {
   const { outcome, recording } = recordRun(scenarioOf(name), WANTED);
   expect({ ...outcome, wall: null }).toEqual({ ...simulate(scenarioOf(name)), wall: null });
+  const timers = recording.events.flatMap((event) => (event.type === "timer" ? event.name : []));
+  expect(timers.filter((timer) => /^\d/.test(timer))).toEqual([]);
   const chains = chainsOf(parseRecording([...recordingLines(recording)].join("\n")));
   expect(chains.length).toBeGreaterThan(0);
   for (const { waits, latency } of chains) {

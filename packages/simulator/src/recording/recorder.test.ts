@@ -158,6 +158,9 @@ test("the export has a process for each replica, threads without overlap, and an
     .filter(({ name }) => name === "process_name")
     .map(({ args }) => args?.["name"]);
   expect(processes).toEqual(["replica 0", "replica 1", "replica 2", "replica 3", "clients"]);
+  const threads = traceEvents.filter(({ name, pid }) => name === "thread_name" && pid === 1);
+  const resources = threads.map(({ args }) => String(args?.["name"]).split(" ")[0]);
+  expect(resources.filter((name, index) => name !== resources[index - 1])).toEqual([...new Set(resources)]);
   const slices = traceEvents.filter(({ ph }) => ph === "X");
   const ends = new Map<number, number>();
   for (const { tid, ts, dur = 0 } of slices) {

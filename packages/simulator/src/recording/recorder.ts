@@ -1,10 +1,8 @@
-import { type Digest, type InstanceId, type Micros, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
-import { COMPOSITION, type Delivery, type OrderingProtocol } from "@destiny/core/ordering/orderer";
+import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Delivery, OrderingProtocol } from "@destiny/core/ordering/orderer";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { ReplicaStatus } from "@destiny/core/replica/replica-status";
-import { ROOT_TIMER_NAMES } from "@destiny/core/replica/root-timers";
 import type { HostProbe, Probe } from "../cluster/probe.ts";
-import type { TimerName } from "../cluster/timers.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Address } from "../network/latency.ts";
 import { Commands } from "./commands.ts";
@@ -21,6 +19,7 @@ import {
 } from "./format.ts";
 import { HostRecorder } from "./host-recorder.ts";
 import { intercept } from "./intercept.ts";
+import { instanceNameOf, timerNameOf } from "./names.ts";
 import { WireRecorder } from "./wire-recorder.ts";
 
 export interface RecorderOptions {
@@ -42,7 +41,7 @@ export class Recorder implements Probe {
   readonly #log: EventLog;
   readonly #commands: Commands;
   readonly #faults: { readonly at: Micros; readonly party: number | null; readonly text: string }[] = [];
-  #timerNames: OrderingProtocol["timerNames"];
+  #ordering: OrderingProtocol | undefined;
   #clients = 0;
   #step: EventId | null = null;
 
@@ -66,7 +65,7 @@ export class Recorder implements Probe {
     return new HostRecorder({
       ...{ self, log: this.#log, wire: this.network },
       status: (driven) => this.#options.status(self, driven),
-      timerName: (timer) => this.#timerName(timer),
+      timerName: (timer) => timerNameOf(timer, this.#ordering, this.#options.replicas),
       stepping: (step) => {
         this.#step = step;
       },
@@ -84,7 +83,7 @@ export class Recorder implements Probe {
 
   /** The same ordering, whose executions are recorded. */
   watch(ordering: OrderingProtocol): OrderingProtocol {
-    this.#timerNames = ordering.timerNames;
+    this.#ordering = ordering;
     return {
       ...ordering,
       create: (context) => {
@@ -123,7 +122,7 @@ export class Recorder implements Probe {
     const used = new Set(events.flatMap((event) => ("instance" in event ? (event.instance ?? []) : [])));
     const instances = [...used]
       .sort((a, b) => a - b)
-      .map((instance) => ({ instance, name: this.#instanceName(instance) }));
+      .map((instance) => ({ instance, name: instanceNameOf(instance, this.#options.replicas) }));
     const header = {
       ...facts,
       replicas,
@@ -143,18 +142,6 @@ export class Recorder implements Probe {
     const text = `executes slot ${seq}.${entry} of coordinator ${coordinator}`;
     const commands = this.#commands.within(value);
     this.#log.mark({ kind: "execution", party, step: this.#step, slot: seq, text, fields, commands });
-  }
-
-  #instanceName(instance: InstanceId): string {
-    if (instance === ROOT) return "replica";
-    if (instance === COMPOSITION) return "composition";
-    return instance === this.#options.replicas ? "O-instance" : `instance ${instance}`;
-  }
-
-  #timerName({ instance, timer }: TimerName): string {
-    const names =
-      instance === ROOT ? ROOT_TIMER_NAMES : instance === COMPOSITION ? this.#timerNames : undefined;
-    return names?.[timer] ?? `${timer} of ${this.#instanceName(instance)}`;
   }
 }
 

@@ -44,7 +44,7 @@ export function toTraceEvents(recording: Recording): TraceEventFile {
   const threads = new Threads(recording);
   const steps = new Map<number | null | undefined, Place>();
   const entries: TraceEvent[] = [];
-  const slices = events.flatMap((event) => slicesOf(recording, event)).sort((a, b) => a.from - b.from);
+  const slices = events.flatMap((event) => slicesOf(recording, event)).sort(byResourceAndTime);
   for (const slice of slices) {
     const place = threads.place(slice);
     if (slice.step !== undefined) steps.set(slice.step, place);
@@ -73,6 +73,11 @@ export function toTraceEvents(recording: Recording): TraceEventFile {
   }
   const traceEvents = [...threads.names, ...entries];
   return { traceEvents, displayTimeUnit: "ms", otherData: { command, protocol, seed, traceHash } };
+}
+
+/** Perfetto lists threads by number, and threads are numbered as they are first used. This order keeps a resource's threads together. */
+function byResourceAndTime(a: Slice, b: Slice): number {
+  return RESOURCES.indexOf(a.resource) - RESOURCES.indexOf(b.resource) || a.from - b.from;
 }
 
 function slicesOf(recording: Recording, event: RecordedEvent): readonly Slice[] {
@@ -154,7 +159,7 @@ class Threads {
     }
   }
 
-  /** Slices must come in the order of their beginnings. */
+  /** The slices of one resource must come in the order of their beginnings. */
   place({ party, resource, from, to }: Slice): Place {
     // Perfetto takes the process 0 for the idle process, and a thread with the number of its process for the main thread.
     const pid = Math.min(party, this.#header.replicas) + 1;

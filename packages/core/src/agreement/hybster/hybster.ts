@@ -1,4 +1,5 @@
 import type { AgreementProtocol } from "../agreement.ts";
+import { TRUSTED_TIMER_NAMES } from "../shared/timers.ts";
 import type { PhaseFactory } from "../shared/trusted/phase.ts";
 import { TrustedInstance } from "../shared/trusted/trusted-instance.ts";
 import { checks } from "./checks.ts";
@@ -14,6 +15,7 @@ const createPhase: PhaseFactory<Slot> = (context, position) => new CommitPhase(c
 export const hybster: AgreementProtocol = {
   name: "hybster",
   messages: HYBSTER_MESSAGES,
+  timerNames: TRUSTED_TIMER_NAMES,
   create: (context) => new TrustedInstance<Slot>(context, createPhase),
   checks,
 };

@@ -2,6 +2,7 @@ import { CERTIFICATE, VOTE } from "../../wire/common-codecs.ts";
 import { type MessageTable, mergeTables } from "../../wire/message-table.ts";
 import { MessageKind } from "../../wire/messages.ts";
 import type { AgreementProtocol } from "../agreement.ts";
+import { TRUSTED_TIMER_NAMES } from "../shared/timers.ts";
 import { TRUSTED_MESSAGES } from "../shared/trusted/codec.ts";
 import type { PhaseFactory } from "../shared/trusted/phase.ts";
 import { TrustedInstance } from "../shared/trusted/trusted-instance.ts";
@@ -30,6 +31,7 @@ const LINEAR_HYBSTER_MESSAGES: MessageTable = mergeTables(TRUSTED_MESSAGES, {
 export const linearHybster: AgreementProtocol = {
   name: "linear-hybster",
   messages: LINEAR_HYBSTER_MESSAGES,
+  timerNames: TRUSTED_TIMER_NAMES,
   primaryCollects: true,
   create: (context) => new TrustedInstance<Slot>(context, createPhase),
   checks,

@@ -1,4 +1,5 @@
 import type { AgreementProtocol } from "../agreement.ts";
+import { UNTRUSTED_TIMER_NAMES } from "../shared/timers.ts";
 import { UntrustedInstance } from "../shared/untrusted/untrusted-instance.ts";
 import { type Authentication, checks } from "./checks.ts";
 import { PBFT_MESSAGES } from "./codec.ts";
@@ -15,6 +16,7 @@ export function pbft({ authentication }: PbftOptions): AgreementProtocol {
   return {
     name: authentication === "mac" ? "pbft" : "pbft-signed",
     messages: PBFT_MESSAGES,
+    timerNames: UNTRUSTED_TIMER_NAMES,
     create: (context) =>
       new UntrustedInstance({
         context,

@@ -2,6 +2,7 @@ import type { Share } from "../../effects/effects.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId, View } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Certificate, MessageKind, type SlotDigest, type Vote } from "../../wire/messages.ts";
+import { UntrustedTimer } from "../shared/timers.ts";
 import type { Instance } from "../shared/untrusted/instance.ts";
 import type { Around } from "../shared/untrusted/phase.ts";
 import type { Votes } from "../shared/votes.ts";
@@ -11,7 +12,6 @@ import type { SbftShare } from "./messages.ts";
 import { type Patience, patienceOf, TICKS_MAX } from "./patience.ts";
 import { Collection, type Slot } from "./slot.ts";
 
-const WAIT_TIMER: TimerId = 4;
 /** When the fast path has lacked exactly one share for this many ticks, the slot may try the slow path. */
 const LONG_WAIT_TICKS = 3;
 
@@ -152,9 +152,9 @@ export class Collecting {
     this.#stopTimerIfIdle();
   }
 
-  /** Counts one tick for each slot that waits for the fast path. Ignores timers other than `WAIT_TIMER`. */
+  /** Counts one tick for each slot that waits for the fast path. Ignores timers other than `UntrustedTimer.FastPath`. */
   onTimer(timer: TimerId): void {
-    if (timer !== WAIT_TIMER) return;
+    if (timer !== UntrustedTimer.FastPath) return;
     this.#isTimerSet = false;
     for (const [seq, ticks] of this.#ticksWaited) {
       const slot = this.#instance.slots.find(seq);
@@ -329,13 +329,13 @@ export class Collecting {
     if (this.#isTimerSet) return;
     this.#isTimerSet = true;
     const { parameters, port } = this.#instance.context;
-    port.setTimer(WAIT_TIMER, Math.ceil(parameters.pullDelay / TICKS_MAX));
+    port.setTimer(UntrustedTimer.FastPath, Math.ceil(parameters.pullDelay / TICKS_MAX));
   }
 
   #stopTimerIfIdle(): void {
     if (!this.#isTimerSet || this.#ticksWaited.size > 0) return;
     this.#isTimerSet = false;
-    this.#instance.context.port.cancelTimer(WAIT_TIMER);
+    this.#instance.context.port.cancelTimer(UntrustedTimer.FastPath);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { AgreementProtocol } from "../agreement.ts";
+import { UNTRUSTED_TIMER_NAMES } from "../shared/timers.ts";
 import { UntrustedInstance } from "../shared/untrusted/untrusted-instance.ts";
 import { checks } from "./checks.ts";
 import { SBFT_MESSAGES } from "./codec.ts";
@@ -12,6 +13,7 @@ import { Slot } from "./slot.ts";
 export const sbft: AgreementProtocol = {
   name: "sbft",
   messages: SBFT_MESSAGES,
+  timerNames: UNTRUSTED_TIMER_NAMES,
   create: (context) =>
     new UntrustedInstance({
       context,

@@ -6,8 +6,8 @@ import { SlotRing } from "../../kernel/slot-ring.ts";
 import { Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import { CatchUp, type CatchUpRules } from "./catch-up.ts";
+import { PULL_TIMER } from "./timers.ts";
 
-const PULL_TIMER = 1;
 const PULL_DELAY = 10;
 const N = 7;
 

@@ -3,8 +3,8 @@ import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/id
 import type { SlotRing } from "../../kernel/slot-ring.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
+import { PULL_TIMER } from "./timers.ts";
 
-const PULL_TIMER: TimerId = 1;
 /** Maximum number of slots in one Pull and in its answer. */
 const PULL_SLOTS_MAX = 64;
 /**

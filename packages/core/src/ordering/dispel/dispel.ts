@@ -31,7 +31,7 @@ import { Repair } from "./repair.ts";
 import { EpochRules } from "./rulebook.ts";
 
 const INSTANCE: InstanceId = 0;
-const [TICK_TIMER, JOIN_TIMER, VOTES_TIMER]: readonly TimerId[] = [1, 2, 3] as const;
+const [TICK_TIMER, JOIN_TIMER, VOTES_TIMER]: readonly [TimerId, TimerId, TimerId] = [1, 2, 3];
 /**
  * Largest cluster that sends votes at once. Larger clusters buffer votes (for 10 ms with 97 replicas),
  * because otherwise handling messages would take most of a replica's time.
@@ -119,7 +119,7 @@ class Dispel implements Orderer {
     if (this.routing.any && this.#isIdle && this.#mayPropose) this.#proposeBatch(noop(this.#context.hash));
     while (this.#mayPropose && this.#epochs.find(this.#next)?.hasBegun === true) {
       if ((waiting || !this.#isIdle) && !this.#mustJoin) {
-        if (!this.#isJoining) this.#port.setTimer(JOIN_TIMER as TimerId, this.#context.parameters.batchDelay);
+        if (!this.#isJoining) this.#port.setTimer(JOIN_TIMER, this.#context.parameters.batchDelay);
         this.#isJoining = true;
         break;
       }
@@ -272,7 +272,7 @@ class Dispel implements Orderer {
     if (this.#context.faults.n <= UNBUFFERED_REPLICAS_MAX) this.#sendVotes();
     else if (!this.#isCollecting && this.#epochs.haveUnsentVotes) {
       this.#isCollecting = true;
-      this.#port.setTimer(VOTES_TIMER as TimerId, this.#context.faults.n * MICROS_PER_MESSAGE);
+      this.#port.setTimer(VOTES_TIMER, this.#context.faults.n * MICROS_PER_MESSAGE);
     }
     this.#decide();
     while (this.#executeNext());
@@ -280,7 +280,7 @@ class Dispel implements Orderer {
       this.#next > this.#epochs.executed + 1 || this.#epochs.find(this.#epochs.executed + 1) !== undefined;
     if (!isOpen || this.#isTicking) return;
     this.#isTicking = true;
-    this.#port.setTimer(TICK_TIMER as TimerId, this.#context.parameters.pullDelay);
+    this.#port.setTimer(TICK_TIMER, this.#context.parameters.pullDelay);
   }
 
   #decide(): void {
@@ -349,6 +349,7 @@ class Dispel implements Orderer {
 export const dispel: OrderingProtocol = {
   name: "dispel",
   messages: DISPEL_MESSAGES,
+  instanceTimerNames: () => ({ [TICK_TIMER]: "repair", [JOIN_TIMER]: "batch delay", [VOTES_TIMER]: "votes" }),
   rulebook: ({ faults }) => new EpochRules(faults),
   create: (context) => new Dispel(context),
 };

@@ -267,6 +267,7 @@ export function dqbft(recipe: DqbftRecipe): OrderingProtocol {
   return {
     name: `dqbft(${recipe.disseminate.name},${recipe.order.name})`,
     messages: mergeTables(DQBFT_MESSAGES, recipe.disseminate.messages, recipe.order.messages),
+    instanceTimerNames: (instance, n) => (instance === n ? recipe.order : recipe.disseminate).timerNames,
     timerNames: {
       [Timer.OrderBatch]: "order delay",
       [Timer.Blame]: "suspicion",
@@ -275,6 +276,7 @@ export function dqbft(recipe: DqbftRecipe): OrderingProtocol {
       [Timer.Rejoin]: "rejoin",
       [Timer.Pace]: "pace",
     },
+    replicaTimerNames: { [Timer.Grant]: "reinstatement", [Timer.Deadline]: "decision deadline" },
     create: (context) => new Dqbft(recipe, context),
   };
 }

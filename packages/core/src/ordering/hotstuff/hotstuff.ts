@@ -396,6 +396,7 @@ class HotStuff implements Orderer {
 export const hotstuff: OrderingProtocol = {
   name: "chained-hotstuff",
   messages: HOTSTUFF_MESSAGES,
+  instanceTimerNames: () => ({ [VIEW_TIMER]: "view", [FETCH_TIMER]: "fetch" }),
   windowsMax: WINDOWS_MAX,
   rulebook: ({ faults }) => new ChainRules(faults.quorum),
   create: (context) => new HotStuff(context),

@@ -368,6 +368,7 @@ export function mirbft(protocol: AgreementProtocol, turns?: TurnOptions): Orderi
   return {
     name: "mirbft",
     messages: mergeTables(protocol.messages, MIR_MESSAGES),
+    instanceTimerNames: () => protocol.timerNames,
     timerNames: { [BLAME_TIMER]: "suspicion", [VOTES_TIMER]: "votes" },
     create: (context) => new MirBft(protocol, context, turns),
   };

@@ -56,7 +56,7 @@ import { Repair } from "./repair.ts";
 import { MatrixRules } from "./rulebook.ts";
 import { WINDOWS } from "./stream.ts";
 import { Summaries } from "./summaries.ts";
-import { Timer, Timers } from "./timers.ts";
+import { TIMER_NAMES, Timer, Timers } from "./timers.ts";
 
 /** Largest cluster that sends acknowledgements at once. Larger clusters buffer them for a short time. */
 const UNBUFFERED_REPLICAS_MAX = 16;
@@ -390,6 +390,8 @@ export function prime(protocol: AgreementProtocol): OrderingProtocol {
   return {
     name: "prime",
     messages: mergeTables(protocol.messages, PRIME_MESSAGES),
+    instanceTimerNames: () => protocol.timerNames,
+    timerNames: TIMER_NAMES,
     // One matrix can make eligible all batches that a replica holds, of all coordinators.
     entriesMax: (n, { disseminationWindow }) => n * WINDOWS * disseminationWindow,
     rulebook: (context) => new MatrixRules(context),

@@ -4,6 +4,16 @@ import type { OrdererContext } from "../orderer.ts";
 
 export const Timer = { Blame: 1, Acks: 2, Summary: 3, Proposal: 4, Measure: 5, Repair: 6 } as const;
 
+/** The names under which recordings of simulations show these timers, by timer id. */
+export const TIMER_NAMES: Readonly<Record<TimerId, string>> = {
+  [Timer.Blame]: "suspicion",
+  [Timer.Acks]: "acknowledgements",
+  [Timer.Summary]: "summary",
+  [Timer.Proposal]: "proposal",
+  [Timer.Measure]: "turnaround",
+  [Timer.Repair]: "repair",
+};
+
 /** Estimated time to send one message. Acknowledgements are buffered for n times this long. */
 const MICROS_PER_MESSAGE = 20;
 /**

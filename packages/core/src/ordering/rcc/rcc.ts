@@ -345,7 +345,9 @@ export function rcc(protocol: AgreementProtocol): OrderingProtocol {
     name: `rcc(${protocol.name})`,
     messages: mergeTables(REINSTATEMENT_MESSAGES, protocol.messages),
     rulebook: (context) => new RoundRules(context),
+    instanceTimerNames: () => protocol.timerNames,
     timerNames: { [Timer.Blame]: "suspicion", [Timer.Rejoin]: "rejoin" },
+    replicaTimerNames: { [Timer.Grant]: "reinstatement" },
     create: (context) => new Rcc(protocol, context),
   };
 }

@@ -282,6 +282,7 @@ export function single(protocol: AgreementProtocol): OrderingProtocol {
   return {
     name,
     messages,
+    instanceTimerNames: () => protocol.timerNames,
     timerNames: { [BLAME_TIMER]: "suspicion" },
     create: (context) => new Single(protocol, context),
   };

@@ -1,17 +1,16 @@
 import { hasFeature } from "../../kernel/features.ts";
-import type { ReplicaId, TimerId } from "../../kernel/ids.ts";
+import type { ReplicaId } from "../../kernel/ids.ts";
 import type { Parameters } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/client-reads.ts";
 import type { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import type { ClientPolicy } from "../executor.ts";
+import { READ_TIMER } from "../root-timers.ts";
 import { TICK_MICROS } from "./read-budget.ts";
 import { ReadCollector, type ReadCollectorOptions } from "./read-collector.ts";
 import { ReadSigner } from "./read-signer.ts";
 import type { ReadSource } from "./read-source.ts";
 import { type ClientRead, WaitingReads } from "./waiting-reads.ts";
-
-export const READ_TIMER: TimerId = 7;
 
 export interface CertifiedReadsOptions extends ReadCollectorOptions {
   readonly parameters: Pick<Parameters, "featureLevel">;

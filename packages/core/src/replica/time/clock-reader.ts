@@ -1,15 +1,14 @@
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
-import { COUNTER_MAX, type Digest, type ReplicaId, type TimerId } from "../../kernel/ids.ts";
+import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import type { Parameters } from "../../parameters.ts";
 import { encodeReading } from "../../wire/clock-reading.ts";
 import type { Hash } from "../../wire/value.ts";
 import { signHostRequest } from "../host-request.ts";
+import { TIME_TIMER } from "../root-timers.ts";
 import type { AgreedTime } from "./agreed-time.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
 
-/** The id of the replica's timer that triggers the next reading of the clock. */
-export const TIME_TIMER: TimerId = 6;
 const FIRST_PERIOD_MILLIS = 1_000;
 /**
  * The period between readings grows to this many times `suspicionDelay`. A primary that withholds a reading

@@ -1,8 +1,7 @@
 import type { TimerId } from "../../../kernel/ids.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import { pullPause } from "../catch-up.ts";
-
-const RESEND_TIMER: TimerId = 2;
+import { TrustedTimer } from "../timers.ts";
 
 /**
  * The retransmission timer, with backoff. It runs during a view change and while requested data is missing
@@ -19,7 +18,7 @@ export class Resends {
 
   /** Returns true if `timer` is the retransmission timer. The caller must then retransmit. */
   onTimer(timer: TimerId): boolean {
-    if (timer !== RESEND_TIMER) return false;
+    if (timer !== TrustedTimer.Resend) return false;
     this.#isTimerSet = false;
     this.#attempts += 1;
     return true;
@@ -35,10 +34,10 @@ export class Resends {
     const { port } = this.#context;
     if (waiting && !this.#isTimerSet) {
       this.#isTimerSet = true;
-      port.setTimer(RESEND_TIMER, pullPause(this.#context, this.#attempts));
+      port.setTimer(TrustedTimer.Resend, pullPause(this.#context, this.#attempts));
     } else if (!waiting && this.#isTimerSet) {
       this.#isTimerSet = false;
-      port.cancelTimer(RESEND_TIMER);
+      port.cancelTimer(TrustedTimer.Resend);
     }
     if (!waiting) this.#attempts = 0;
   }
@@ -46,7 +45,7 @@ export class Resends {
   /** Restarts the timer with the shortest delay, so that a new request does not inherit the backoff. */
   restartAtShortestDelay(): void {
     this.#attempts = 0;
-    if (this.#isTimerSet) this.#context.port.cancelTimer(RESEND_TIMER);
+    if (this.#isTimerSet) this.#context.port.cancelTimer(TrustedTimer.Resend);
     this.#isTimerSet = false;
     this.await(true);
   }

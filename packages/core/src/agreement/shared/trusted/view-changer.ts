@@ -6,6 +6,7 @@ import type { Certificate, Proposal } from "../../../wire/messages.ts";
 import type { Value } from "../../../wire/value.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import { isOfLaterConfiguration, successorOf } from "../configurations.ts";
+import { TrustedTimer } from "../timers.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
 import { type NewView, type NewViewAck, type ViewChange, ViewState } from "./messages.ts";
 import { NewViewAcker } from "./new-view-acker.ts";
@@ -19,8 +20,6 @@ import type { Base } from "./validity.ts";
 import { ViewChangeBuilder } from "./view-change-builder.ts";
 import type { ViewPosition } from "./view-position.ts";
 import { Views } from "./views.ts";
-
-const VIEW_CHANGE_TIMER: TimerId = 3;
 
 /** The sequence number under which the log stores the `ViewState`. */
 const STATE_SEQ: SequenceNumber = 0;
@@ -59,7 +58,7 @@ export class ViewChanger {
     this.#viewChangeBuilder = new ViewChangeBuilder(this.#views);
     this.#newViewBuilder = new NewViewBuilder(this.#views, this.#viewChangeBuilder);
     this.#acker = new NewViewAcker(this.#views);
-    this.#timer = new ViewChangeTimer(context, VIEW_CHANGE_TIMER);
+    this.#timer = new ViewChangeTimer(context, TrustedTimer.ViewChange);
     this.#resends = new Resends(context);
   }
 

@@ -4,6 +4,7 @@ import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { FetchNewView } from "../../../wire/catch-up.ts";
 import type { Value } from "../../../wire/value.ts";
 import { pullPause } from "../catch-up.ts";
+import { UntrustedTimer } from "../timers.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
 import { ChangeStore, type ChangeWithDigest } from "./change-store.ts";
 import type { Change, ChangeRules, Forward, ViewState } from "./changes.ts";
@@ -15,9 +16,6 @@ import { NewViews } from "./new-views.ts";
 import { Opening } from "./opening.ts";
 import type { UntrustedSlot } from "./slot.ts";
 import { ViewHelp } from "./view-help.ts";
-
-const VIEW_CHANGE_TIMER: TimerId = 2;
-const RESEND_TIMER: TimerId = 3;
 
 /** Callbacks by which a view change updates the rest of the instance. */
 export interface Installer<C extends Change> {
@@ -61,7 +59,7 @@ export class ViewChanger<C extends Change> {
     this.#newViews = new NewViews(context, rules);
     this.#review = new NewViewReview(instance, rules, this.#store);
     this.#help = new ViewHelp(instance, rules.asksAll);
-    this.#timer = new ViewChangeTimer(context, VIEW_CHANGE_TIMER);
+    this.#timer = new ViewChangeTimer(context, UntrustedTimer.ViewChange);
     this.#opening = new Opening(instance, rules.decide.bind(rules), (newView, changes) => {
       context.port.broadcast(newView);
       if (context.leadership === undefined) return this.#enter(newView, changes);
@@ -124,7 +122,7 @@ export class ViewChanger<C extends Change> {
     if (this.#timer.onTimer(timer)) {
       this.#timer.failed();
       this.start(view + 1);
-    } else if (timer === RESEND_TIMER) this.#resend();
+    } else if (timer === UntrustedTimer.Resend) this.#resend();
   }
 
   onViewChange(from: ReplicaId, message: C): void {
@@ -293,7 +291,7 @@ export class ViewChanger<C extends Change> {
 
   #setResendTimer(): void {
     const { context } = this.#instance;
-    context.port.setTimer(RESEND_TIMER, pullPause(context, this.#resendCount));
+    context.port.setTimer(UntrustedTimer.Resend, pullPause(context, this.#resendCount));
   }
 
   #resend(): void {
@@ -355,7 +353,7 @@ export class ViewChanger<C extends Change> {
     this.#help.entered(newView, new Map(changes.map(({ digest, message }) => [digest, message])));
     context.port.persist(0, this.#rules.state(this.#ownChange, newView));
     this.#timer.entered();
-    context.port.cancelTimer(RESEND_TIMER);
+    context.port.cancelTimer(UntrustedTimer.Resend);
     this.#newViews.forget(newView.view);
     context.superior.entered(this.#instance.standing);
     const { anchor, covered, decided } = this.#instance;
