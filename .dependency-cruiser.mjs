@@ -117,6 +117,18 @@ export default {
       to: { path: `${NODE}(observability|host|gateway|live|process)/` },
     },
     {
+      name: "cli-uses-the-public-client",
+      comment:
+        "A command connects by connect of destiny. The exceptions need what that connection hides: links that many clients share (load), " +
+        "a client's coordinator (demo), a command's position in its slot and queries that no service has (up), and raw operations (export).",
+      severity: "error",
+      from: {
+        path: "^packages/cli/src/",
+        pathNot: [TESTS, "^packages/cli/src/((load|demo|up)/|commands/(up|export)\\.ts$)"],
+      },
+      to: { path: "^packages/client/src/(calls/open-client\\.ts$|released/)" },
+    },
+    {
       name: "only-the-lab-simulates",
       comment: "A program that imports destiny must not load the simulator: only destiny/lab does.",
       severity: "error",

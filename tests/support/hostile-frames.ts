@@ -21,8 +21,8 @@ import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
 /** Frames that are pinned byte by byte, one of each kind. */
-const VECTORS: readonly URL[] = ["frames", "pbft-frames"].map(
-  (name) => new URL(`../../packages/core/src/wire/vectors/${name}.json`, import.meta.url),
+const VECTORS: readonly URL[] = ["wire/vectors/frames", "agreement/pbft/vectors"].map(
+  (name) => new URL(`../../packages/core/src/${name}.json`, import.meta.url),
 );
 
 /** What a number on the wire is tried with. */

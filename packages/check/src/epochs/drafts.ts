@@ -10,7 +10,7 @@ import type { EpochCluster } from "./cluster.ts";
 import { type Description, encodeDescription, type Member } from "./description.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 
-type Wish = Pick<ChangeDecision, "type" | "position" | "traitor">;
+type PlannedChange = Pick<ChangeDecision, "type" | "position" | "traitor">;
 
 /** Writes the changes of one epoch. Every description keeps the machines that may fail within its own f. */
 export class Drafts {
@@ -25,17 +25,17 @@ export class Drafts {
   }
 
   /** Describes the next epoch, and starts its new machines. The first change of a released cluster is always an upgrade. */
-  describe(wish: Wish): Description {
+  describe(planned: PlannedChange): Description {
     const { description: before, epoch } = this.#harness;
     const isRaise = this.#cluster.isReleased && epoch.number === 0;
-    const type = isRaise ? "upgrade" : wish.type;
+    const type = isRaise ? "upgrade" : planned.type;
     const fresh = ["first", "second"].map((which) => `${which} administrator of epoch ${epoch.number + 1}`);
     const approvers = (isRaise || type === "administrators") && { administrators: fresh, threshold: 2 };
-    const members = this.#membersAfter({ ...wish, type });
+    const members = this.#membersAfter({ ...planned, type });
     const joiner = members.find(({ machine }) => !before.members.some((each) => each.machine === machine));
-    if (wish.traitor !== null && joiner !== undefined && this.#roomIn(members) > 0) {
+    if (planned.traitor !== null && joiner !== undefined && this.#roomIn(members) > 0) {
       this.#cluster.faulty.add(joiner.machine);
-      this.#cluster.machine(joiner.machine).sabotage = wish.traitor;
+      this.#cluster.machine(joiner.machine).sabotage = planned.traitor;
     }
     return { ...before, members, conversion: type === "upgrade" ? "succeeds" : "none", ...approvers };
   }
@@ -78,9 +78,9 @@ export class Drafts {
     return { key, signature, valid: null };
   }
 
-  #membersAfter({ type, position: wished }: Wish): readonly Member[] {
+  #membersAfter({ type, position: chosen }: PlannedChange): readonly Member[] {
     const { members } = this.#harness.description;
-    const position = wished % members.length;
+    const position = chosen % members.length;
     const old = members[position] as Member;
     const fewer = members.with(position, members.at(-1) as Member).slice(0, -1);
     if (type === "remove" && this.#cluster.maxFaultyOf(fewer.length) > 0 && this.#roomIn(fewer) >= 0)

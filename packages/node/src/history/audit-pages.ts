@@ -47,7 +47,7 @@ export async function auditPages(
    * The finding about the first invalid handover, if any. The audit goes on, because pages before that
    * handover's epoch can still be verified.
    */
-  let broken: Finding | null = null;
+  let handoverFinding: Finding | null = null;
   const progress = (): AuditProgress => {
     const { commands, checkpoints } = replay;
     const state = { stateThrough: checkpoints.last, checkpoints: checkpoints.count };
@@ -55,7 +55,7 @@ export async function auditPages(
   };
   try {
     for (const page of new PageReader(dir, after + 1).pages()) {
-      broken ??= await epochs.read(dir); // A running follower adds handovers.
+      handoverFinding ??= await epochs.read(dir); // A running follower adds handovers.
       await checkCertificate(page, options);
       await executePage(page, options);
       holdsThrough = Math.max(0, page.to.slot - 1);
@@ -64,24 +64,24 @@ export async function auditPages(
       await setImmediate(); // Lets a signal arrive.
       signal?.throwIfAborted();
     }
-    return { ...progress(), finding: broken };
+    return { ...progress(), finding: handoverFinding };
   } catch (error) {
     if (!(error instanceof FindingError)) throw error;
     const { finding } = error;
     if (finding.kind === "result" || finding.kind === "handover")
       holdsThrough = (finding.slot ?? holdsThrough + 1) - 1;
     if (finding.kind === "state") holdsThrough = replay.checkpoints.last;
-    return { ...progress(), finding: chooseFinding(finding, broken) };
+    return { ...progress(), finding: chooseFinding(finding, handoverFinding) };
   }
 }
 
 /**
- * Chooses the finding to report. An invalid handover (`broken`) makes the next epoch's pages look
+ * Chooses the finding to report. An invalid handover (`handoverFinding`) makes the next epoch's pages look
  * uncertified, or its own file look missing, so it is reported in place of such a finding.
  */
-function chooseFinding(finding: Finding, broken: Finding | null): Finding {
-  const mayFollow = finding.kind === "uncertified" || finding.file === broken?.file;
-  return mayFollow ? (broken ?? finding) : finding;
+function chooseFinding(finding: Finding, handoverFinding: Finding | null): Finding {
+  const mayFollow = finding.kind === "uncertified" || finding.file === handoverFinding?.file;
+  return mayFollow ? (handoverFinding ?? finding) : finding;
 }
 
 async function checkCertificate(page: ReadPage, { epochs, keys }: AuditPagesOptions): Promise<void> {

@@ -1,17 +1,17 @@
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
+import { decodeFrame, encodeFrame, kindsWhere } from "../../frames.ts";
+import { Anchor } from "../../wire/anchor.ts";
+import { Certificate, CheckpointProof, type Message, MessageKind, Vote } from "../../wire/messages.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import { PbftNewView } from "../shared/untrusted/messages.ts";
 import {
   SbftShare,
   SbftViewChange,
   SbftViewChangeForward,
   SbftViewState,
   type SlotReport,
-} from "../agreement/sbft/messages.ts";
-import { PbftNewView } from "../agreement/shared/untrusted/messages.ts";
-import { decodeFrame, encodeFrame, kindsWhere } from "../frames.ts";
-import { Anchor } from "./anchor.ts";
-import { Certificate, CheckpointProof, type Message, MessageKind, Vote } from "./messages.ts";
-import { DecodeError } from "./reader.ts";
+} from "./messages.ts";
 
 const slot = { view: 3, seq: 0x0a0b_0c0d_0e0f, digest: digest("value") };
 const anchor = new Anchor({
@@ -57,7 +57,7 @@ const samples: Record<string, Message> = {
   firstViewState: new SbftViewState(first, null),
 };
 
-pinFrames(new URL("vectors/sbft-frames.json", import.meta.url), samples);
+pinFrames(new URL("vectors.json", import.meta.url), samples);
 
 test("every kind of SBFT's has a vector", () => {
   const kinds = new Set(Object.values(samples).map(({ kind }) => kind));

@@ -1,11 +1,11 @@
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
-import { commitCertificate, proofOf } from "../agreement/hybster/codec.ts";
-import { NewView, NewViewAck, ViewState } from "../agreement/shared/trusted/messages.ts";
-import { decodeFrame, encodeFrame, kindsWhere } from "../frames.ts";
-import { LIMITS } from "./limits.ts";
-import { Certificate, type Message, MessageKind, Proposal, Vote } from "./messages.ts";
-import { Value } from "./value.ts";
+import { decodeFrame, encodeFrame, kindsWhere } from "../../frames.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { Certificate, type Message, MessageKind, Proposal, Vote } from "../../wire/messages.ts";
+import { Value } from "../../wire/value.ts";
+import { NewView, NewViewAck, ViewState } from "../shared/trusted/messages.ts";
+import { commitCertificate, proofOf } from "./codec.ts";
 
 const slot = { view: 3, seq: 0x0a0b_0c0d_0e0f, digest: digest("value") };
 const proof = {
@@ -44,7 +44,7 @@ const samples: Record<string, Message> = {
   }),
 };
 
-pinFrames(new URL("vectors/hybster-frames.json", import.meta.url), samples);
+pinFrames(new URL("vectors.json", import.meta.url), samples);
 
 test("every kind of Hybster's has a vector", () => {
   const kinds = new Set<number>(Object.values(samples).map(({ kind }) => kind));

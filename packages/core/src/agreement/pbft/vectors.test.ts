@@ -1,6 +1,18 @@
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
-import { decodeStatements, encodeStatements } from "../agreement/pbft/codec.ts";
+import { kindsWhere } from "../../frames.ts";
+import { Anchor } from "../../wire/anchor.ts";
+import {
+  Certificate,
+  CheckpointProof,
+  type Message,
+  MessageKind,
+  Proposal,
+  Vote,
+} from "../../wire/messages.ts";
+import { Value } from "../../wire/value.ts";
+import { PbftNewView, PbftStatus, PbftViewChangeAck } from "../shared/untrusted/messages.ts";
+import { decodeStatements, encodeStatements } from "./codec.ts";
 import {
   CommitStatement,
   FetchStatement,
@@ -8,12 +20,7 @@ import {
   PbftViewChangeForward,
   PbftViewState,
   PreparedCertificate,
-} from "../agreement/pbft/messages.ts";
-import { PbftNewView, PbftStatus, PbftViewChangeAck } from "../agreement/shared/untrusted/messages.ts";
-import { kindsWhere } from "../frames.ts";
-import { Anchor } from "./anchor.ts";
-import { Certificate, CheckpointProof, type Message, MessageKind, Proposal, Vote } from "./messages.ts";
-import { Value } from "./value.ts";
+} from "./messages.ts";
 
 const slot = { view: 3, seq: 0x0a0b_0c0d_0e0f };
 const value = Value.of(bytes(4, 0xd0), hash);
@@ -101,7 +108,7 @@ const samples: Record<string, Message> = {
   firstViewState: new PbftViewState(first, null),
 };
 
-pinFrames(new URL("vectors/pbft-frames.json", import.meta.url), samples);
+pinFrames(new URL("vectors.json", import.meta.url), samples);
 
 test("every kind of PBFT's has a vector", () => {
   const kinds = new Set(Object.values(samples).map(({ kind }) => kind));
