@@ -168,3 +168,18 @@ test("all stops when its time is up, goes on after an edit of comments, and refu
   await all("3", "b", 9, true);
   expect(readRecords(join(folder, "fig2")).map(({ behaviour }) => behaviour)).toEqual(["b"]);
 });
+
+test("all completes a figure from the records of another figure, even if its time is up", async () => {
+  const { run, made } = counting();
+  const all = (isTimeUp: boolean) => {
+    const changes = { selection: { protocols: ["destiny"], sizes: [19] }, isTimeUp: () => isTimeUp };
+    return runAll({ ...options(run, changes), replace: false, observe: () => () => NOBODY });
+  };
+  await all(false);
+  const [runs, records] = [made.length, readRecords(join(folder, "fig8"))];
+  expect(records).not.toEqual([]);
+  rmSync(join(folder, "fig8"), { recursive: true });
+  await all(true);
+  expect(readRecords(join(folder, "fig8"))).toEqual(records);
+  expect(made).toHaveLength(runs);
+});
