@@ -30,8 +30,9 @@ export function nextTrial(points: readonly LoadPoint[], regions: number, isRough
   const [lowest, below, top] = [settled[0], settled.at(-2), settled.at(-1)];
   if (lowest === undefined || top === undefined) return undefined;
   const failed = points.filter((point) => !point.settled && point.load > top.load);
-  const isRising = searchResultOf(points) === "open" && top.throughput >= 0.95 * peakOf(points).throughput;
-  if (isRising && failed.length < UNSETTLED_MAX) {
+  const peak = peakOf(points);
+  const fallsFromLowest = peak === lowest && top.throughput < 0.95 * peak.throughput;
+  if (searchResultOf(points) === "open" && !fallsFromLowest && failed.length < UNSETTLED_MAX) {
     const lower = below && belowTimeOuts(top, below);
     if (lower !== undefined && points.every(({ load }) => load !== lower.load)) return lower;
     if (top.latencyMs <= latencyLimitOf(lowest, isRough)) return higher(top, below, failed.at(-1));

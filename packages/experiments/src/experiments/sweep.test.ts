@@ -77,6 +77,13 @@ test("after a long step that ends near the time-outs, a lower load is tried befo
   expect(nextTrial([...beyond, point(600, 94_000, 9_100)], 10)).toBeUndefined();
 });
 
+test("a dip does not end the search of a protocol that is busy at every load", () => {
+  const point = (load: number, throughput: number, latencyMs: number) =>
+    ({ load, throughput, latencyMs, busy: 1, settled: true }) as const;
+  const dip = [point(21, 35_000, 1_200), point(58, 51_000, 2_200), point(87, 46_000, 3_800)];
+  expect(nextTrial(dip, 10)?.load).toBe(131);
+});
+
 test("a resource that is equally busy at every load does not shorten the steps", () => {
   const bottleneck = { role: "primary", resource: "latency", busy: 0.7 } as const;
   const points = follow(only(sweepCourses(SPECIFICATION)), 900_000, { bottleneck }).map(loadPointOf);

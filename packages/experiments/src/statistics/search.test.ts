@@ -18,6 +18,13 @@ test("where a resource was busy far below the peak, only twice the load shows th
   expect(searchResultOf([...busyEarly, point(90, 67_000, 1)])).toBe("plateau");
 });
 
+test("where a resource was busy far below the peak, a lower point brackets the peak only at twice the load", () => {
+  const dip = [point(20, 35_000, 1), point(58, 51_000, 1), point(87, 46_000, 1)];
+  expect(searchResultOf(dip)).toBe("open");
+  expect(searchResultOf([...dip, point(131, 46_000, 1)])).toBe("bracketed");
+  expect(searchResultOf([point(20, 35_000, 0.6), ...dip.slice(1)])).toBe("bracketed");
+});
+
 test("one step without gain suffices where the next load would reach the time-outs", () => {
   const slow = [point(20, 40_000, 1), point(40, 66_000, 1), point(60, 67_000, 1, 7_000)];
   expect(searchResultOf(slow)).toBe("plateau");

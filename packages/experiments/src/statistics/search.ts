@@ -28,15 +28,18 @@ export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
   if (last === undefined) return "open";
   const peak = peakOf(settled);
   const level = settled.find(({ throughput }) => throughput * (1 + TOLERANCE) >= peak.throughput) ?? peak;
-  if (last.throughput * (1 + TOLERANCE) < peak.throughput) return peak === settled[0] ? "open" : "bracketed";
   const needsWide = isBusyEarly(settled, peak) && last.latencyMs <= LATENCY_MS_MAX;
+  if (last.throughput * (1 + TOLERANCE) < peak.throughput) {
+    const isTooNear = needsWide && last.load < peak.load * PLATEAU.unsaturated;
+    return peak === settled[0] || isTooNear ? "open" : "bracketed";
+  }
   const width = needsWide ? PLATEAU.unsaturated : plateauWidthAt(last);
   return last.load >= level.load * width ? "plateau" : "open";
 }
 
 /**
  * Whether a resource was busy far below the peak. A protocol that votes on empty batches keeps its processor busy at any load. A busy
- * processor then does not show the peak, and throughput can rise again after two equal points.
+ * processor then does not show the peak, and throughput can rise again after an equal or a lower point.
  */
 function isBusyEarly(settled: readonly LoadPoint[], peak: LoadPoint): boolean {
   return settled.some(
