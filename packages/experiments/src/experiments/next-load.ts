@@ -31,6 +31,7 @@ export function nextTrial(points: readonly LoadPoint[], regions: number, isRough
   if (lowest === undefined || top === undefined) return undefined;
   const failed = points.filter((point) => !point.settled && point.load > top.load);
   const peak = peakOf(points);
+  // If throughput falls from the lowest load on, the peak lies below that load, and a higher load would not show the peak.
   const fallsFromLowest = peak === lowest && top.throughput < 0.95 * peak.throughput;
   if (searchResultOf(points) === "open" && !fallsFromLowest && failed.length < UNSETTLED_MAX) {
     const lower = below && belowTimeOuts(top, below);

@@ -31,14 +31,9 @@ export async function runAll(options: AllOptions): Promise<Remainder> {
     observe: options.observe(name),
   });
   const figures = FIGURES.filter((figure) => isChosen(figure, options));
-  const incomplete: FigureName[] = [];
-  for (const figure of figures) {
-    if ((await runFigure({ ...of(figure), figure })).complete === false) incomplete.push(figure);
-  }
+  for (const figure of figures) await runFigure({ ...of(figure), figure });
   const remainder = remainderOf(figures, options);
   if (remainder.runs > 0) return remainder;
-  // These figures lack only runs that another figure has recorded. The records are copied even if the time is up.
-  for (const figure of incomplete) await runFigure({ ...of(figure), figure, isTimeUp: () => false });
   const { complete } = await runAblations(of(ABLATIONS));
   return complete ? remainder : { runs: 1, processorSeconds: null };
 }

@@ -183,3 +183,20 @@ test("all completes a figure from the records of another figure, even if its tim
   expect(readRecords(join(folder, "fig8"))).toEqual(records);
   expect(made).toHaveLength(runs);
 });
+
+test("all starts no run after its time is up, even if other figures have that run only from other code", async () => {
+  const { run, made } = counting();
+  const all = (changes: Partial<FigureOptions>) => {
+    const selection = { protocols: ["destiny"], sizes: [19] };
+    return runAll({
+      ...options(run, { selection, ...changes }),
+      replace: false,
+      observe: () => () => NOBODY,
+    });
+  };
+  await all({});
+  const runs = made.length;
+  rmSync(join(folder, "fig8"), { recursive: true });
+  await all({ version: { commit: "def", sources: "2" }, anyVersion: true, isTimeUp: () => true });
+  expect(made).toHaveLength(runs);
+});

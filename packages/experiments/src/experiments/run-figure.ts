@@ -87,6 +87,7 @@ async function runSpecification(specification: Specification, options: FigureOpt
     const runOrTake: RunScenario = async (scenario, onProgress) =>
       beside(scenario) ?? run(scenario, onProgress);
     await execute({ courses, outcomes: store, run: runOrTake, jobs, signal, observer, isTimeUp });
+    for (const course of courses) copyRecorded(course, beside, store);
   }
   // In a setting that these courses have run, records that they do not use are of an earlier specification.
   const used = new Set(drawOnly ? [] : store.recordsOf(usedBy(courses, store.lookup)));
@@ -101,4 +102,13 @@ async function runSpecification(specification: Specification, options: FigureOpt
   const report = reportOf({ figure, quick, specification, records });
   writeReport(report, folder);
   return { report, records: records.length, complete };
+}
+
+/** Copies the runs that a course still lacks and that other figures have recorded. Copying starts no run, so no time limit applies. */
+function copyRecorded(course: Course, beside: Lookup, store: RecordStore): void {
+  for (;;) {
+    const [outcome] = course.next(store.lookup).flatMap((scenario) => beside(scenario) ?? []);
+    if (outcome === undefined) return;
+    store.keep(outcome);
+  }
 }
