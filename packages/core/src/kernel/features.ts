@@ -3,11 +3,11 @@
  * one. A cluster that an earlier version created therefore replays its log as it executed the log, and its replicas agree while
  * they run different versions.
  *
- * Level 1 is the behaviour of version 0.1.0, level 2 of version 0.2.0, and level 3 of version 0.3.0.
+ * Level 1 is the behaviour of version 0.1.0, level 2 of version 0.2.0, level 3 of version 0.3.0, and level 4 of version 0.4.0.
  */
 
 /** The highest level that this version supports. New clusters get this level. */
-export const NEWEST_FEATURE_LEVEL = 3;
+export const NEWEST_FEATURE_LEVEL = 4;
 
 /** For each feature, the lowest level that has the feature. */
 const FIRST_LEVEL = {
