@@ -1,3 +1,4 @@
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { decodeProvenEntry, openProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { CheckpointProof } from "@destiny/core/wire/messages";
 import { unlessMalformed } from "@destiny/core/wire/reader";
@@ -19,6 +20,8 @@ export interface FetchEntryOptions {
   /** An open verifier to use instead of a temporary one. */
   readonly verifier?: ProofVerifier;
 }
+
+const FETCH_NAMES: OptionNames<FetchEntryOptions> = { deadlineMillis: true, verifier: true };
 
 /** The value of a key after a slot of the global order. */
 export interface ProvenValue {
@@ -74,8 +77,10 @@ export async function fetchEntry(
   gateway: string | URL,
   key: string,
   cluster: ClusterDescription,
-  { deadlineMillis = DEADLINE_MILLIS, verifier }: FetchEntryOptions = {},
+  options: FetchEntryOptions = {},
 ): Promise<ProvenValue> {
+  checkOptionNames(options, FETCH_NAMES);
+  const { deadlineMillis = DEADLINE_MILLIS, verifier } = options;
   const base = new URL(gateway);
   // A proxy may serve the gateway under a prefix.
   const prefix = base.pathname.replace(/\/+$/, "");

@@ -5,7 +5,7 @@ import { type ClusterSource, describeCluster } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
 import { toDestinyError } from "./errors.ts";
-import { openConnection } from "./open-connection.ts";
+import { CONNECT_OPTIONS, checkConnectOptions, openConnection } from "./open-connection.ts";
 import { openReceipt } from "./receipt.ts";
 
 /** What `connect` may be told. All have defaults. */
@@ -19,6 +19,7 @@ export interface ConnectOptions extends CommonOptions {
 
 /** Connects to a cluster. Rejects with a `DestinyError` if it cannot be reached in time. */
 export async function connect(source?: ClusterSource, options: ConnectOptions = {}): Promise<Connection> {
+  checkConnectOptions(options, CONNECT_OPTIONS);
   const { key, ...common } = options;
   const cluster = await describeCluster(source);
   return openConnection({ cluster, seed: await readKey(key) }, common);

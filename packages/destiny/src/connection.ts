@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { checkOptionNames } from "@destiny/client/calls/check-options";
+import { checkOptionNames } from "@destiny/core/kernel/options";
 import {
   decodeExisted,
   decodeValue,
@@ -14,6 +14,7 @@ import type { Call } from "./call.ts";
 import { DestinyError } from "./errors.ts";
 import { type EmittedEvent, type EventOptions, eventStream, serviceEvents } from "./events.ts";
 import { bytesOf } from "./store/arguments.ts";
+import { CALL_NAMES } from "./store/option-names.ts";
 import { Store } from "./store/store.ts";
 import type { PutOptions } from "./store/types.ts";
 import type { OpenEvents } from "./store/watch.ts";
@@ -21,8 +22,6 @@ import { type CallOptions, execute, type Operation, type Reading, type Transport
 
 /** Whether a key existed: a byte that says that the command succeeded, and one that answers. */
 const FLAG_RESULT_BYTES = 2;
-
-const CALL_OPTIONS: Record<keyof CallOptions, true> = { timeoutMillis: true, signal: true };
 
 const existed: Reading<boolean> = { encoding: "existed", decode: decodeExisted };
 const bytes: Reading<Uint8Array | undefined> = { encoding: "bytes", decode: decodeValue };
@@ -110,13 +109,12 @@ export class Connection extends Store {
 }
 
 function checkCallOptions(options: CallOptions | undefined): void {
-  try {
-    checkOptionNames(options, CALL_OPTIONS);
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    const advice = "Nothing was sent. For a conditional write, use compareAndSwap or transaction";
-    throw new DestinyError("BAD_ARGUMENT", `${error.message}. ${advice}`, { cause: error });
-  }
+  checkOptionNames(options, CALL_NAMES, unknownCallOption);
+}
+
+function unknownCallOption(message: string): DestinyError {
+  const advice = "Nothing was sent. For a conditional write, use compareAndSwap or transaction";
+  return new DestinyError("BAD_ARGUMENT", `${message}. ${advice}`);
 }
 
 function get(key: string): Operation {

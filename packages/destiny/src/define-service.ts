@@ -1,3 +1,4 @@
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import type {
   Answer,
   Arguments as ArgumentsOf,
@@ -117,14 +118,22 @@ interface Reversion<Old, State> {
   >;
 }
 
+const REVERSION_NAMES: OptionNames<Reversion<never, never>> = {
+  version: true,
+  previous: true,
+  convert: true,
+};
+
 /**
  * Makes a further version with the commands and queries of an earlier one, to which a cluster is upgraded after a bad release:
  * `revertTo(v1, { version: "3", previous: v2 })`. The new version keeps the collections that only `previous` has.
  */
 export function revertTo<Commands, Queries, Events, State, Old>(
   earlier: Service<Commands, Queries, Events, State>,
-  { version, previous, convert }: Reversion<Old, State>,
+  reversion: Reversion<Old, State>,
 ): Service<Commands, Queries, Events, State> {
+  checkOptionNames(reversion, REVERSION_NAMES, (message) => new TypeError(`revertTo: ${message}`));
+  const { version, previous, convert } = reversion;
   const definition = definitions.get(earlier);
   if (definition === undefined) throw new TypeError("revertTo takes what defineService returns");
   if (version === undefined || previous === undefined)

@@ -1,6 +1,6 @@
-import { checkOptionNames } from "@destiny/client/calls/check-options";
 import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { unlessMalformed } from "@destiny/core/wire/reader";
@@ -25,7 +25,7 @@ export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
   };
 }[keyof Events & string];
 
-const EVENT_OPTIONS: Record<keyof EventOptions, true> = { after: true, signal: true };
+const EVENT_OPTIONS: OptionNames<EventOptions> = { after: true, signal: true };
 
 interface Decoded {
   readonly event: NumberedEvent;
@@ -92,12 +92,7 @@ function checkArguments(service: unknown, options: EventOptions): EventOptions {
       "BAD_ARGUMENT",
       "the second argument of events is an object such as { after: cursor }",
     );
-  try {
-    checkOptionNames(options, EVENT_OPTIONS);
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    throw new DestinyError("BAD_ARGUMENT", error.message, { cause: error });
-  }
+  checkOptionNames(options, EVENT_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
   if (options.signal !== undefined && typeof options.signal?.addEventListener !== "function")
     throw new DestinyError("BAD_ARGUMENT", "signal must be an AbortSignal, such as controller.signal");
   return options;

@@ -1,9 +1,9 @@
 import { Bundler } from "@destiny/client/calls/bundler";
-import { checkOptionNames } from "@destiny/client/calls/check-options";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { toHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "./common-options.ts";
 import { Connection } from "./connection.ts";
@@ -12,7 +12,7 @@ import { DestinyError, toDestinyError } from "./errors.ts";
 const SEED_BYTES = 32;
 const TIMEOUT_MILLIS = 30_000;
 /** Node takes `gateways` too, so that one program runs in both environments. */
-const CONNECT_OPTIONS: Record<keyof CommonOptions | "key" | "gateways", true> = {
+export const CONNECT_OPTIONS: OptionNames<CommonOptions | { key: unknown; gateways: unknown }> = {
   coordinator: true,
   timeoutMillis: true,
   connectTimeoutMillis: true,
@@ -32,7 +32,6 @@ export async function openConnection(
 ): Promise<Connection> {
   const { coordinator, timeoutMillis = TIMEOUT_MILLIS, connectTimeoutMillis, onEpoch, onWarning } = options;
   try {
-    checkOptions(options);
     const client = await openClient({
       ...surroundings,
       deadlineMillis: timeoutMillis,
@@ -76,10 +75,15 @@ export async function openConnection(
   }
 }
 
-function checkOptions(options: CommonOptions): void {
-  checkOptionNames(options, CONNECT_OPTIONS);
-  if (options.onWarning !== undefined && typeof options.onWarning !== "function")
-    throw new RangeError("onWarning must be a function, which is called with the text of a warning");
+/** Throws a {@link DestinyError} for an option of `connect` that `known` lacks, or that has the wrong type. */
+export function checkConnectOptions<Options extends CommonOptions>(
+  options: Options | undefined,
+  known: OptionNames<Options>,
+): void {
+  const errorOf = (message: string): Error => new DestinyError("BAD_CONFIGURATION", message);
+  checkOptionNames(options, known, errorOf);
+  if (options?.onWarning !== undefined && typeof options.onWarning !== "function")
+    throw errorOf("onWarning must be a function, which is called with the text of a warning");
 }
 
 function checkSeed(seed: Uint8Array): Uint8Array {

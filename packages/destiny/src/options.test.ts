@@ -1,10 +1,14 @@
 import { openClient } from "@destiny/client/calls/open-client";
+import { connect as connectLower } from "@destiny/client/client";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, test, vi } from "vitest";
+import { z } from "zod";
+import { connect as connectInBrowser } from "./browser/connect.ts";
 import { Connection } from "./connection.ts";
-import { defineService } from "./define-service.ts";
-import { openConnection } from "./open-connection.ts";
+import { collection, connect, defineService, event, revertTo } from "./index.ts";
+import * as lab from "./lab.ts";
+import { testService } from "./testing.ts";
 
 const counter = defineService({
   name: "counter",
@@ -49,11 +53,47 @@ test("a call with known options, or with undefined ones, is sent", async () => {
 });
 
 test("connect refuses an unknown option", async () => {
-  const options = { readOnly: true, connectTimeoutMillis: 50 };
-  await expect(openConnection({ cluster, links }, options)).rejects.toMatchObject({
-    code: "BAD_CONFIGURATION",
-    message: expect.stringContaining('no option "readOnly"'),
-  });
+  const refusal = (text: string) => ({ code: "BAD_CONFIGURATION", message: expect.stringContaining(text) });
+  await expect(connect({}, { readOnly: true } as never)).rejects.toMatchObject(
+    refusal('no option "readOnly"'),
+  );
+  await expect(connect({}, 5000 as never)).rejects.toMatchObject(refusal("must be an object"));
+  await expect(connectInBrowser({}, { gateway: "/" } as never)).rejects.toMatchObject(
+    refusal('no option "gateway" (did you mean "gateways"?)'),
+  );
+});
+
+const { db } = stubConnection();
+const definition = { name: "a", initial: () => ({}), commands: {} };
+const mine = lab.defineProtocol({ name: "mine", agreement: lab.sbft });
+
+test.each<[wrong: string, meant: string, call: (options: never) => unknown]>([
+  ["querys", "queries", (options) => defineService({ ...definition, ...(options as object) })],
+  ["covert", "convert", (options) => revertTo(counter, options)],
+  ["Now", "now", (options) => testService(counter, options)],
+  ["afer", "after", (options) => db.events(null, options).next()],
+  ["prefx", "prefix", (options) => db.watch(options).next()],
+  ["ttlMilis", "ttlMillis", (options) => db.lock("a", options)],
+  ["revers", "reverse", (options) => db.entries(options).next()],
+  ["seed", "seeds", (options) => lab.check("destiny", options)],
+  ["replica", "replicas", (options) => lab.protocolSuite("destiny", options)],
+  ["second", "seconds", (options) => lab.simulate("destiny", options)],
+  ["region", "regions", (event) => lab.simulate("destiny", { events: [event] })],
+  ["size", "sizes", (options) => lab.agreementSuite(mine, options)],
+  ["newview", "newView", (options) => lab.viewChangeSuite(mine, options)],
+  ["fastpath", "fastPath", (options) => lab.defineProtocol(options)],
+  ["authenticaton", "authentication", (options) => lab.pbft(options)],
+  ["orders", "order", (options) => lab.dqbft(options)],
+  ["rotate", "rotates", (options) => lab.mirbft(lab.sbft, options)],
+  ["pipelines", "pipeline", (options) => connectLower(options)],
+])("the option %s is refused, and %s is suggested", async (wrong, meant, call) => {
+  const calling = async () => call({ [wrong]: 1 } as never);
+  await expect(calling()).rejects.toThrow(`no option "${wrong}" (did you mean "${meant}"?)`);
+});
+
+test("collection and event refuse a schema, which they would not check", () => {
+  for (const declare of [collection, event])
+    expect(() => Reflect.apply(declare, null, [z.string()])).toThrow("takes no options and no schema");
 });
 
 test("the lower client library refuses an unknown option", async () => {

@@ -1,6 +1,7 @@
 // `destiny/testing`: unit tests of a service, without a cluster.
-import { checkOptionNames } from "@destiny/client/calls/check-options";
+
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { AnyEvents } from "@destiny/core/service/event-kinds";
 import { LIMITS } from "@destiny/core/wire/limits";
@@ -53,7 +54,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
   readonly events: TestEvent<Events>[];
 }
 
-const TEST_OPTIONS: Record<keyof TestOptions, true> = { with: true, now: true };
+const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true };
 
 /**
  * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors that a client would get.
@@ -104,13 +105,7 @@ function start(service: Pick<Service<unknown, unknown>, "create">, options: Test
   if (typeof service?.create !== "function") {
     throw new DestinyError("BAD_ARGUMENT", "testService takes what defineService returns");
   }
-  try {
-    checkOptionNames(options, TEST_OPTIONS);
-  } catch (error) {
-    throw error instanceof RangeError
-      ? new DestinyError("BAD_ARGUMENT", error.message, { cause: error })
-      : error;
-  }
+  checkOptionNames(options, TEST_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
   const { with: founding, now = Date.now() } = options;
   const time = checkMillis("the option now", now instanceof Date ? now.getTime() : now);
   try {

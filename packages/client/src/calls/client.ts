@@ -1,4 +1,5 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
@@ -20,12 +21,11 @@ import { Session } from "../session/session.ts";
 import type { ProofJob, SessionPort, Settlement } from "../session/session-port.ts";
 import { Submission } from "../session/submission.ts";
 import { Timestamps } from "../session/timestamps.ts";
-import { checkOptionNames } from "./check-options.ts";
 import { checkMillis, type FullOptions, type SubmitOptions } from "./connect-options.ts";
 import { keepNearest } from "./nearest.ts";
 import { positionIn, sessionOptionsOf } from "./session-options.ts";
 
-const SUBMIT_OPTION_NAMES: Record<keyof SubmitOptions, true> = { deadlineMillis: true, signal: true };
+const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };
 
 /** The functions that settle a submission's promise, and that remove its abort listener. */
 interface PendingSubmission {

@@ -3,20 +3,15 @@ import { CATALOGUE } from "../catalogue.ts";
 import { MESSAGES } from "../frames.ts";
 import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { FaultModel } from "../kernel/fault-model.ts";
+import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
 import type { Orderer } from "../ordering/orderer.ts";
 import type { MessageEntry, MessageTable } from "../wire/message-table.ts";
 import { OWN_MESSAGE_KINDS, type ProtocolDefinition } from "./definition.ts";
 
-const DEFINITION_FIELDS = [
-  "name",
-  "summary",
-  "faults",
-  "replies",
-  "fastPath",
-  "macs",
-  "agreement",
-  "ordering",
-];
+const DEFINITION_FIELDS: OptionNames<ProtocolDefinition> = {
+  ...{ name: true, summary: true, faults: true, replies: true },
+  ...{ fastPath: true, macs: true, agreement: true, ordering: true },
+};
 /** Names that the experiments give to variants of built-in protocols. */
 const RESERVED = ["mirbft-static", "dqpbft-signed"];
 const ROLES = ["proposal", "vote", "proof", "view-change", "new-view", "answer"];
@@ -62,10 +57,10 @@ export function checkDefinition(definition: ProtocolDefinition): void {
     isObject(definition),
     "defineProtocol takes an object with a name, and an agreement or an ordering",
   );
-  const unknown = Object.keys(definition).find((field) => !DEFINITION_FIELDS.includes(field));
-  requireThat(
-    unknown === undefined,
-    `a protocol has no field "${unknown}": its fields are ${DEFINITION_FIELDS.join(", ")}`,
+  checkOptionNames(
+    { ...definition },
+    DEFINITION_FIELDS,
+    (message) => new ConfigurationError(`defineProtocol: ${message}`),
   );
   const { name, agreement, ordering, replies = "plain" } = definition;
   checkName(name);

@@ -51,7 +51,10 @@ export interface CollectionOf<Value> {
 }
 
 /** Names a collection in a service's definition: `collections: { accounts: collection<Account>() }`. */
-export function collection<Value>(): CollectionOf<Value> {
+export function collection<Value>(): CollectionOf<Value>;
+export function collection(options?: unknown): CollectionOf<unknown> {
+  if (typeof options === "object" || typeof options === "function")
+    throw new TypeError("collection() takes no options and no schema: write collection<Value>()");
   return {};
 }
 

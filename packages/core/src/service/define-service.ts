@@ -1,3 +1,4 @@
+import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
 import type {
   Answer,
   Arguments,
@@ -112,6 +113,11 @@ export type AnyDefinition =
   | ServiceDefinition<object, CommandsOver<object>, QueriesOver<object>, EventKinds, unknown>
   | CollectionsDefinition<CollectionKinds, CommandsOver<object>, QueriesOver<object>, EventKinds, unknown>;
 
+const MEMBER_NAMES: OptionNames<AnyDefinition> = {
+  ...{ name: true, version: true, previous: true, founding: true, initial: true, collections: true },
+  ...{ commands: true, queries: true, events: true, convert: true, snapshot: true, restore: true },
+};
+
 /**
  * The result of `defineService`: replicas create the service from it, and clients encode calls and decode
  * results with it. `Events` maps each type of event to the type of its data.
@@ -173,6 +179,8 @@ export function defineService(
 export function buildService(
   definition: AnyDefinition,
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
+  // The copy also makes a plain object of a module, as `import * as definition` gives it.
+  checkOptionNames({ ...definition }, MEMBER_NAMES, (message) => new TypeError(`defineService: ${message}`));
   const commands = functionsOf(definition.commands);
   const queries = functionsOf(definition.queries ?? {});
   for (const name of commands.keys()) {

@@ -7,7 +7,12 @@ export interface EventKind<Data> {
 }
 
 /** Declares a type of event in a service's definition: `events: { bid: event<{ id: string }>() }`. A schema can stand in its place. */
-export function event<Data>(): EventKind<Data> {
+export function event<Data>(): EventKind<Data>;
+export function event(options?: unknown): EventKind<unknown> {
+  if (typeof options === "object" || typeof options === "function")
+    throw new TypeError(
+      "event() takes no options and no schema: write event<Data>(), or the schema in its place",
+    );
   return {};
 }
 

@@ -5,7 +5,7 @@ import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
-import { openConnection } from "../open-connection.ts";
+import { CONNECT_OPTIONS, checkConnectOptions, openConnection } from "../open-connection.ts";
 import { fetchCluster, parseCluster } from "../parse-cluster.ts";
 import { openReceipt } from "../receipt.ts";
 import { GatewayLinks } from "./gateway-links.ts";
@@ -29,6 +29,7 @@ export interface ConnectOptions extends CommonOptions {
 
 /** Connects to a cluster through its gateways. Rejects with a `DestinyError` if it cannot be reached in time. */
 export async function connect(source: ClusterSource, options: ConnectOptions): Promise<Connection> {
+  checkConnectOptions(options, CONNECT_OPTIONS);
   const { gateways, key, ...common } = options;
   const cluster = await describeCluster(source);
   const epochs = new EpochFollower(cluster);

@@ -1,15 +1,10 @@
-import { playSeeds, type Seeds } from "@destiny/check/campaign/campaign";
+import { playSeeds } from "@destiny/check/campaign/campaign";
 import { describeFinding, replay } from "@destiny/check/campaign/replay";
-import { checkOptionNames } from "@destiny/client/calls/check-options";
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ProtocolDefinition } from "@destiny/core/own/definition";
-import { type ClusterChoice, subjectOf } from "./subject.ts";
+import { type CheckOptions, seedsOf } from "./seeds.ts";
+import { subjectOf } from "./subject.ts";
 
-/** Which random simulations to run. */
-export interface CheckOptions extends ClusterChoice {
-  /** Both ends are included; 1 to 20 if absent. */
-  readonly seeds?: Seeds;
-}
+export type { CheckOptions };
 
 /** What the random simulations showed. */
 export interface Checked {
@@ -26,17 +21,7 @@ export interface Checked {
 
 /** Runs random simulations with faults and Byzantine replicas under every oracle, as `destiny check` does, in this process. */
 export function check(chosen: ProtocolDefinition | string, options: CheckOptions = {}): Checked {
-  checkOptionNames(options, { compose: true, replicas: true, seeds: true });
-  const { seeds = { first: 1, last: 20 } } = options;
-  if (
-    !(
-      Number.isInteger(seeds.first) &&
-      Number.isInteger(seeds.last) &&
-      0 <= seeds.first &&
-      seeds.first <= seeds.last
-    )
-  )
-    throw new ConfigurationError("seeds must be a range of whole numbers, such as { first: 1, last: 20 }");
+  const seeds = seedsOf(options);
   const subject = subjectOf(chosen, options);
   const { failures, tally } = playSeeds(subject, seeds);
   const violations = failures.flatMap(({ seed, finding }) =>

@@ -1,4 +1,4 @@
-import { checkOptionNames } from "@destiny/client/calls/check-options";
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import type { ProtocolDefinition } from "@destiny/core/own/definition";
 import type { RunResult } from "@destiny/experiments/run/run-result";
 import { closedLoad, type ScenarioEvent } from "@destiny/experiments/run/scenario";
@@ -28,9 +28,13 @@ export type Simulated = Pick<
   "f" | "executed" | "throughput" | "latencyMs" | "violations" | "traceHash"
 >;
 
-const OPTIONS: Readonly<Record<keyof SimulateOptions, true>> = {
+const OPTIONS: OptionNames<SimulateOptions> = {
   ...{ compose: true, replicas: true, seed: true, seconds: true, wan: true, profile: true },
   ...{ clients: true, batch: true, payloadBytes: true, events: true },
+};
+const EVENT_NAMES: OptionNames<ScenarioEvent> = {
+  ...{ at: true, type: true, replicas: true, factor: true },
+  ...{ regions: true, delay: true, groups: true, until: true },
 };
 const SECOND = 1_000_000;
 
@@ -39,6 +43,7 @@ export function simulate(chosen: ProtocolDefinition | string, options: SimulateO
   checkOptionNames(options, OPTIONS);
   const { protocol, n } = subjectOf(chosen, options);
   const { seed = 1, seconds = 10, wan = "azure", profile = "paper-2022", events = [] } = options;
+  for (const event of events) checkOptionNames(event, EVENT_NAMES);
   const { clients = 100, batch = 200, payloadBytes = 512 } = options;
   const { f, executed, throughput, latencyMs, violations, traceHash } = runScenario({
     ...{

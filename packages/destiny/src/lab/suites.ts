@@ -5,10 +5,12 @@ import { type ViewChangeWords, viewChangeTests } from "@destiny/check/suites/vie
 import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { agreementOf, faultsOfDefinition, isProtocolDefinition } from "@destiny/core/own/define-protocol";
 import type { AgreementDefinition, ProtocolDefinition } from "@destiny/core/own/definition";
 import { registerMessages } from "@destiny/core/own/register";
 import { type CheckOptions, check } from "./check.ts";
+import { seedsOf } from "./seeds.ts";
 import { simulate } from "./simulate.ts";
 import { fewestOf, subjectOf } from "./subject.ts";
 
@@ -20,6 +22,19 @@ export interface Sizes {
 }
 
 const SECOND = 1_000_000;
+/** Both suites take the names of both, so that one object can describe a protocol. */
+const WORD_NAMES: OptionNames<AgreementWords | ViewChangeWords | Sizes> = {
+  ...{
+    proposal: true,
+    vote: true,
+    certificate: true,
+    claims: true,
+    lists: true,
+    unordered: true,
+    share: true,
+  },
+  ...{ votes: true, decisions: true, newView: true, preparedMicros: true, sample: true, sizes: true },
+};
 
 /**
  * The tests of the first view that every built-in agreement passes: decisions, the window, forged messages, losses and restarts.
@@ -50,7 +65,8 @@ export function protocolSuite(
   definition: ProtocolDefinition | string,
   options: CheckOptions = {},
 ): readonly SuiteTest[] {
-  const { seeds = { first: 1, last: 20 }, ...cluster } = options;
+  const seeds = seedsOf(options);
+  const { seeds: _seeds, ...cluster } = options;
   const { protocol, n } = subjectOf(definition, cluster);
   const light = { ...cluster, wan: "uniform:20", clients: 2 * n, batch: 1, seconds: 2 };
   const test = (says: string, run: () => void): SuiteTest => ({
@@ -86,15 +102,16 @@ export function protocolSuite(
 
 function stageOf(
   definition: AgreementDefinition,
-  { sizes }: Sizes,
+  words: Sizes,
 ): { protocol: AgreementProtocol; faults: (n: number) => FaultModel; sizes: readonly number[] } {
   if (!isProtocolDefinition(definition) || definition.agreement === undefined)
     throw new ConfigurationError(
       "this suite takes what defineProtocol returns for an agreement: use protocolSuite for a whole protocol",
     );
+  checkOptionNames(words, WORD_NAMES);
   const faults = faultsOfDefinition(definition);
   registerMessages(definition.agreement.messages);
-  return { protocol: agreementOf(definition), faults, sizes: sizes ?? [fewestOf(faults)] };
+  return { protocol: agreementOf(definition), faults, sizes: words.sizes ?? [fewestOf(faults)] };
 }
 
 /** A test that drops messages of a kind that is never sent would pass without testing anything. */

@@ -1,4 +1,4 @@
-import { checkOptionNames } from "@destiny/client/calls/check-options";
+import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { deleteRangeStepOf, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import {
   type Comparison,
@@ -13,6 +13,7 @@ import { fromHex } from "@destiny/core/wire/hex";
 import { encodeUtf8, isWellFormed } from "@destiny/core/wire/utf8";
 import { DestinyError } from "../errors.ts";
 import type { CallOptions } from "../transport.ts";
+import { COMPARISON_MEMBERS, DELETION_NAMES, QUERY_NAMES, TRANSACTION_MEMBERS } from "./option-names.ts";
 import type {
   Conditions,
   RangeDeletion,
@@ -26,22 +27,20 @@ import type {
 const TARGETS = ["value", "digest", "exists", "version", "createRevision", "modRevision", "lease"] as const;
 const STEPS = ["get", "range", "put", "delete", "deleteRange"] as const;
 
-export const CALL_NAMES: readonly string[] = ["timeoutMillis", "signal"];
-export const READ_NAMES: readonly string[] = [...CALL_NAMES, "as"];
-export const DELETION_NAMES: readonly string[] = ["prefix", "from", "to", "limit"];
-export const RANGE_NAMES: readonly string[] = [...DELETION_NAMES, "after", "reverse", "keysOnly"];
+const OPERATOR_NAMES: OptionNames<Record<Operator, unknown>> = {
+  "=": true,
+  "!=": true,
+  "<": true,
+  ">": true,
+};
 
 export function badArgument(message: string): DestinyError {
   return new DestinyError("BAD_ARGUMENT", `${message}. Nothing was sent`);
 }
 
 /** Refuses an object with other members than these: a condition that is ignored would let a write happen that its caller did not want. */
-export function checkNames(what: string, given: unknown, names: readonly string[]): void {
-  try {
-    checkOptionNames(given, Object.fromEntries(names.map((name) => [name, true] as const)));
-  } catch (error) {
-    throw error instanceof RangeError ? badArgument(`${what}: ${error.message}`) : error;
-  }
+export function checkNames(what: string, given: unknown, names: Readonly<Record<string, true>>): void {
+  checkOptionNames(given, names, (message) => badArgument(`${what}: ${message}`));
   const { as = "text" } = (given ?? {}) as ReadOptions;
   if (as !== "text" && as !== "bytes") throw badArgument(`${what}: the option "as" is "text" or "bytes"`);
 }
@@ -66,9 +65,9 @@ export function requestOf(...success: Step[]): TransactionRequest {
 }
 
 export function transactionOf(transaction: Transaction, withRevisions = true): TransactionRequest {
-  checkNames("a transaction", transaction ?? null, ["compare", "success", "failure"]);
+  checkNames("a transaction", transaction ?? null, TRANSACTION_MEMBERS);
   const compare = listOf("compare", transaction.compare).flatMap((each) => {
-    checkNames("a comparison", each ?? null, ["key", ...TARGETS]);
+    checkNames("a comparison", each ?? null, COMPARISON_MEMBERS);
     const { key, ...conditions } = each;
     return comparisonsOf(key, conditions);
   });
@@ -114,7 +113,7 @@ function comparisonsOf(key: string, conditions: Conditions): Comparison[] {
 function operandsOf(target: string, condition: unknown): [Operator, unknown][] {
   if (typeof condition !== "object" || condition === null || condition instanceof Uint8Array)
     return [["=", condition]];
-  checkNames(`the condition on ${target}`, condition, OPERATORS);
+  checkNames(`the condition on ${target}`, condition, OPERATOR_NAMES);
   const operators = OPERATORS.filter((operator) => operator in condition);
   if (operators.length === 0)
     throw badArgument(`the condition on ${target} needs one of ${OPERATORS.join(" ")}`);
@@ -131,13 +130,17 @@ function digestOf(hex: unknown): Uint8Array {
 function stepOf(step: TransactionStep): Step {
   const type = typeof step === "object" && step !== null ? STEPS.find((name) => name in step) : undefined;
   if (type === undefined) throw badArgument(`a step of a transaction has one of ${STEPS.join(", ")}`);
-  checkNames(`a step with ${type}`, step, type === "put" ? [type, "value", "lease"] : [type]);
+  checkNames(
+    `a step with ${type}`,
+    step,
+    type === "put" ? { put: true, value: true, lease: true } : { [type]: true },
+  );
   if ("get" in step) return { type: "get", key: step.get };
   if ("delete" in step) return { type: "delete", key: step.delete };
   if ("put" in step)
     return { type: "put", key: step.put, value: bytesOf(step.value), lease: step.lease ?? 0 };
   if ("range" in step) {
-    checkNames("range", step.range, RANGE_NAMES);
+    checkNames("range", step.range, QUERY_NAMES);
     return rangeOf(step.range);
   }
   checkNames("deleteRange", step.deleteRange, DELETION_NAMES);

@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import {
   type LockEntry,
   lockKeyOf,
@@ -7,8 +8,9 @@ import {
 } from "@destiny/core/service/key-value/lock-queue";
 import { quoted } from "@destiny/core/service/key-value/refusal";
 import { DestinyError } from "../errors.ts";
-import { badArgument, CALL_NAMES, checkNames } from "./arguments.ts";
+import { badArgument, checkNames } from "./arguments.ts";
 import { hasCode, KeptLease } from "./kept-lease.ts";
+import { LOCK_NAMES } from "./option-names.ts";
 import type { StoreCalls } from "./store-calls.ts";
 import type { Lock, LockOptions } from "./types.ts";
 
@@ -56,7 +58,7 @@ export async function acquireLock(
 }
 
 function checked(name: string, options: LockOptions | undefined): LockOptions {
-  checkNames("lock", options, [...CALL_NAMES, "ttlMillis"]);
+  checkNames("lock", options, LOCK_NAMES);
   if (typeof name !== "string" || name === "")
     throw badArgument("the name of a lock is a text that is not empty");
   for (const option of ["ttlMillis", "timeoutMillis"] as const) {

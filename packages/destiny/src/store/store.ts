@@ -14,18 +14,22 @@ import type { CallOptions, Operation, Reading } from "../transport.ts";
 import {
   badArgument,
   bytesOf,
-  CALL_NAMES,
   callOptionsOf,
   checkNames,
-  DELETION_NAMES,
   deletionOf,
-  RANGE_NAMES,
-  READ_NAMES,
   rangeOf,
   requestOf,
   transactionOf,
 } from "./arguments.ts";
 import { acquireLock } from "./lock.ts";
+import {
+  CALL_NAMES,
+  DELETE_RANGE_NAMES,
+  PUT_NAMES,
+  RANGE_NAMES,
+  READ_NAMES,
+  TRANSACTION_NAMES,
+} from "./option-names.ts";
 import { expected, leaseOf, transactionResultOf } from "./results.ts";
 import type {
   Conditions,
@@ -54,7 +58,7 @@ const SHORT_RESULT_BYTES = 1024;
 
 /** One call: the names of the options that it takes, its request, and how its result reads. */
 interface Asked<Request, T> {
-  readonly names: readonly string[];
+  readonly names: Readonly<Record<string, true>>;
   request(): Request;
   read(result: StoreResult, request: Request): T;
 }
@@ -86,7 +90,7 @@ export abstract class Store {
   /** One page of a range. The first range on a store with many keys waits until the store has built its index. */
   range<const O extends RangeOptions = RangeOptions>(options?: O): Call<Page<ValueOf<O>>> {
     return this.#ask("range", options, {
-      names: [...RANGE_NAMES, ...READ_NAMES],
+      names: RANGE_NAMES,
       request: () => requestOf(rangeOf(options)),
       read: (result, request) => {
         const { results, revision } = transactionResultOf<ValueOf<O>>(result, request, options);
@@ -118,7 +122,7 @@ export abstract class Store {
     options: RangeDeletion & CallOptions,
   ): Call<{ readonly deleted: number; readonly more: boolean; readonly revision: number }> {
     return this.#ask("deleteRange", options, {
-      names: [...DELETION_NAMES, ...CALL_NAMES],
+      names: DELETE_RANGE_NAMES,
       request: () => requestOf(deletionOf(options)),
       read: (result) => {
         const { results, revision } = expected(result, "transaction");
@@ -139,7 +143,7 @@ export abstract class Store {
     options?: PutOptions,
   ): Call<boolean> {
     return this.#ask("compareAndSwap", options, {
-      names: [...CALL_NAMES, "lease"],
+      names: PUT_NAMES,
       request: () => {
         const step = value === null ? { delete: key } : { put: key, value, lease: options?.lease };
         return transactionOf({ compare: [{ ...conditionsOf(expect), key }], success: [step] }, false);
@@ -154,7 +158,7 @@ export abstract class Store {
     options?: O,
   ): Call<TransactionResult<ValueOf<O>>> {
     return this.#ask("transaction", options, {
-      names: [...READ_NAMES, "revisions"],
+      names: TRANSACTION_NAMES,
       request: () => transactionOf(transaction, options?.revisions),
       read: (result, request) => transactionResultOf<ValueOf<O>>(result, request, options),
     });
@@ -214,7 +218,7 @@ export abstract class Store {
   /** A put that attaches the key to `options.lease`. */
   protected putWithLease(key: string, value: Value, options: PutOptions): Call<boolean> {
     return this.#ask("put", options, {
-      names: [...CALL_NAMES, "lease"],
+      names: PUT_NAMES,
       request: () => requestOf({ type: "put", key, value: bytesOf(value), lease: options.lease as number }),
       read: (result) => expected(expected(result, "transaction").results[0], "put").existed,
     });

@@ -4,7 +4,8 @@ import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange } from "@destiny/core/service/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { DestinyError } from "../errors.ts";
-import { badArgument, callOptionsOf, checkNames, READ_NAMES } from "./arguments.ts";
+import { badArgument, callOptionsOf, checkNames } from "./arguments.ts";
+import { WATCH_NAMES } from "./option-names.ts";
 import { entryOf } from "./results.ts";
 import type { StoreCalls } from "./store-calls.ts";
 import type { WatchEvent, WatchOptions } from "./types.ts";
@@ -46,7 +47,7 @@ async function begin<V>(
   open: OpenEvents,
   options: WatchOptions | undefined,
 ): Promise<AsyncIterableIterator<WatchEvent<V>> | null> {
-  checkNames("watch", options, [...READ_NAMES, "key", "prefix", "after"]);
+  checkNames("watch", options, WATCH_NAMES);
   const { key, prefix, after, signal } = options ?? {};
   if (key !== undefined && prefix !== undefined) throw badArgument("watch takes a key or a prefix, not both");
   if (after !== undefined && !(Number.isInteger(after) && after >= 0)) {

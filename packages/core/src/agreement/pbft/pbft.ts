@@ -1,3 +1,4 @@
+import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import type { AgreementProtocol } from "../agreement.ts";
 import { UNTRUSTED_TIMER_NAMES } from "../shared/timers.ts";
 import { UntrustedInstance } from "../shared/untrusted/untrusted-instance.ts";
@@ -12,7 +13,9 @@ export interface PbftOptions {
 }
 
 /** PBFT as an agreement protocol: Byzantine faults, n > 3f, a proposal and two all-to-all votes (pbft.md). */
-export function pbft({ authentication }: PbftOptions): AgreementProtocol {
+export function pbft(options: PbftOptions): AgreementProtocol {
+  checkOptionNames(options, { authentication: true } satisfies OptionNames<PbftOptions>);
+  const { authentication } = options;
   return {
     name: authentication === "mac" ? "pbft" : "pbft-signed",
     messages: PBFT_MESSAGES,

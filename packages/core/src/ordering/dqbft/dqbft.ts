@@ -4,6 +4,7 @@ import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
 import type { InstanceId, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
+import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
 import { Contradiction } from "../../wire/contradiction.ts";
@@ -264,6 +265,7 @@ class Dqbft implements Orderer {
 
 /** DQBFT over two agreement protocols: one that disseminates batches, and one that orders them. */
 export function dqbft(recipe: DqbftRecipe): OrderingProtocol {
+  checkOptionNames(recipe, { disseminate: true, order: true } satisfies OptionNames<DqbftRecipe>);
   return {
     name: `dqbft(${recipe.disseminate.name},${recipe.order.name})`,
     messages: mergeTables(DQBFT_MESSAGES, recipe.disseminate.messages, recipe.order.messages),

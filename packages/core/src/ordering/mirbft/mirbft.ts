@@ -19,6 +19,7 @@ import {
   type TimerId,
 } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
+import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
 import { proposalWindowOf } from "../../kernel/slot-ring.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { noop, requestsOf } from "../../wire/batch.ts";
@@ -365,6 +366,7 @@ function isOwnVote(message: Message): message is Vote {
 
 /** MirBFT over an agreement whose slots may have different leaders: `mirbft(pbft)` (mirbft.md). */
 export function mirbft(protocol: AgreementProtocol, turns?: TurnOptions): OrderingProtocol {
+  checkOptionNames(turns, { slotsEach: true, rotates: true } satisfies OptionNames<TurnOptions>);
   return {
     name: "mirbft",
     messages: mergeTables(protocol.messages, MIR_MESSAGES),
