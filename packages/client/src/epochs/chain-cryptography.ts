@@ -2,7 +2,6 @@ import type { Check, ClientCheck } from "@destiny/core/wire/check";
 import { statementOf } from "@destiny/core/wire/claim";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { approvalStatement, type Preamble } from "@destiny/core/wire/statement";
-import type { Hash } from "@destiny/core/wire/value";
 import type { Verdicts } from "@destiny/core/wire/verdicts";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
@@ -12,29 +11,19 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 
-/**
- * The cryptography with which an `EpochChain` verifies handovers, the proofs that epochs have ended.
- * Simulations substitute their own.
- */
-export interface ChainCryptography {
-  readonly hash: Hash;
-  /** Returns the verdicts on a handover's certificate and approvals, under the keys of the epoch that has `ended`. */
-  verify(checks: readonly Check[], ended: ClusterDescription): Verdicts | Promise<Verdicts>;
+/** Returns the verdicts on a handover's certificate and approvals, under the keys of the epoch that has `ended`. */
+export async function verifyHandoverChecks(
+  checks: readonly Check[],
+  ended: ClusterDescription,
+): Promise<Verdicts> {
+  const verdicts: boolean[] = [];
+  for (const check of checks) {
+    const holds = check.type === "client" ? isValidApproval(check, ended) : await isCertified(check, ended);
+    if (!holds && check.type !== "client") return checks.map(() => false);
+    verdicts.push(holds);
+  }
+  return verdicts;
 }
-
-/** The cryptography of real clusters: SHA-256, Ed25519 and BLS. */
-export const REAL_CRYPTOGRAPHY: ChainCryptography = {
-  hash: digestOf,
-  async verify(checks, ended) {
-    const verdicts: boolean[] = [];
-    for (const check of checks) {
-      const holds = check.type === "client" ? isValidApproval(check, ended) : await isCertified(check, ended);
-      if (!holds && check.type !== "client") return checks.map(() => false);
-      verdicts.push(holds);
-    }
-    return verdicts;
-  },
-};
 
 async function isCertified(check: Check, ended: ClusterDescription): Promise<boolean> {
   const keys = ended.replyScheme.kind === "plain" ? ended.handoverScheme : ended.replyScheme;

@@ -9,9 +9,14 @@ import {
   scriptedHandover,
 } from "@destiny/testkit/client/scripted-epochs";
 import { expect, test } from "vitest";
-import { clusterDescriptionToJson, parseClusterDescription } from "../cluster-description.ts";
+import {
+  type ClusterDescription,
+  clusterDescriptionToJson,
+  parseClusterDescription,
+} from "../cluster-description.ts";
 import { EpochChain } from "./epoch-chain.ts";
 import { HandoverError } from "./errors.ts";
+import { mayVouch } from "./vouching.ts";
 
 const second = new EpochKeys("second", 5);
 const third = new EpochKeys("third");
@@ -20,15 +25,45 @@ const toSecond = scriptedHandover({ next: describeEpoch(1, second), slot: 100, c
 const ending = { next: describeEpoch(2, third), slot: 250, certifiers: second };
 const toThird = scriptedHandover(ending);
 
-test("a chain follows handovers, and knows the epoch of each slot", async () => {
+test("a chain follows handovers, and keeps the keys of each epoch", async () => {
   const chain = new EpochChain(first);
   await Promise.all([1, 2].map(() => chain.extend({ handovers: [toSecond, toSecond, toThird] })));
   expect(chain.handovers).toEqual([toSecond, toThird]);
   expect(chain.current).toMatchObject({ epoch: 2, slotsBefore: 250, replyScheme: third.scheme });
   expect(chain.describe(1)?.faults.n).toBe(5);
-  expect([1, 100, 101, 250, 251].map((slot) => chain.epochOfSlot(slot))).toEqual([0, 0, 1, 1, 2]);
   const file = JSON.stringify(clusterDescriptionToJson(chain.current));
   expect(parseClusterDescription(JSON.parse(file))).toEqual(chain.current);
+});
+
+async function newest(): Promise<ClusterDescription> {
+  const chain = new EpochChain(first);
+  await chain.extend({ handovers: [toSecond, toThird] });
+  return chain.current;
+}
+
+test("an epoch's keys certify no slot after its end, also if the description does not list the epoch", async () => {
+  const whole = await newest();
+  const lastSlots = (trusted: ClusterDescription) =>
+    [0, 1, 2, 3].map((epoch) => [100, 101, 250, 251].findLast((slot) => mayVouch(trusted, epoch, slot)));
+  expect(lastSlots(whole)).toEqual([100, 250, 251, 251]);
+  expect(lastSlots({ ...whole, earlier: whole.earlier?.slice(1) })).toEqual([100, 250, 251, 251]);
+  expect(lastSlots({ ...whole, earlier: undefined })).toEqual([250, 250, 251, 251]);
+});
+
+test("a second handover by the keys of an ended epoch is refused if a trusted description contradicts it", async () => {
+  const trusted = await newest();
+  const chain = new EpochChain(first, trusted);
+  const refuses = (handover: Uint8Array, by = chain) =>
+    expect(by.extend({ handovers: [handover] })).rejects.toThrow("contradicts client.json");
+  const later = scriptedHandover({ next: describeEpoch(1, second), slot: 251, certifiers: FIRST_KEYS });
+  await refuses(later);
+  await refuses(later, new EpochChain(first, { ...trusted, earlier: undefined }));
+  await refuses(scriptedHandover({ next: describeEpoch(1, third), slot: 100, certifiers: FIRST_KEYS }));
+  await chain.extend({ handovers: [toSecond] });
+  const { administrators } = first;
+  await refuses(scriptedHandover({ ...ending, next: { ...ending.next, administrators } }));
+  await chain.extend({ handovers: [toThird] });
+  expect(chain.current).toEqual(trusted);
 });
 
 const [admin] = second.administrators;

@@ -11,15 +11,16 @@ import {
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest, unlessMalformed } from "@destiny/core/wire/reader";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import {
   type ClusterDescription,
   ClusterDescriptionError,
   parseClusterDescription,
   withGenesis,
 } from "../cluster-description.ts";
-import { type ChainCryptography, REAL_CRYPTOGRAPHY } from "./chain-cryptography.ts";
+import { verifyHandoverChecks } from "./chain-cryptography.ts";
 import { HandoverError } from "./errors.ts";
-import { vouchersOf, withEarlier } from "./vouching.ts";
+import { contradicts, withEarlier } from "./vouching.ts";
 
 /** Unverified data that claims to prove later epochs. */
 export interface EpochEvidence {
@@ -35,7 +36,7 @@ export interface EpochEvidence {
  * replicas under that epoch's keys, and the approvals of that epoch's administrators. The chain does no IO.
  */
 export class EpochChain {
-  readonly #cryptography: ChainCryptography;
+  readonly #trusted: ClusterDescription;
   readonly #firstEpoch: number;
   /**
    * The description of each epoch, oldest first. Only the newest description keeps its list of earlier
@@ -43,10 +44,12 @@ export class EpochChain {
    */
   readonly #descriptions: ClusterDescription[];
   readonly #handovers: Uint8Array[] = [];
+  readonly #decoded: Handover[] = [];
   #identity: Uint8Array | undefined;
 
-  constructor(first: ClusterDescription, cryptography: ChainCryptography = REAL_CRYPTOGRAPHY) {
-    this.#cryptography = cryptography;
+  /** The chain refuses a handover that contradicts `trusted`, which may describe a later epoch than `first`. */
+  constructor(first: ClusterDescription, trusted: ClusterDescription = first) {
+    this.#trusted = trusted;
     this.#firstEpoch = first.epoch ?? 0;
     this.#descriptions = [first];
   }
@@ -66,6 +69,11 @@ export class EpochChain {
     return this.#handovers;
   }
 
+  /** The verified handovers, decoded. `valid` is set in each of their approvals. */
+  get decoded(): readonly Handover[] {
+    return this.#decoded;
+  }
+
   /** The bytes whose digest is the cluster's identity, if the chain began with the genesis and has been given them. */
   get identity(): Uint8Array | undefined {
     return this.#identity;
@@ -77,58 +85,53 @@ export class EpochChain {
   }
 
   /**
-   * Returns the epoch that ordered this slot, which is counted from the genesis. Undefined if the slot
-   * precedes all known epochs.
-   */
-  epochOfSlot(slot: number): number | undefined {
-    return vouchersOf(this.current).findLast(({ slotsBefore }) => slot > slotsBefore)?.epoch;
-  }
-
-  /**
    * Verifies and appends the handovers, and skips those of known epochs. Rejects with {@link HandoverError}
    * at the first invalid handover; the chain keeps the handovers before that one. Calls may overlap.
    */
   async extend({ identity, handovers }: EpochEvidence): Promise<void> {
-    if (
-      this.#firstEpoch === 0 &&
-      identity !== undefined &&
-      this.#cryptography.hash(identity) === this.current.cluster
-    )
+    if (this.#firstEpoch === 0 && identity !== undefined && digestOf(identity) === this.current.cluster)
       this.#identity ??= identity;
     for (const bytes of handovers) await this.#verifyAndAppend(bytes);
   }
 
+  /** Like {@link extend}, but resolves with the error about an invalid handover; with null if there is none. */
+  tryExtend(evidence: EpochEvidence): Promise<HandoverError | null> {
+    return this.extend(evidence).then(
+      () => null,
+      (error: unknown) => (error instanceof HandoverError ? error : Promise.reject(error)),
+    );
+  }
+
   async #verifyAndAppend(bytes: Uint8Array): Promise<void> {
-    const { hash } = this.#cryptography;
-    const handover = unlessMalformed(() => decodeHandover(bytes, hash));
+    const handover = unlessMalformed(() => decodeHandover(bytes, digestOf));
     if (handover === null) throw new HandoverError("a handover cannot be decoded");
     const { epoch } = handover.approved.change;
     if (epoch <= this.epoch) return;
     if (epoch > this.epoch + 1)
       throw new HandoverError(`the handover that ends epoch ${this.epoch} is missing`);
     if (this.current.administrators === undefined) this.#completeFromGenesis();
-    const checks = handoverChecks(handover, hash);
-    if (!applyVerdicts(checks, await this.#cryptography.verify(checks, this.current)))
+    const checks = handoverChecks(handover, digestOf);
+    if (!applyVerdicts(checks, await verifyHandoverChecks(checks, this.current)))
       throw new HandoverError(`the members of epoch ${epoch - 1} have not certified epoch ${epoch}`);
-    if (epoch > this.epoch) this.append(handover, bytes);
+    if (epoch > this.epoch) this.#append(handover, bytes);
   }
 
-  /**
-   * Appends a handover whose signatures the caller has verified itself, by performing `handoverChecks` under
-   * the keys of {@link current}. Throws {@link HandoverError}.
-   */
-  append(handover: Handover, bytes: Uint8Array): void {
+  /** Appends a handover whose signatures are verified. Throws {@link HandoverError}. */
+  #append(handover: Handover, bytes: Uint8Array): void {
     const { current, epoch } = this;
-    if (!endsEpoch(handover, epochOf(current), this.#cryptography.hash))
+    if (!endsEpoch(handover, epochOf(current), digestOf))
       throw new HandoverError(
         `the administrators of epoch ${epoch} have not approved the handover that ends it`,
       );
-    const next = readNextDescription(handover);
+    const next = { ...readNextDescription(handover), slotsBefore: handover.slot };
     if (next.cluster !== current.cluster || next.epoch !== epoch + 1)
       throw new HandoverError(`the handover that ends epoch ${epoch} describes another cluster or epoch`);
+    if (contradicts(this.#trusted, next))
+      throw new HandoverError(`the handover that ends epoch ${epoch} contradicts client.json`);
     const { earlier: _, ...ended } = current;
-    this.#descriptions.splice(-1, 1, ended, withEarlier({ ...next, slotsBefore: handover.slot }, current));
+    this.#descriptions.splice(-1, 1, ended, withEarlier(next, current));
     this.#handovers.push(bytes);
+    this.#decoded.push(handover);
   }
 
   /**

@@ -10,6 +10,8 @@ export const QUESTION_BYTES = 4;
 export const PAGE_BYTES_MAX: number = 16 * 1_048_576;
 /** A page ends with the handover that brings its handovers above this size. */
 const HANDOVER_BYTES_PER_PAGE = 262_144;
+/** More handovers than a correct machine puts into one page: each handover has hundreds of bytes. */
+const HANDOVERS_PER_PAGE_MAX = 4_096;
 
 /**
  * A machine's answer to a request for handovers, the proofs that epochs have ended. Nothing in the page has
@@ -42,7 +44,10 @@ export function writeEpochPage(source: EpochSource, after: number): string {
 /** Decodes the output of {@link writeEpochPage}. Throws `DecodeError`. */
 export function readEpochPage(text: string): EpochPage {
   const { epoch, report, handovers, identity } = parseJson(text) ?? {};
-  const isList = Array.isArray(handovers) && handovers.every((each) => typeof each === "string");
+  const isList =
+    Array.isArray(handovers) &&
+    handovers.length <= HANDOVERS_PER_PAGE_MAX &&
+    handovers.every((each) => typeof each === "string");
   if (!isList || typeof identity !== "string" || !Number.isSafeInteger(epoch) || !isMachineReport(report))
     throw new DecodeError("the answer is no list of epochs");
   return {

@@ -1,4 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
+import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import type { ProvenReply } from "@destiny/core/wire/reply";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { type OpenProofVerifier, openProofVerifier, type ProofVerifier } from "../proof-verifier.ts";
@@ -46,24 +47,32 @@ export class EpochVerifiers {
 
   /**
    * Returns a certificate that proves the reply's result root, or null. Tries the keys of each epoch from the
-   * newest back to `since`, the epoch in which the request was signed. Skips epochs that ended before the
-   * reply's slot.
+   * newest back to `since`, the epoch in which the request was signed: an epoch that had ended by then cannot
+   * have executed the request. Skips epochs that ended before the reply's slot.
    */
   async prove(
     reply: Pick<ProvenReply, "seq" | "entry" | "aggregate">,
     root: Digest,
     since: number,
   ): Promise<Uint8Array | null> {
-    const counts = (epoch: number): boolean => {
-      const voucher = this.#voucherOf(epoch);
-      return voucher !== undefined && mayVouch(voucher, reply.seq, since);
-    };
+    const counts = (epoch: number): boolean => epoch >= since && mayVouch(this.#cluster, epoch, reply.seq);
     for (let epoch = this.#cluster.epoch ?? 0; counts(epoch); epoch -= 1) {
       const aggregate = await (await this.of(epoch))?.prove(reply, root, reply.aggregate);
       // The epoch may have ended during the verification.
       if (aggregate !== undefined && aggregate !== null && counts(epoch)) return aggregate;
     }
     return null;
+  }
+
+  /**
+   * Whether a read that has just arrived is certified. A question need not name a slot, so only the keys of
+   * the newest epoch count.
+   */
+  async isRead(topic: number, read: CertifiedRead): Promise<boolean> {
+    const { epoch = 0 } = this.#cluster;
+    const isValid = (await (await this.of(epoch))?.isRead(topic, read)) === true;
+    // The epoch may have ended during the verification.
+    return isValid && mayVouch(this.#cluster, epoch, Number.POSITIVE_INFINITY);
   }
 
   async close(): Promise<void> {

@@ -2,7 +2,6 @@ import { ShapeError } from "@destiny/core/kernel/json-shape";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochChain } from "./epoch-chain.ts";
 import { fromBase64 } from "./epoch-page.ts";
-import { HandoverError } from "./errors.ts";
 import { mayVouch, type Voucher, vouchersOf } from "./vouching.ts";
 
 /**
@@ -34,14 +33,10 @@ export async function followLineage(
 ): Promise<ClusterDescription> {
   if (lineage === undefined) return cluster;
   const chain = new EpochChain(cluster);
-  try {
-    await chain.extend({
-      identity: fromBase64(lineage.identity ?? ""),
-      handovers: lineage.handovers.map(fromBase64),
-    });
-  } catch (error) {
-    if (!(error instanceof HandoverError)) throw error;
-  }
+  await chain.tryExtend({
+    identity: fromBase64(lineage.identity ?? ""),
+    handovers: lineage.handovers.map(fromBase64),
+  });
   return chain.current;
 }
 
@@ -58,7 +53,7 @@ export async function findVoucher(
   for (const voucher of vouchersOf(cluster)) {
     const { epoch, faults, replyScheme, checkpointScheme } = voucher;
     const keys = { ...cluster, epoch, faults, replyScheme, checkpointScheme };
-    if (mayVouch(voucher, slotIn(voucher), 0) && (await holds(keys)) === true) return voucher;
+    if (mayVouch(cluster, epoch, slotIn(voucher)) && (await holds(keys)) === true) return voucher;
   }
   return null;
 }

@@ -59,7 +59,7 @@ export async function fetchLineage(
   signal.addEventListener("abort", end, { once: true });
   try {
     return lineageOf(
-      await Promise.any(attempts.map(({ source, abort }) => fetchChain(origin, source, abort))),
+      await Promise.any(attempts.map(({ source, abort }) => fetchChain(cluster, origin, { source, abort }))),
     );
   } finally {
     signal.removeEventListener("abort", end);
@@ -68,19 +68,19 @@ export async function fetchLineage(
 }
 
 /**
- * Fetches and verifies one machine's handovers from epoch 0 on. `origin` has the keys of epoch 0, and
- * `origin.epoch` is the epoch that the chain must reach.
+ * Fetches and verifies one machine's handovers from epoch 0 on. `origin` has the keys of epoch 0. The chain
+ * must reach the epoch of `trusted`.
  */
 async function fetchChain(
+  trusted: ClusterDescription,
   origin: ClusterDescription,
-  source: PageSource,
-  abort: AbortController,
+  { source, abort }: { readonly source: PageSource; readonly abort: AbortController },
 ): Promise<EpochChain> {
   const page = await fetchPageWithTimeout(source, 0, abort);
   if (digestOf(page.identity) !== origin.cluster) throw new HandoverError("the machine has another genesis");
-  const chain = new EpochChain(withGenesis(origin, decodeJson(page.identity)));
+  const chain = new EpochChain(withGenesis(origin, decodeJson(page.identity)), trusted);
   await chain.extend(page);
   if (chain.epoch < page.epoch) await extendFrom(chain, source, { abort });
-  if (chain.epoch < (origin.epoch ?? 0)) throw new HandoverError("the machine lacks handovers");
+  if (chain.epoch < (trusted.epoch ?? 0)) throw new HandoverError("the machine lacks handovers");
   return chain;
 }

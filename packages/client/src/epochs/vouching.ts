@@ -1,3 +1,5 @@
+import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { sameBytes } from "@destiny/core/wire/reply";
 import type { ClusterDescription, EarlierEpoch } from "../cluster-description.ts";
 
 /**
@@ -15,11 +17,9 @@ export function withEarlier(next: ClusterDescription, previous: ClusterDescripti
   return { ...next, earlier: [...earlier, ended] };
 }
 
-/** The keys of one epoch, and the last slot about which a proof under these keys is accepted. */
+/** The keys of one epoch. */
 export interface Voucher extends EarlierEpoch {
   readonly epoch: number;
-  /** The epoch's final slot; infinite if the epoch is not known to have ended. */
-  readonly lastSlot: number;
 }
 
 /**
@@ -29,23 +29,55 @@ export interface Voucher extends EarlierEpoch {
 export function vouchersOf(description: ClusterDescription): Voucher[] {
   const { epoch = 0, slotsBefore = 0, faults, replyScheme, checkpointScheme, earlier = [] } = description;
   const all = [...earlier, { slotsBefore, faults, replyScheme, checkpointScheme }];
-  return all.map((each, i) => ({
-    ...each,
-    epoch: epoch - earlier.length + i,
-    lastSlot: all[i + 1]?.slotsBefore ?? Number.POSITIVE_INFINITY,
-  }));
+  return all.map((each, i) => ({ ...each, epoch: epoch - earlier.length + i }));
 }
 
 /**
- * Whether a proof about this slot is accepted under an epoch's keys. The keys count for the epoch's own slots
- * and for earlier slots, but not for later ones. `since` is the newest epoch that the client knew when the
- * request was signed, or 0 for a proof that is verified offline: an epoch that had ended by then cannot have
- * executed the request.
+ * Whether the keys of an epoch may certify a slot, for a verifier that trusts this description. Every
+ * verifier asks this function. The keys count for the epoch's own slots and for earlier slots, but not for
+ * slots after the epoch's end. For a certificate that names no slot, pass infinity: only the keys of an epoch
+ * that is not known to have ended count then.
  */
-export function mayVouch(
-  { epoch, lastSlot }: Pick<Voucher, "epoch" | "lastSlot">,
-  slot: number,
-  since: number,
-): boolean {
-  return slot <= lastSlot && epoch >= since;
+export function mayVouch(trusted: ClusterDescription, epoch: number, slot: number): boolean {
+  return slot <= lastSlotOf(trusted, epoch);
+}
+
+/**
+ * The final slot of an epoch; infinite if the description does not know that the epoch has ended. For an
+ * epoch before those that the description lists, the result is an upper bound.
+ */
+export function lastSlotOf(trusted: ClusterDescription, epoch: number): number {
+  const { epoch: newest = 0, slotsBefore = 0, earlier = [] } = trusted;
+  if (epoch >= newest) return Number.POSITIVE_INFINITY;
+  return earlier[Math.max(0, earlier.length - (newest - epoch - 1))]?.slotsBefore ?? slotsBefore;
+}
+
+/**
+ * Whether an epoch that a handover begins differs from what the trusted description says about that epoch.
+ * Stolen keys of an ended epoch can sign a second handover, which leads to other keys or ends the epoch later.
+ */
+export function contradicts(trusted: ClusterDescription, next: ClusterDescription): boolean {
+  const { epoch = 0, slotsBefore = 0 } = next;
+  const known = vouchersOf(trusted).find((voucher) => voucher.epoch === epoch);
+  if (known === undefined) return !mayVouch(trusted, epoch - 1, slotsBefore);
+  if (!isSameJson(proofKeysOf(known), proofKeysOf(next))) return true;
+  return epoch === trusted.epoch && !isSameJson(otherKeysOf(trusted), otherKeysOf(next));
+}
+
+/** Whether two epochs begin at the same slot, and verify replies and checkpoints with the same keys. */
+export function hasSameProofKeys(one: ClusterDescription, other: ClusterDescription): boolean {
+  return isSameJson(proofKeysOf(one), proofKeysOf(other));
+}
+
+function proofKeysOf(epoch: Pick<ClusterDescription, keyof EarlierEpoch>): unknown {
+  const { slotsBefore = 0, faults, replyScheme, checkpointScheme = null } = epoch;
+  return [slotsBefore, faults.kind, replyScheme, checkpointScheme];
+}
+
+function otherKeysOf({ administrators, handoverScheme, replicas }: ClusterDescription): unknown {
+  return [administrators ?? null, handoverScheme ?? null, replicas.map(({ fingerprint }) => fingerprint)];
+}
+
+function isSameJson(one: unknown, other: unknown): boolean {
+  return sameBytes(encodeJson(one as Json), encodeJson(other as Json));
 }

@@ -158,7 +158,7 @@ export class CertifiedReader {
           onRefusal,
           poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
           holds: async (read) =>
-            unlessMalformed(() => accepts(read.question)) === true && this.#verify(topic, read),
+            unlessMalformed(() => accepts(read.question)) === true && this.#proofs.isRead(topic, read),
           resolve: (read, replica) => {
             end();
             this.#firstReplica = replica;
@@ -204,11 +204,6 @@ export class CertifiedReader {
     if (now >= this.#rotateAt) this.#firstReplica = (this.#firstReplica + 1) % this.cluster.faults.n;
     if (now >= this.#rotateAt || !Number.isFinite(this.#rotateAt)) this.#rotateAt = now + ROTATION_MILLIS;
     return this.#firstReplica;
-  }
-
-  async #verify(topic: number, read: CertifiedRead): Promise<boolean> {
-    const proofs = await this.#proofs.of(this.#cluster.epoch ?? 0);
-    return (await proofs?.isRead(topic, read)) === true;
   }
 }
 

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { REAL_CRYPTOGRAPHY } from "@destiny/client/epochs/chain-cryptography";
+import { verifyHandoverChecks } from "@destiny/client/epochs/chain-cryptography";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { HandoverError } from "@destiny/client/epochs/errors";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
@@ -69,7 +69,7 @@ export class HistoryEpochs {
     if (this.#chain.epoch === ended) throw new HandoverError("it is the handover of an earlier epoch");
     const handover = decodeHandover(bytes, digestOf);
     const approvals = approvalChecks(handover.approved);
-    applyVerdicts(approvals, await REAL_CRYPTOGRAPHY.verify(approvals, keys));
+    applyVerdicts(approvals, await verifyHandoverChecks(approvals, keys));
     this.#configurations.push(genesisAfter(handover));
     this.#handovers.push(handover);
   }

@@ -110,8 +110,8 @@ const TESTED = plant("destiny", 3, {
     title: "verifies a handover with the keys that the handover itself names",
     source: "E4",
     file: "packages/client/src/epochs/epoch-chain.ts",
-    find: "verify(checks, this.current)",
-    replace: "verify(checks, readNext(handover))",
+    find: "Checks(checks, this.current)",
+    replace: "Checks(checks, readNextDescription(handover))",
     test: ["packages/client/src/epochs/epoch-chain.test.ts", "a handover with the keys that it names itself"],
   },
   "epoch-link-outlives": {
