@@ -65,6 +65,12 @@ class Slot extends UntrustedSlot {
   /** The certificate that proves the decision to anybody. */
   proof: Certificate | null = null;
 
+  /** Called when the shares have been combined, with the senders of false ones. */
+  release(culprits: readonly ReplicaId[]): void {
+    this.combining = false;
+    for (const liar of culprits) this.liars.add(liar);
+  }
+
   override mayReport(digest: Digest): boolean {
     return this.prepared?.digest === digest;
   }
@@ -177,14 +183,8 @@ class TwoStep implements Phase<Slot, ReportingChange<Digest>> {
 
     const subject = { view: agreed.view, seq: slot.seq, digest: agreed.digest };
     slot.combining = true;
-    jobs.combine(acceptClaim(context, subject), shares, (result) => {
-      slot.combining = false;
-      if (result.type !== "combined" || slot.seq <= this.#instance.low) return;
-      const { aggregate, culprits } = result;
-      for (const liar of culprits) {
-        slot.liars.add(liar);
-        context.port.report(liar, Misbehaviour.BadShare);
-      }
+    jobs.combineFrom(slot, acceptClaim(context, subject), shares, (aggregate) => {
+      if (slot.seq <= this.#instance.low) return;
       if (aggregate === null) this.#combine(slot);
       else this.#decide(slot, new Certificate({ kind: Kind.Decided, ...subject, extension: 0, aggregate }));
     });

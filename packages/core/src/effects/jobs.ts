@@ -1,5 +1,6 @@
 import type { Ticket } from "../kernel/ids.ts";
 import type { Claim } from "../wire/claim.ts";
+import { endCombining, type ShareSource } from "./combining.ts";
 import type { JobResult, Share } from "./effects.ts";
 import type { Port } from "./port.ts";
 
@@ -25,8 +26,23 @@ export class Jobs {
     this.#port.certify(this.#registerContinuation(then), claim);
   }
 
+  /** Combines shares, and leaves the senders of invalid shares to `then`. {@link combineFrom} handles them. */
   combine(claim: Claim, shares: readonly Share[], then: Continuation): void {
     this.#port.combine(this.#registerContinuation(then), claim, shares);
+  }
+
+  /**
+   * Combines `shares` of `source`. The senders of invalid shares are reported, and `source` leaves them out from
+   * then on. `then` gets the certificate's aggregate, or null if too few shares were valid: a caller that still
+   * needs the certificate then tries again.
+   */
+  combineFrom(
+    source: ShareSource,
+    claim: Claim,
+    shares: readonly Share[],
+    then: (aggregate: Uint8Array | null) => void,
+  ): void {
+    this.combine(claim, shares, (result) => then(endCombining(result, source, this.#port)));
   }
 
   complete(ticket: Ticket, result: JobResult): void {

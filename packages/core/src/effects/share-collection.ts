@@ -1,4 +1,5 @@
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
+import type { ShareSource } from "./combining.ts";
 import type { Share } from "./effects.ts";
 
 /**
@@ -23,7 +24,7 @@ const LINEAR_SEARCH_MAX = 8;
  * is kept, together with the digest that it supports. Every slot has a collection, so a collection with few
  * shares must take little memory.
  */
-export class ShareCollection {
+export class ShareCollection implements ShareSource {
   #first: ShareNode | null = null;
   #last: ShareNode | null = null;
   #count = 0;
@@ -47,8 +48,26 @@ export class ShareCollection {
 
   /** Records replicas that sent invalid shares, so that their shares are left out of later combinations. */
   condemn(culprits: readonly ReplicaId[]): void {
-    this.#culprits ??= new Set();
-    for (const culprit of culprits) this.#culprits.add(culprit);
+    for (const culprit of culprits) {
+      this.#culprits ??= new Set();
+      this.#culprits.add(culprit);
+    }
+  }
+
+  /**
+   * The shares for one `combine` job, which the caller must start. Null while fewer than `threshold` shares
+   * support `subject`, and until the running job has ended.
+   */
+  acquire(subject: Digest, threshold: number): Share[] | null {
+    if (this.combining || this.#count < threshold) return null;
+    const shares = this.supporting(subject, threshold);
+    this.combining = shares.length >= threshold;
+    return this.combining ? shares : null;
+  }
+
+  release(culprits: readonly ReplicaId[]): void {
+    this.combining = false;
+    this.condemn(culprits);
   }
 
   /**

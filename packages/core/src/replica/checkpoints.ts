@@ -204,18 +204,14 @@ export class Checkpoints {
   #combine(seq: SequenceNumber, checkpoint: Checkpoint): void {
     const { faults, jobs, port } = this.#options;
     const { root, shares } = checkpoint;
-    if (root === null || shares.combining || (this.#proof !== null && this.#proof.seq >= seq)) return;
-    const supporting = shares.supporting(root, faults.stability);
-    if (supporting.length < faults.stability) return;
-    shares.combining = true;
-    jobs.combine(checkpointClaim(faults, { seq, root }), supporting, (result) => {
-      shares.combining = false;
-      if (result.type !== "combined") return;
-      shares.condemn(result.culprits);
-      for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
+    if (root === null || (this.#proof !== null && this.#proof.seq >= seq)) return;
+    const supporting = shares.acquire(root, faults.stability);
+    if (supporting === null) return;
+
+    jobs.combineFrom(shares, checkpointClaim(faults, { seq, root }), supporting, (aggregate) => {
       if (this.#proof !== null && this.#proof.seq >= seq) return;
-      if (result.aggregate === null) return this.#combine(seq, checkpoint);
-      const proof = new CheckpointProof({ seq, root, aggregate: result.aggregate });
+      if (aggregate === null) return this.#combine(seq, checkpoint);
+      const proof = new CheckpointProof({ seq, root, aggregate });
       port.broadcast(proof);
       this.onCheckpointProof(proof);
     });

@@ -1,4 +1,3 @@
-import type { JobResult } from "../effects/effects.ts";
 import type { Jobs } from "../effects/jobs.ts";
 import type { Port } from "../effects/port.ts";
 import { ShareCollection } from "../effects/share-collection.ts";
@@ -212,28 +211,20 @@ export class ExecutionProofs {
    */
   #combine(entry: Entry, seq: SequenceNumber, index: number): void {
     const { faults, jobs, port } = this.#options;
-    if (entry.proof !== null || entry.execution === null || entry.shares.combining) return;
+    if (entry.proof !== null || entry.execution === null) return;
     const { root, answered } = entry.execution;
-    const shares = entry.shares.supporting(root, faults.oneCorrect);
-    if (shares.length < faults.oneCorrect) return;
-    entry.shares.combining = true;
-    jobs.combine(claimOf(seq, index, root), shares, (result) => {
-      entry.shares.combining = false;
-      if (result.type !== "combined") return;
-      this.#reportCulprits(entry, result);
+    const shares = entry.shares.acquire(root, faults.oneCorrect);
+    if (shares === null) return;
+
+    jobs.combineFrom(entry.shares, claimOf(seq, index, root), shares, (aggregate) => {
       if (entry.proof !== null) return;
-      if (result.aggregate === null) return this.#combine(entry, seq, index);
-      const proof = new ExecProof({ seq, entry: index, root, aggregate: result.aggregate });
+      if (aggregate === null) return this.#combine(entry, seq, index);
+      const proof = new ExecProof({ seq, entry: index, root, aggregate });
       entry.isCombinedHere = true;
       this.#storeProof(entry, proof);
       port.broadcast(proof);
       this.#options.proven(proof, answered);
     });
-  }
-
-  #reportCulprits(entry: Entry, result: JobResult & { type: "combined" }): void {
-    entry.shares.condemn(result.culprits);
-    for (const culprit of result.culprits) this.#options.port.report(culprit, Misbehaviour.BadShare);
   }
 
   /**

@@ -5,7 +5,6 @@ import { BoundedMap } from "../kernel/bounded-map.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
-import { Misbehaviour } from "../kernel/misbehaviour.ts";
 import type { ExecutionClaim } from "../wire/claim.ts";
 import { rootFromPath } from "../wire/merkle.ts";
 import { ExecProof, ExecSig } from "../wire/messages.ts";
@@ -107,20 +106,14 @@ export class LateProofs {
   }
 
   #combine(late: LateProof): void {
-    const { faults, jobs, port, answer } = this.#options;
+    const { faults, jobs, answer } = this.#options;
     const { claim, shares, waiting } = late;
-    if (late.proof !== null || shares.combining) return;
-    const supporting = shares.supporting(claim.root, faults.oneCorrect);
-    if (supporting.length < faults.oneCorrect) return;
+    const supporting = late.proof === null ? shares.acquire(claim.root, faults.oneCorrect) : null;
+    if (supporting === null) return;
 
-    shares.combining = true;
-    jobs.combine(claim, supporting, (result) => {
-      shares.combining = false;
-      if (result.type !== "combined") return;
-      shares.condemn(result.culprits);
-      for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
-      if (result.aggregate === null) return this.#combine(late);
-      late.proof = new ExecProof({ ...claim, aggregate: result.aggregate });
+    jobs.combineFrom(shares, claim, supporting, (aggregate) => {
+      if (aggregate === null) return this.#combine(late);
+      late.proof = new ExecProof({ ...claim, aggregate });
       answer(late.proof, [...waiting.values()]);
       waiting.clear();
     });

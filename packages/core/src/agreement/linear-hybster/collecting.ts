@@ -1,6 +1,6 @@
+import { endCombining } from "../../effects/combining.ts";
 import { peersOf, type ReplicaId, type SequenceNumber } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Certificate, MessageKind, type Vote } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import type { Combined } from "../shared/trusted/phase.ts";
@@ -56,12 +56,10 @@ export class Collecting {
     const combined = present(slot.combining, "shares were combined over a proposal");
     const { view, seq, digest, extension } = combined;
     slot.combining = null;
-    for (const culprit of result.culprits) {
-      if (view === this.#position.baseView) slot.condemn(culprit);
-      this.#context.port.report(culprit, Misbehaviour.BadShare);
-    }
+    // A view change has discarded the shares of an earlier view.
+    const source = view === this.#position.baseView ? slot.shares : null;
+    const aggregate = endCombining(result, source, this.#context.port);
     if (slot.commit !== null) return null;
-    const { aggregate } = result;
     if (aggregate === null) {
       this.combine(slot);
       return null;

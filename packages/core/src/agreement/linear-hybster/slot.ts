@@ -11,25 +11,20 @@ export class Slot extends TrustedSlot {
   /** The proposal whose shares are being combined into a certificate; null if none is. */
   combining: Proposal | null = null;
   /** The first share of each sender, not yet verified. */
-  readonly #shares = new ShareCollection();
+  readonly shares: ShareCollection = new ShareCollection();
 
   override rebase(proposal: Proposal | null, isChangingView: boolean): void {
     super.rebase(proposal, isChangingView);
     this.collecting = false;
-    this.#shares.clear();
+    this.shares.clear();
   }
 
   addShare(from: ReplicaId, digest: Digest, share: Uint8Array): void {
-    if (share.length > 0) this.#shares.add(from, digest, share);
-  }
-
-  /** Records that `culprit` sent an invalid share, so that its shares for this slot are no longer used. */
-  condemn(culprit: ReplicaId): void {
-    this.#shares.condemn([culprit]);
+    if (share.length > 0) this.shares.add(from, digest, share);
   }
 
   /** The shares for the proposal in order of signer, or an empty list while a quorum is not yet possible. */
   supporting(quorum: number): Share[] {
-    return this.proposal === null ? [] : this.#shares.supporting(this.proposal.digest, quorum);
+    return this.proposal === null ? [] : this.shares.supporting(this.proposal.digest, quorum);
   }
 }

@@ -10,7 +10,7 @@ import { fastClaim, preparedClaim, proposalClaim } from "./claims.ts";
 import { collectorsOf } from "./collectors.ts";
 import type { SbftShare } from "./messages.ts";
 import { type Patience, patienceOf, TICKS_MAX } from "./patience.ts";
-import { Collection, type Slot } from "./slot.ts";
+import { Collection, type Combination, type Slot } from "./slot.ts";
 
 /** When the fast path has lacked exactly one share for this many ticks, the slot may try the slow path. */
 const LONG_WAIT_TICKS = 3;
@@ -225,19 +225,14 @@ export class Collecting {
 
   /** Starts combining the fast path proof if enough shares are present, and returns whether they are. */
   #combineFast(slot: Slot, collection: Collection, subject: SlotDigest): boolean {
-    const { combining, culprits } = collection;
     const { context, jobs } = this.#instance;
-    const shares = sharesOf(collection.shares, subject, culprits.fast, ({ fast }) => fast);
+    const shares = sharesOf(collection.shares, subject, collection.fast, ({ fast }) => fast);
     if (shares.length < context.faults.fastQuorum) return false;
-    if (combining.fast === subject.view) return true;
-    combining.fast = subject.view;
-    jobs.combine(fastClaim(context.instance, subject), shares, (result) => {
-      if (result.type !== "combined") return;
-      combining.fast = -1;
-      this.#reportCulprits(result.culprits, culprits.fast);
+    if (collection.fast.view === subject.view) return true;
+    collection.fast.view = subject.view;
+    jobs.combineFrom(collection.fast, fastClaim(context.instance, subject), shares, (aggregate) => {
       if (slot.proof !== null) return;
-      if (result.aggregate !== null)
-        return this.#publishProof(slot, MessageKind.SbftFast, subject, result.aggregate);
+      if (aggregate !== null) return this.#publishProof(slot, MessageKind.SbftFast, subject, aggregate);
       if (subject.view === this.#instance.view) this.#startSlowPath(slot, collection);
     });
     return true;
@@ -268,18 +263,15 @@ export class Collecting {
   }
 
   #combinePrepare(slot: Slot, collection: Collection, subject: SlotDigest): void {
-    const { combining, culprits } = collection;
+    const { prepare } = collection;
     const { context, jobs } = this.#instance;
-    const shares = sharesOf(collection.shares, subject, culprits.prepare, ({ share }) => share);
-    if (combining.prepare === subject.view || shares.length < context.faults.quorum) return;
-    combining.prepare = subject.view;
-    jobs.combine(proposalClaim(context.instance, subject), shares, (result) => {
-      if (result.type !== "combined") return;
-      combining.prepare = -1;
-      this.#reportCulprits(result.culprits, culprits.prepare);
+    const shares = sharesOf(collection.shares, subject, prepare, ({ share }) => share);
+    if (prepare.view === subject.view || shares.length < context.faults.quorum) return;
+    prepare.view = subject.view;
+    jobs.combineFrom(prepare, proposalClaim(context.instance, subject), shares, (aggregate) => {
       if (slot.proof !== null || subject.view !== this.#instance.view) return;
-      if (result.aggregate === null) return this.collect(slot);
-      collection.prepareCertificate = certificate(MessageKind.SbftPrepare, subject, result.aggregate);
+      if (aggregate === null) return this.collect(slot);
+      collection.prepareCertificate = certificate(MessageKind.SbftPrepare, subject, aggregate);
       context.port.broadcast(collection.prepareCertificate);
       this.#events.prepared(collection.prepareCertificate);
     });
@@ -287,22 +279,19 @@ export class Collecting {
 
   /** Builds the slow path proof once a quorum has sent commit shares in one view, whichever view that is. */
   #combineCommits(slot: Slot, collection: Collection): void {
-    const { combining, culprits, commits } = collection;
+    const { commit, commits } = collection;
     const { context, jobs } = this.#instance;
     const agreed = slot.proof === null ? commits.reached(context.faults.quorum) : null;
     if (agreed === null) return;
     const { view, digest } = agreed;
     const subject = { view, seq: slot.seq, digest };
-    const shares = sharesOf(commits, subject, culprits.commit, ({ share }) => share);
-    if (combining.commit === view || shares.length < context.faults.quorum) return;
-    combining.commit = view;
-    jobs.combine(preparedClaim(context.instance, subject), shares, (result) => {
-      if (result.type !== "combined") return;
-      combining.commit = -1;
-      this.#reportCulprits(result.culprits, culprits.commit);
+    const shares = sharesOf(commits, subject, commit, ({ share }) => share);
+    if (commit.view === view || shares.length < context.faults.quorum) return;
+    commit.view = view;
+    jobs.combineFrom(commit, preparedClaim(context.instance, subject), shares, (aggregate) => {
       if (slot.proof !== null) return;
-      if (result.aggregate === null) return this.#combineCommits(slot, collection);
-      this.#publishProof(slot, MessageKind.SbftSlow, subject, result.aggregate);
+      if (aggregate === null) return this.#combineCommits(slot, collection);
+      this.#publishProof(slot, MessageKind.SbftSlow, subject, aggregate);
     });
   }
 
@@ -312,13 +301,6 @@ export class Collecting {
     this.#stopTimerIfIdle();
     this.#instance.context.port.broadcast(proof);
     this.#events.decided(slot, proof);
-  }
-
-  #reportCulprits(culprits: readonly ReplicaId[], known: Set<ReplicaId>): void {
-    for (const culprit of culprits) {
-      known.add(culprit);
-      this.#reportMisbehaviour(culprit, Misbehaviour.BadShare);
-    }
   }
 
   #reportMisbehaviour(peer: ReplicaId, reason: Misbehaviour): void {
@@ -348,17 +330,17 @@ function certificate(
 }
 
 /**
- * The shares for one view and digest, without those of the `culprits`, which have sent invalid shares. `of`
+ * The shares for one view and digest, without those that `combination` has found invalid. `of`
  * selects the fast or the slow path's share from a vote.
  */
 function sharesOf<Ballot extends { readonly view: View; readonly digest: Digest }>(
   votes: Votes<Ballot>,
   { digest, view }: SlotDigest,
-  culprits: ReadonlySet<ReplicaId>,
+  combination: Combination,
   of: (vote: Ballot) => Uint8Array,
 ): Share[] {
   return votes
     .supporting(digest, view)
-    .filter(([signer]) => !culprits.has(signer))
+    .filter(([signer]) => !combination.isCulprit(signer))
     .map(([signer, vote]) => ({ signer, share: of(vote) }));
 }

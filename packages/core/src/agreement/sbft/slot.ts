@@ -1,14 +1,28 @@
+import type { ShareSource } from "../../effects/combining.ts";
 import type { Digest, ReplicaId, View } from "../../kernel/ids.ts";
 import type { Certificate, Vote } from "../../wire/messages.ts";
 import { UntrustedSlot } from "../shared/untrusted/slot.ts";
 import { Votes } from "../shared/votes.ts";
 import type { SbftShare } from "./messages.ts";
 
-/**
- * The kinds of certificate that a collector builds from shares: the fast path's proof, the prepare
- * certificate, and the slow path's proof.
- */
-type CertificateType = "fast" | "prepare" | "commit";
+const NOBODY: readonly ReplicaId[] = [];
+
+/** The state of combining one kind of certificate for one sequence number. */
+export class Combination implements ShareSource {
+  /** The view for which a `combine` job is pending; -1 if none. */
+  view: View = -1;
+  /** The replicas whose shares were invalid. */
+  #culprits: readonly ReplicaId[] = NOBODY;
+
+  isCulprit(signer: ReplicaId): boolean {
+    return this.#culprits.includes(signer);
+  }
+
+  release(culprits: readonly ReplicaId[]): void {
+    this.view = -1;
+    if (culprits.length > 0) this.#culprits = [...new Set([...this.#culprits, ...culprits])];
+  }
+}
 
 /** A collector's state for one sequence number. */
 export class Collection {
@@ -16,14 +30,10 @@ export class Collection {
   ticksForLastShare = 0;
   readonly shares: Votes<SbftShare> = new Votes();
   readonly commits: Votes<Vote> = new Votes();
-  /** For each product, the replicas whose shares were invalid. */
-  readonly culprits: Record<CertificateType, Set<ReplicaId>> = {
-    fast: new Set(),
-    prepare: new Set(),
-    commit: new Set(),
-  };
-  /** For each product, the view for which a `combine` job is pending; -1 if none. */
-  readonly combining: Record<CertificateType, View> = { fast: -1, prepare: -1, commit: -1 };
+  /** For the fast path's proof, the prepare certificate and the slow path's proof. */
+  readonly fast: Combination = new Combination();
+  readonly prepare: Combination = new Combination();
+  readonly commit: Combination = new Combination();
   /** The view in which the collector waits for the remaining fast path shares; -1 if none. */
   waitingView: View = -1;
   /** The view in which the collector has taken the slow path; -1 if none. */

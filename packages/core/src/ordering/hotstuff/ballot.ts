@@ -1,9 +1,7 @@
 import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
 import { ShareCollection } from "../../effects/share-collection.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { InstanceId, ReplicaId, View } from "../../kernel/ids.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Certificate, type Vote } from "../../wire/messages.ts";
 import { voteClaim } from "./claims.ts";
 import { HotStuffKind } from "./messages.ts";
@@ -14,8 +12,6 @@ const VIEWS_MAX = 8;
 export interface BallotOptions {
   readonly instance: InstanceId;
   readonly faults: FaultModel;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   /** Called with each quorum certificate formed. */
@@ -61,19 +57,15 @@ export class Ballot {
   }
 
   #combine(vote: Vote, votes: ShareCollection): void {
-    const { instance, faults, jobs, port, certified } = this.#options;
+    const { instance, faults, jobs, certified } = this.#options;
     const { view, seq, digest } = vote;
-    const shares = votes.supporting(subjectOf(vote), faults.quorum);
-    if (votes.combining || shares.length < faults.quorum) return;
-    votes.combining = true;
-    jobs.combine(voteClaim(instance, vote), shares, (result) => {
-      votes.combining = false;
-      if (result.type !== "combined") return;
-      votes.condemn(result.culprits);
-      for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
-      if (result.aggregate === null) return this.#combine(vote, votes);
+    const shares = votes.acquire(subjectOf(vote), faults.quorum);
+    if (shares === null) return;
+
+    jobs.combineFrom(votes, voteClaim(instance, vote), shares, (aggregate) => {
+      if (aggregate === null) return this.#combine(vote, votes);
       const kind = HotStuffKind.Certificate;
-      certified(new Certificate({ kind, view, seq, digest, extension: 0, aggregate: result.aggregate }));
+      certified(new Certificate({ kind, view, seq, digest, extension: 0, aggregate }));
     });
   }
 }

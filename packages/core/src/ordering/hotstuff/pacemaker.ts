@@ -3,7 +3,6 @@ import type { Port } from "../../effects/port.ts";
 import { multiplierAfter } from "../../kernel/doublings.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { InstanceId, Micros, ReplicaId, TimerId, View } from "../../kernel/ids.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Certificate, Vote } from "../../wire/messages.ts";
 import { timeoutClaim } from "./claims.ts";
 import { HotStuffTimeout, leaderOf, type ViewEnd } from "./messages.ts";
@@ -165,7 +164,7 @@ export class Pacemaker {
   }
 
   #combineTimeouts(view: View): void {
-    const { instance, faults, jobs, port } = this.#options;
+    const { instance, faults, jobs } = this.#options;
     if (view < this.#view || this.#combiningView === view) return;
     if (this.#countTimeouts((each) => each === view) < faults.quorum) return;
     this.#combiningView = view;
@@ -173,14 +172,12 @@ export class Pacemaker {
       .filter(([, timeout]) => timeout.view === view)
       .map(([signer, { share }]) => ({ signer, share }))
       .sort((a, b) => a.signer - b.signer);
-    jobs.combine(timeoutClaim(instance, view), shares, (result) => {
+    const release = (culprits: readonly ReplicaId[]): void => {
       this.#combiningView = 0;
-      if (result.type !== "combined") return;
-      for (const culprit of result.culprits) {
-        port.report(culprit, Misbehaviour.BadShare);
-        this.#timeouts.delete(culprit);
-      }
-      if (result.aggregate !== null) this.onEnd({ view, aggregate: result.aggregate });
+      for (const culprit of culprits) this.#timeouts.delete(culprit);
+    };
+    jobs.combineFrom({ release }, timeoutClaim(instance, view), shares, (aggregate) => {
+      if (aggregate !== null) this.onEnd({ view, aggregate });
       else this.#combineTimeouts(view);
     });
   }

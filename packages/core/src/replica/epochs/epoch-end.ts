@@ -5,7 +5,6 @@ import { ShareCollection } from "../../effects/share-collection.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { HandoverClaim } from "../../wire/claim.ts";
 import { type Handover, HandoverShare, handoverClaim } from "../../wire/handover.ts";
 import type { Hash } from "../../wire/value.ts";
@@ -94,21 +93,16 @@ export class EpochEnd {
   }
 
   #combine(): void {
-    const { faults, jobs, port, tell } = this.#options;
+    const { faults, jobs, tell } = this.#options;
     const draft = this.#draft;
-    if (draft === null || draft.own === null || this.#shares.combining || this.#isCertified) return;
-    const supporting = this.#shares.supporting(draft.claim.subject, faults.oneCorrect);
-    if (supporting.length < faults.oneCorrect) return;
+    if (draft === null || draft.own === null || this.#isCertified) return;
+    const supporting = this.#shares.acquire(draft.claim.subject, faults.oneCorrect);
+    if (supporting === null) return;
 
-    this.#shares.combining = true;
-    jobs.combine(draft.claim, supporting, (result) => {
-      this.#shares.combining = false;
-      if (result.type !== "combined") return;
-      this.#shares.condemn(result.culprits);
-      for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
-      if (result.aggregate === null) return this.#combine();
+    jobs.combineFrom(this.#shares, draft.claim, supporting, (aggregate) => {
+      if (aggregate === null) return this.#combine();
       this.#isCertified = true;
-      tell({ type: "handover", handover: { ...draft.handover, aggregate: result.aggregate } });
+      tell({ type: "handover", handover: { ...draft.handover, aggregate } });
     });
   }
 }

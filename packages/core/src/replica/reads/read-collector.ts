@@ -111,21 +111,15 @@ export class ReadCollector {
   }
 
   #combine(collection: Collection): void {
-    const { faults, jobs, port } = this.#options;
+    const { faults, jobs } = this.#options;
     const { claim, shares, ask, answer } = collection;
-    if (shares.combining || !this.#isRunning(collection)) return;
-    const supporting = shares.supporting(claim.answer, faults.oneCorrect);
-    if (supporting.length < faults.oneCorrect) return;
+    const supporting = this.#isRunning(collection) ? shares.acquire(claim.answer, faults.oneCorrect) : null;
+    if (supporting === null) return;
 
-    shares.combining = true;
-    jobs.combine(claim, supporting, (result) => {
-      if (result.type !== "combined") return;
-      for (const culprit of result.culprits) port.report(culprit, Misbehaviour.BadShare);
-      shares.condemn(result.culprits);
-      shares.combining = false;
-      if (result.aggregate === null) return this.#combine(collection);
+    jobs.combineFrom(shares, claim, supporting, (aggregate) => {
+      if (aggregate === null) return this.#combine(collection);
       if (!this.#isRunning(collection)) return;
-      const read = { question: ask.question, answer, certificate: result.aggregate };
+      const read = { question: ask.question, answer, certificate: aggregate };
       this.#addToCache(claim.subject, read);
       this.#endCollection(collection, read);
     });
