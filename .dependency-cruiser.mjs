@@ -45,6 +45,57 @@ const corePartMayImport = {
   replica: ["kernel", "parameters", "wire", "effects", "state-tree", "service", "agreement", "ordering"],
 };
 
+/** A folder of the node may import these folders of the node and no other. No folder imports `operator`, so a replica never loads it. */
+const nodeFolderMayImport = {
+  files: [],
+  identity: [],
+  store: [],
+  genesis: ["files", "identity"],
+  network: ["genesis"],
+  transport: ["identity", "network"],
+  configuration: ["files", "identity", "store", "genesis", "network"],
+  observability: ["store", "genesis", "transport", "configuration"],
+  service: ["genesis", "configuration", "observability"],
+  protocols: ["genesis", "configuration", "service"],
+  host: ["files", "store", "genesis", "transport", "configuration", "observability", "service"],
+  gateway: ["genesis", "network", "transport", "configuration", "observability"],
+  process: [
+    "genesis",
+    "network",
+    "transport",
+    "configuration",
+    "observability",
+    "service",
+    "protocols",
+    "host",
+    "gateway",
+  ],
+  operator: [
+    "files",
+    "identity",
+    "store",
+    "genesis",
+    "network",
+    "transport",
+    "configuration",
+    "observability",
+    "service",
+    "protocols",
+    "host",
+    "process",
+  ],
+};
+
+/** The subfolders of the node's folders, lowest first. A subfolder imports only those before it, and none of the files beside it. */
+const nodeSubfolders = {
+  store: ["checks", "file", "log", "state", "audit"],
+  transport: ["mesh", "clients"],
+  service: ["loading"],
+  host: ["driver", "replay", "signer", "history", "export", "epochs", "setup"],
+  gateway: ["http", "live", "backend", "store", "openapi"],
+  operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local"],
+};
+
 const betweenPackages = Object.entries(packageMayImport).map(([name, allowed]) => ({
   name: `package-${name}`,
   comment: `${name} imports ${allowed.join(", ") || "no other package"}: core <- system <- signer <- crypto <- {simulator <- check, node, client} <- experiments <- cli`,
@@ -61,10 +112,45 @@ const insideCore = Object.entries(corePartMayImport).map(([name, allowed]) => ({
   to: { path: CORE, pathNot: `${CORE}(${[name, ...allowed].join("|")})(/|\\.ts$)` },
 }));
 
+const betweenNodeFolders = Object.entries(nodeFolderMayImport).map(([name, allowed]) => ({
+  name: `node-${name}`,
+  comment: `node/${name} imports ${allowed.join(", ") || "nothing else of the node"} (packages/node/README.md).`,
+  severity: "error",
+  from: { path: `${NODE}${name}/`, pathNot: TESTS },
+  to: { path: NODE, pathNot: `${NODE}(${[name, ...allowed].join("|")})/` },
+}));
+
+const insideNodeFolders = Object.entries(nodeSubfolders).flatMap(([folder, subfolders]) =>
+  subfolders.map((name, index) => ({
+    name: `node-${folder}-${name}`,
+    comment: `Imports in node/${folder} have one direction: ${subfolders.join(" <- ")} <- the files directly in ${folder}`,
+    severity: "error",
+    from: { path: `${NODE}${folder}/${name}/`, pathNot: TESTS },
+    to: {
+      path: `${NODE}${folder}/`,
+      pathNot: `${NODE}${folder}/(${subfolders.slice(0, index + 1).join("|")})/`,
+    },
+  })),
+);
+
+const knownNodeFolders = Object.keys(nodeFolderMayImport).flatMap((folder) => [
+  `${NODE}${folder}/[^/]+$`,
+  ...(nodeSubfolders[folder] ?? []).map((name) => `${NODE}${folder}/${name}/`),
+]);
+
 export default {
   forbidden: [
     ...betweenPackages,
     ...insideCore,
+    ...betweenNodeFolders,
+    ...insideNodeFolders,
+    {
+      name: "node-folder-has-a-layer",
+      comment: "A new folder of the node needs its place in nodeFolderMayImport or nodeSubfolders.",
+      severity: "error",
+      from: { pathNot: TESTS },
+      to: { path: NODE, pathNot: knownNodeFolders },
+    },
     {
       name: "core-agreements-are-strangers",
       comment: "One agreement never imports another; what two share is agreement/shared/.",
@@ -100,21 +186,6 @@ export default {
       severity: "error",
       from: { path: CORE, pathNot: TESTS },
       to: { pathNot: CORE },
-    },
-    {
-      name: "node-observability",
-      comment:
-        "The host, the gateway and the process use observability, so it imports only the parts whose figures and settings it reads.",
-      severity: "error",
-      from: { path: `${NODE}observability/`, pathNot: TESTS },
-      to: { path: NODE, pathNot: `${NODE}(observability|clients|mesh|store|configuration|genesis)/` },
-    },
-    {
-      name: "node-below-observability",
-      comment: "The parts that observability reads import neither observability nor its users.",
-      severity: "error",
-      from: { path: `${NODE}(clients|mesh|store|configuration|genesis)/`, pathNot: TESTS },
-      to: { path: `${NODE}(observability|host|gateway|live|process)/` },
     },
     {
       name: "cli-uses-the-public-client",

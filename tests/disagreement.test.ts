@@ -1,5 +1,5 @@
-import { statusAddressOf, urlOf } from "@destiny/node/cluster/fetch-status";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { statusAddressOf, urlOf } from "@destiny/node/operator/local/fetch-status";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { expect, test } from "vitest";
 import { followAndAudit } from "./support/audited.ts";
 import { destiny } from "./support/command.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { type Connection, connect, verifyProof } from "destiny";
 import { expect, test } from "vitest";
 import { LOAD_KEYS, samplesOf } from "./support/released-samples.ts";

@@ -16,7 +16,8 @@ const { values, positionals } = parseArgs({
 });
 const checkout = resolve(positionals[0] ?? ".");
 const built = (path) => join(checkout, "packages", path.replace("/", "/dist/"));
-const load = (path) => import(pathToFileURL(built(`${path}.js`)).href);
+const load = (path) =>
+  import(pathToFileURL(declarationsOf(`@destiny/${path}`, path).replace(/\.d\.ts$/, ".js")).href);
 
 /** Modules of the workspaces that a manual or an example of some release imports, or whose functions it names. */
 const WORKSPACE_MODULES = [

@@ -9,8 +9,8 @@ import { formatTable, printLine, round } from "@destiny/cli/output/print";
 import { connect } from "@destiny/client/client";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { present } from "@destiny/core/kernel/invariant";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { memberOf } from "@destiny/node/genesis/epoch";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { Command } from "commander";
 import { KEYS_MAX, makeFilledCluster, VALUE_BYTES } from "../export/filled-cluster.ts";
 

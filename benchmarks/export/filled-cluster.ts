@@ -12,9 +12,9 @@ import { KeyValue } from "@destiny/core/service/key-value";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type ClusterPlan, type InitialCluster, initCluster } from "@destiny/node/configuration/init-cluster";
-import { copyStore } from "@destiny/node/export/first-stores";
 import { clusterOf } from "@destiny/node/genesis/genesis";
+import { copyStore } from "@destiny/node/operator/export/first-stores";
+import { type ClusterPlan, type InitialCluster, initCluster } from "@destiny/node/operator/init/init-cluster";
 import { identityOf } from "@destiny/node/store/opening";
 import { Store } from "@destiny/node/store/store";
 

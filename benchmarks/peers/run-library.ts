@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { withThrowawayCluster } from "@destiny/cli/cluster/throwaway-cluster";
 import { Progress } from "@destiny/cli/output/progress";
-import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { childrenOf } from "@destiny/node/cluster/resource-use";
+import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { childrenOf } from "@destiny/node/operator/local/resource-use";
 import { type Connection, connect } from "destiny";
 import { measureLoad, type Result, type Workload } from "./workload.ts";
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { resourceUse } from "@destiny/node/cluster/resource-use";
+import { resourceUse } from "@destiny/node/operator/local/resource-use";
 
 /** A closed-loop load: each client sends its next request when it has the answer. */
 export interface Workload {

@@ -14,8 +14,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { changeCluster } from "@destiny/node/epochs/changes/change-cluster";
+import { changeCluster } from "@destiny/node/operator/changes/change-cluster";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { type Connection, connect } from "destiny";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";

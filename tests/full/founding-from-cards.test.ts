@@ -1,10 +1,10 @@
 import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { createClientKey, readClientKey } from "@destiny/node/configuration/key-files";
+import type { SlotReport } from "@destiny/node/gateway/live/live-report";
 import { type Genesis, identityOf } from "@destiny/node/genesis/genesis";
-import type { SlotReport } from "@destiny/node/live/live-report";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";

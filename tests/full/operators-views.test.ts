@@ -1,9 +1,9 @@
 import { copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fetchStatus, urlOf } from "@destiny/node/cluster/fetch-status";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { fetchStatus, urlOf } from "@destiny/node/operator/local/fetch-status";
 import { afterAll, expect, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
 import { until } from "../support/until.ts";

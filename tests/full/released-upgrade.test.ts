@@ -1,7 +1,7 @@
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { type Connection, connect, verifyProof, verifyReceipt } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";

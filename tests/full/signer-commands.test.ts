@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { dirname, join } from "node:path";
-import { readSignerCard } from "@destiny/node/signers/signer-card";
+import { readSignerCard } from "@destiny/node/configuration/signer-card";
 import { makeSurvey } from "@destiny/testkit/node/drafts";
 import { withExternalSigners } from "@destiny/testkit/node/signer-cards";
 import { expect, onTestFinished, test } from "vitest";

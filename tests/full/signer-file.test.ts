@@ -8,7 +8,7 @@ import { connect } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Counter } from "@destiny/core/wire/statement";
-import { readSignerCard } from "@destiny/node/signers/signer-card";
+import { readSignerCard } from "@destiny/node/configuration/signer-card";
 import { decodeCertified, decodeHello, encodeCertify } from "@destiny/signer/connection/protocol";
 import { drawTlsIdentity } from "@destiny/signer/connection/tls-identity";
 import { expect, onTestFinished, test } from "vitest";
@@ -48,7 +48,11 @@ test("builds in different folders give the digest of the checkout's file, which 
 
 test.each([
   ["signer/src/service.ts", 'import "@destiny/node/store/store";', "@destiny/node/store/store"],
-  ["signer/src/service.ts", 'import "../../node/src/mesh/mesh.ts";', "@destiny/node/mesh/mesh"],
+  [
+    "signer/src/service.ts",
+    'import "../../node/src/transport/mesh/mesh.ts";',
+    "@destiny/node/transport/mesh/mesh",
+  ],
   ["signer/src/service.ts", 'import "@destiny/core/service/service";', "@destiny/core/service/service"],
   ["core/src/wire/reader.ts", 'import "../service/service.ts";', "@destiny/core/service/service"],
   ["signer/src/service.ts", 'import "@destiny/system/files/read-json";', "@destiny/system/files/read-json"],

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { urlOf } from "@destiny/node/cluster/fetch-status";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
+import { urlOf } from "@destiny/node/operator/local/fetch-status";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { INIT, MixedCluster, STEP_MILLIS } from "../support/mixed-cluster.ts";

@@ -9,7 +9,7 @@ import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
-import type { Mesh } from "@destiny/node/mesh/mesh";
+import type { Mesh } from "@destiny/node/transport/mesh/mesh";
 import type { CertifyOutcome } from "@destiny/signer/counters/request";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";

@@ -6,7 +6,7 @@ import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Proposal, Pull } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
-import type { Mesh } from "@destiny/node/mesh/mesh";
+import type { Mesh } from "@destiny/node/transport/mesh/mesh";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { credentialsOf, dial, greet, helloFrame, openMesh } from "../support/byzantine-peer.ts";
 import { badShareFor, framesAt, framesOfEveryKind, places } from "../support/hostile-frames.ts";

@@ -5,9 +5,9 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { FILES } from "@destiny/node/configuration/replica-configuration";
 import { preambleOf } from "@destiny/node/genesis/genesis";
-import { encodeHello, MESH_VERSION } from "@destiny/node/mesh/hello";
-import { Mesh } from "@destiny/node/mesh/mesh";
-import { PROTOCOL } from "@destiny/node/mesh/tls";
+import { encodeHello, MESH_VERSION } from "@destiny/node/transport/mesh/hello";
+import { Mesh } from "@destiny/node/transport/mesh/mesh";
+import { PROTOCOL } from "@destiny/node/transport/mesh/tls";
 import type { TestCluster } from "./test-cluster.ts";
 
 /** What one has to show in a handshake. */

@@ -11,7 +11,7 @@ import type { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
-import type { Mesh } from "@destiny/node/mesh/mesh";
+import type { Mesh } from "@destiny/node/transport/mesh/mesh";
 import { openMesh } from "./byzantine-peer.ts";
 import { framesAt, framesOfEveryKind, places } from "./hostile-frames.ts";
 import { keyOf, requestOf } from "./raw-client.ts";

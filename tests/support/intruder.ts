@@ -12,20 +12,20 @@ import { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { connectExternalSigner } from "@destiny/crypto/trusted/external-client";
-import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
-import { linkNameOf } from "@destiny/node/epochs/guests";
-import { digestOfHex } from "@destiny/node/genesis/epoch";
-import { clusterOf } from "@destiny/node/genesis/genesis";
-import { introduce } from "@destiny/node/host/subsystems";
-import { Mesh } from "@destiny/node/mesh/mesh";
 import {
   type ApprovalFile,
   admissionApprovalsOf,
   approvedStatementOf,
   NO_EVIDENCE,
   readApprovalFile,
-} from "@destiny/node/signers/approval-file";
-import { readSignerCard } from "@destiny/node/signers/signer-card";
+} from "@destiny/node/configuration/approval-file";
+import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
+import { readSignerCard } from "@destiny/node/configuration/signer-card";
+import { digestOfHex } from "@destiny/node/genesis/epoch";
+import { clusterOf } from "@destiny/node/genesis/genesis";
+import { linkNameOf } from "@destiny/node/host/epochs/guests";
+import { introduce } from "@destiny/node/host/setup/subsystems";
+import { Mesh } from "@destiny/node/transport/mesh/mesh";
 import type { CertifyRequest } from "@destiny/signer/counters/request";
 import { pause, until } from "./until.ts";
 

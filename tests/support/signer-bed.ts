@@ -2,9 +2,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { fetchStatus } from "@destiny/node/cluster/fetch-status";
 import { planAddresses } from "@destiny/node/configuration/addresses";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { fetchStatus } from "@destiny/node/operator/local/fetch-status";
 import { Program } from "./shell.ts";
 import { until } from "./until.ts";
 

@@ -7,10 +7,10 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { describeExit, LOG_FILE } from "@destiny/node/cluster/replica-process";
-import { type ClusterPlan, initCluster } from "@destiny/node/configuration/init-cluster";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { type ClusterPlan, initCluster } from "@destiny/node/operator/init/init-cluster";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { describeExit, LOG_FILE } from "@destiny/node/operator/local/replica-process";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { until } from "./until.ts";
 

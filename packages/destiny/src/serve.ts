@@ -10,7 +10,7 @@ export type Servable = { create(): RawService } | RawService;
 export async function serve(service: Servable): Promise<never> {
   // Replicas need native code and much else: programs that are only clients never load it.
   const { replicaProgram } = await import("@destiny/node/process/replica-program");
-  const { isDefinition } = await import("@destiny/node/service/program");
+  const { isDefinition } = await import("@destiny/node/configuration/program");
   if (isDefinition(service)) return replicaProgram({ service });
   return replicaProgram({ service: "create" in service ? service.create() : service });
 }

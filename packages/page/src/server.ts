@@ -1,5 +1,5 @@
-import type { ServiceFacts } from "@destiny/node/gateway/service-facts";
-import type { LiveReport, SlotReport } from "@destiny/node/live/live-report";
+import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
+import type { LiveReport, SlotReport } from "@destiny/node/gateway/live/live-report";
 
 /** What can be done to a replica whose process the server runs. */
 export type Action = "stop" | "kill" | "freeze" | "resume" | "start";

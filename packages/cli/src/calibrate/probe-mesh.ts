@@ -1,6 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import { createReplicaCertificate, type ReplicaCertificate } from "@destiny/node/identity/certificates";
-import { Mesh } from "@destiny/node/mesh/mesh";
+import { Mesh } from "@destiny/node/transport/mesh/mesh";
 
 const HOST = "127.0.0.1";
 const CLUSTER = "c".repeat(32);

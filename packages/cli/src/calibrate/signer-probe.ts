@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { SignerCosts } from "@destiny/experiments/calibrate/modern-profile";
-import { resourceUse } from "@destiny/node/cluster/resource-use";
+import { resourceUse } from "@destiny/node/operator/local/resource-use";
 import { requestOfClaim } from "@destiny/signer/counters/request";
 import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { restedMicros } from "./timing.ts";

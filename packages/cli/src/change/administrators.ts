@@ -1,6 +1,6 @@
 import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
-import { readClientsFile } from "@destiny/node/configuration/clients-file";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { readClientsFile } from "@destiny/node/operator/init/clients-file";
 import { isThere } from "@destiny/system/files/read-text";
 import { Option } from "commander";
 import { whole } from "../commands/options.ts";

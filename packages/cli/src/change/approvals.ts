@@ -1,14 +1,14 @@
 import { readClientKey } from "@destiny/node/configuration/key-files";
-import { readChangeFile, writeChangeFile } from "@destiny/node/epochs/changes/change-file";
-import { updateClientFile } from "@destiny/node/epochs/changes/cluster-folder";
+import { administratorsOf } from "@destiny/node/genesis/epoch";
+import { readChangeFile, writeChangeFile } from "@destiny/node/operator/changes/change-file";
+import { updateClientFile } from "@destiny/node/operator/changes/cluster-folder";
 import {
   digestOfProposal,
   missingApprovals,
   type Proposal,
   publicKeyOf,
-} from "@destiny/node/epochs/changes/proposal";
-import type { Survey } from "@destiny/node/epochs/changes/survey";
-import { administratorsOf } from "@destiny/node/genesis/epoch";
+} from "@destiny/node/operator/changes/proposal";
+import type { Survey } from "@destiny/node/operator/changes/survey";
 import { isThere } from "@destiny/system/files/read-text";
 import { shellWord } from "../output/command-name.ts";
 import { EXIT, UsageError } from "../output/failure.ts";

@@ -1,4 +1,8 @@
-import { type ChangeProgress, describeProgress, type Obstacle } from "@destiny/node/epochs/changes/progress";
+import {
+  type ChangeProgress,
+  describeProgress,
+  type Obstacle,
+} from "@destiny/node/operator/changes/progress";
 import { note, printJson, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 

@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
-import { ClusterMachines } from "@destiny/node/cluster/cluster-machines";
-import { urlOf } from "@destiny/node/cluster/fetch-status";
-import type { ServiceFacts } from "@destiny/node/gateway/service-facts";
+import type { ServiceFacts } from "@destiny/node/gateway/backend/service-facts";
+import { ClusterMachines } from "@destiny/node/operator/local/cluster-machines";
+import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { type ClientOptions, descriptionPath } from "../cluster/find-cluster.ts";
 import { printable } from "../output/user-text.ts";
 

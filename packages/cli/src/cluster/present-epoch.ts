@@ -6,27 +6,27 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { readChange } from "@destiny/core/wire/change";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
+import { readHandovers } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { machineFolders } from "@destiny/node/configuration/machine-folders";
+import { epochNumberOf } from "@destiny/node/gateway/live/epoch-of-status";
+import { describeCluster } from "@destiny/node/genesis/describe-cluster";
+import { genesisAfter } from "@destiny/node/genesis/description";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import { clusterOf, type Genesis, type GenesisReplica } from "@destiny/node/genesis/genesis";
+import { outsidersOf } from "@destiny/node/host/epochs/guests";
+import type { StatusReport } from "@destiny/node/observability/status-report";
 import {
   agreeingReports,
   askMachine,
   extendChain,
   type Machine,
-} from "@destiny/node/epochs/changes/ask-machine";
-import { ChangeError } from "@destiny/node/epochs/changes/change-error";
-import { describeDifference } from "@destiny/node/epochs/changes/difference";
-import type { Obstacle } from "@destiny/node/epochs/changes/progress";
-import { proposalOf } from "@destiny/node/epochs/changes/proposal";
-import { askPresentAndNextMembers, judgeRound } from "@destiny/node/epochs/changes/watch";
-import { readHandovers } from "@destiny/node/epochs/folder/chain-files";
-import { machineFolders } from "@destiny/node/epochs/folder/machine-folders";
-import { outsidersOf } from "@destiny/node/epochs/guests";
-import { describeCluster } from "@destiny/node/genesis/describe-cluster";
-import { genesisAfter } from "@destiny/node/genesis/description";
-import { memberOf } from "@destiny/node/genesis/epoch";
-import { clusterOf, type Genesis, type GenesisReplica } from "@destiny/node/genesis/genesis";
-import { epochNumberOf } from "@destiny/node/live/epoch-of-status";
-import type { StatusReport } from "@destiny/node/observability/status-report";
+} from "@destiny/node/operator/changes/ask-machine";
+import { ChangeError } from "@destiny/node/operator/changes/change-error";
+import { describeDifference } from "@destiny/node/operator/changes/difference";
+import type { Obstacle } from "@destiny/node/operator/changes/progress";
+import { proposalOf } from "@destiny/node/operator/changes/proposal";
+import { askPresentAndNextMembers, judgeRound } from "@destiny/node/operator/changes/watch";
 import { isThere } from "@destiny/system/files/read-text";
 import { fetchStatuses } from "./statuses.ts";
 

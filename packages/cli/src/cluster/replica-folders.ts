@@ -1,5 +1,8 @@
 import { join, resolve } from "node:path";
+import { readEpochs } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { machineFolders } from "@destiny/node/configuration/machine-folders";
+import { removalOf } from "@destiny/node/configuration/removal";
 import {
   configurationIn,
   FILES,
@@ -7,9 +10,6 @@ import {
   type ReplicaConfiguration,
 } from "@destiny/node/configuration/replica-configuration";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
-import { readEpochs } from "@destiny/node/epochs/folder/chain-files";
-import { machineFolders } from "@destiny/node/epochs/folder/machine-folders";
-import { removalOf } from "@destiny/node/epochs/folder/removal";
 import { isThere } from "@destiny/system/files/read-text";
 
 /** The replica of a folder, or the members of the newest epoch whose folders lie in a cluster's folder, by number. Empty if there is none. */

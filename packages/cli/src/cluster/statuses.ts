@@ -1,6 +1,6 @@
-import { fetchStatus, statusAddressOf } from "@destiny/node/cluster/fetch-status";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { fetchStatus, statusAddressOf } from "@destiny/node/operator/local/fetch-status";
 
 /** What each replica says of itself; null where one does not answer. */
 export function fetchStatuses(genesis: Genesis): Promise<(StatusReport | null)[]> {

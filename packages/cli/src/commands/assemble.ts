@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { assembleCluster } from "@destiny/node/founding/assemble";
+import { assembleCluster } from "@destiny/node/operator/founding/assemble";
 import { Command, Option } from "commander";
 import { withProgress } from "../export/describe-export.ts";
 import { factsOfGenesis, printGenesis, printWarnings } from "../founding/describe-genesis.ts";

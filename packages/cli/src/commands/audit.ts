@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { toDigest } from "@destiny/core/wire/reader";
-import { type AuditReport, auditHistory } from "@destiny/node/history/audit";
-import type { AuditedChange } from "@destiny/node/history/audited-changes";
-import type { Finding } from "@destiny/node/history/finding";
-import { loadAuditedServices } from "@destiny/node/process/audited-service";
+import { type AuditReport, auditHistory } from "@destiny/node/operator/history/audit";
+import type { AuditedChange } from "@destiny/node/operator/history/audited-changes";
+import { loadAuditedServices } from "@destiny/node/operator/history/audited-service";
+import type { Finding } from "@destiny/node/operator/history/finding";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { EXIT } from "../output/failure.ts";

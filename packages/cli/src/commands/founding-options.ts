@@ -1,10 +1,10 @@
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { sameBytes } from "@destiny/core/wire/reply";
-import { describeProgram } from "@destiny/node/cluster/describe-program";
-import { readClientsFile } from "@destiny/node/configuration/clients-file";
-import type { ClusterPlan } from "@destiny/node/configuration/init-cluster";
 import { readFoundingFile } from "@destiny/node/genesis/founding-data";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { readClientsFile } from "@destiny/node/operator/init/clients-file";
+import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
+import { describeProgram } from "@destiny/node/operator/local/describe-program";
 import { Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
-import { initCluster } from "@destiny/node/configuration/init-cluster";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
+import { initCluster } from "@destiny/node/operator/init/init-cluster";
 import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
 import { initFrom } from "../export/init-from.ts";

@@ -1,9 +1,9 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
-import { positionOf } from "@destiny/node/epochs/changes/draft";
-import { NEXT_FOLDER } from "@destiny/node/epochs/folder/machine-keys";
-import { CARD_FILE, type MemberCard, readMemberCard } from "@destiny/node/epochs/folder/member-card";
+import { NEXT_FOLDER } from "@destiny/node/configuration/machine-keys";
+import { CARD_FILE, type MemberCard, readMemberCard } from "@destiny/node/configuration/member-card";
+import { positionOf } from "@destiny/node/operator/changes/draft";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
 import { type ChangeOptions, memberNumber, withDraftOptions } from "../change/change-options.ts";

@@ -1,7 +1,7 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
-import type { ClusterPlan } from "@destiny/node/configuration/init-cluster";
 import { originOf } from "@destiny/node/configuration/replica-settings";
+import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { InvalidArgumentError, Option } from "commander";
 
 const PORT_MIN = 16;

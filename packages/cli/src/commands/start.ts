@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { entryPath } from "@destiny/node/cluster/replica-process";
-import { restartWithRuntimeOptions } from "@destiny/node/cluster/runtime-options";
+import { entryPath } from "@destiny/node/operator/local/replica-process";
+import { restartWithRuntimeOptions } from "@destiny/node/operator/local/runtime-options";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { acceptChangedResultsOption, programOption } from "./options.ts";

@@ -1,8 +1,8 @@
 import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
-import { readAccessFile } from "@destiny/node/configuration/access-file";
-import { readClientsFile } from "@destiny/node/configuration/clients-file";
-import type { ClusterTerms } from "@destiny/node/configuration/init-cluster";
+import { readAccessFile } from "@destiny/node/operator/init/access-file";
+import { readClientsFile } from "@destiny/node/operator/init/clients-file";
+import type { ClusterTerms } from "@destiny/node/operator/init/init-cluster";
 import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { type FoundingOptions, foundingPlan } from "./founding-options.ts";

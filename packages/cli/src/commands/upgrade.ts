@@ -1,6 +1,6 @@
 import type { ServiceId } from "@destiny/core/service/service";
-import { describeLaterProgram } from "@destiny/node/cluster/describe-program";
-import type { Survey } from "@destiny/node/epochs/changes/survey";
+import type { Survey } from "@destiny/node/operator/changes/survey";
+import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
 import { Command, Option } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
 import { runChange } from "../change/run-change.ts";

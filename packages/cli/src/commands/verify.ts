@@ -2,7 +2,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
 import { checkReceipt, InvalidReceiptError, looksLikeReceipt } from "@destiny/client/proofs/receipt";
 import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
-import { looksLikeExport } from "@destiny/node/export/export-file";
+import { looksLikeExport } from "@destiny/node/operator/export/export-file";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readInput, readText } from "@destiny/system/files/read-text";
 import { Command } from "commander";

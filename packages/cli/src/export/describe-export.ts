@@ -1,7 +1,7 @@
 import { KEY_VALUE } from "@destiny/core/service/key-value";
-import type { OnProgress } from "@destiny/node/export/export-reader";
-import type { ExportHead } from "@destiny/node/export/header-check";
-import { describeService, isSameService } from "@destiny/node/service/program";
+import { describeService, isSameService } from "@destiny/node/configuration/program";
+import type { OnProgress } from "@destiny/node/operator/export/export-reader";
+import type { ExportHead } from "@destiny/node/operator/export/header-check";
 import { Progress } from "../output/progress.ts";
 
 const TERMINAL_MILLIS = 100;

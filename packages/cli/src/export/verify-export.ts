@@ -1,6 +1,6 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { readExportFile } from "@destiny/node/export/export-file";
-import { ExportError } from "@destiny/node/export/format";
+import { ExportError } from "@destiny/node/host/export/format";
+import { readExportFile } from "@destiny/node/operator/export/export-file";
 import { EXIT } from "../output/failure.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { factsOfExport, inMegabytes, rowsOfExport, withProgress } from "./describe-export.ts";

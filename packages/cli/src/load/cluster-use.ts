@@ -1,5 +1,5 @@
-import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { childrenOf, resourceUse } from "@destiny/node/cluster/resource-use";
+import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { childrenOf, resourceUse } from "@destiny/node/operator/local/resource-use";
 import { round } from "../output/print.ts";
 
 /** What one replica and its trusted signer used. */

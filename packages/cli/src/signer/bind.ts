@@ -1,13 +1,13 @@
 import { resolve } from "node:path";
-import { formatAddress } from "@destiny/node/epochs/changes/difference";
-import { fingerprintOfCard, readMemberCard } from "@destiny/node/epochs/folder/member-card";
+import { fingerprintOfCard, readMemberCard } from "@destiny/node/configuration/member-card";
+import { formatAddress } from "@destiny/node/operator/changes/difference";
 import {
   bindArguments,
   bindingInCluster,
   bindingToMember,
   type SignerBinding,
-} from "@destiny/node/signers/signer-binding";
-import { runSignerProgram } from "@destiny/node/signers/signer-program";
+} from "@destiny/node/operator/signers/signer-binding";
+import { runSignerProgram } from "@destiny/node/operator/signers/signer-program";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { Command, Option } from "commander";
 import { memberNumber } from "../change/change-options.ts";

@@ -1,4 +1,4 @@
-import type { EvidenceFiles } from "@destiny/node/signers/required-evidence";
+import type { EvidenceFiles } from "@destiny/node/operator/signers/required-evidence";
 import type { Command } from "commander";
 
 /** The options with which an administrator checks an attested signer. */

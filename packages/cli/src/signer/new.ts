@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { formatAddress } from "@destiny/node/epochs/changes/difference";
-import { runSignerProgram } from "@destiny/node/signers/signer-program";
+import { formatAddress } from "@destiny/node/operator/changes/difference";
+import { runSignerProgram } from "@destiny/node/operator/signers/signer-program";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { Command } from "commander";
 import { jsonOption } from "../commands/options.ts";

@@ -1,6 +1,6 @@
 import { join, resolve } from "node:path";
-import { formatAddress } from "@destiny/node/epochs/changes/difference";
-import { readSignerCard } from "@destiny/node/signers/signer-card";
+import { readSignerCard } from "@destiny/node/configuration/signer-card";
+import { formatAddress } from "@destiny/node/operator/changes/difference";
 import { SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { isThere } from "@destiny/system/files/read-text";
 import { Option } from "commander";

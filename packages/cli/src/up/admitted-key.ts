@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey } from "@destiny/node/configuration/key-files";
+import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 
 /** The key with which `destiny up` submits its own commands: `client.key` if the genesis lists the clients, and otherwise none, for a new one. */
 export function admittedKey({ genesis, directory }: LocalCluster): { readonly seed?: Uint8Array } {

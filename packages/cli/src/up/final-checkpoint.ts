@@ -3,9 +3,9 @@ import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
-import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import { divergences } from "@destiny/node/live/divergences";
+import { divergences } from "@destiny/node/gateway/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { admittedKey } from "./admitted-key.ts";
 
 /** A query that no service has. It fills a slot, changes nothing, and has the same result under any code. */

@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { askMachine } from "@destiny/node/epochs/changes/ask-machine";
-import { updateClientFile } from "@destiny/node/epochs/changes/cluster-folder";
-import { surveyCluster } from "@destiny/node/epochs/changes/survey";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { askMachine } from "@destiny/node/operator/changes/ask-machine";
+import { updateClientFile } from "@destiny/node/operator/changes/cluster-folder";
+import { surveyCluster } from "@destiny/node/operator/changes/survey";
+import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { pause } from "../output/interruption.ts";
 
 const PERIOD_MILLIS = 500;

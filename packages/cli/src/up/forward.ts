@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { request as httpRequest, type IncomingMessage, type ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
-import { CrossOrigin } from "@destiny/node/gateway/cross-origin";
-import { HEARTBEAT_MILLIS } from "@destiny/node/gateway/event-streams";
-import { HttpError } from "@destiny/node/gateway/http-error";
+import { HEARTBEAT_MILLIS } from "@destiny/node/gateway/backend/event-streams";
+import { CrossOrigin } from "@destiny/node/gateway/http/cross-origin";
+import { HttpError } from "@destiny/node/gateway/http/http-error";
 
 /** The paths by which the page uses a service of one's own. */
 const SERVICE_PATH = /^\/(call|call\/[^?]+|events(\?.*)?|openapi\.json)$/;

@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import { HttpError } from "@destiny/node/gateway/http-error";
+import { HttpError } from "@destiny/node/gateway/http/http-error";
 
 /**
  * The header that carries the secret of the page's address. A browser sends it for a page of another origin only if we had agreed

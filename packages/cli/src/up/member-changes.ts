@@ -1,8 +1,8 @@
-import type { LocalCluster } from "@destiny/node/cluster/local-cluster";
-import type { ChangeOptions } from "@destiny/node/epochs/changes/change-cluster";
-import { describeProgress } from "@destiny/node/epochs/changes/progress";
+import type { ChangeReport } from "@destiny/node/gateway/live/live-report";
 import { memberOf } from "@destiny/node/genesis/epoch";
-import type { ChangeReport } from "@destiny/node/live/live-report";
+import type { ChangeOptions } from "@destiny/node/operator/changes/change-cluster";
+import { describeProgress } from "@destiny/node/operator/changes/progress";
+import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 
 /** A change of members that the live page can ask for. */
 export type MemberChange =

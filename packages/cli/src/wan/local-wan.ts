@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Placement } from "@destiny/experiments/calibrate/placement";
-import { ClusterMachines } from "@destiny/node/cluster/cluster-machines";
 import { memberOf } from "@destiny/node/genesis/epoch";
-import type { Call, Route } from "@destiny/node/wan/relay-protocol";
+import type { Call, Route } from "@destiny/node/network/relay-protocol";
+import { ClusterMachines } from "@destiny/node/operator/local/cluster-machines";
 
 /** A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own delays their connections. */
 export class LocalWan {

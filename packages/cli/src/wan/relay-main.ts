@@ -1,6 +1,6 @@
 import type { AddressInfo } from "node:net";
 import { parentPort } from "node:worker_threads";
-import type { Route } from "@destiny/node/wan/relay-protocol";
+import type { Route } from "@destiny/node/network/relay-protocol";
 import { createRelay } from "./relay.ts";
 
 // The relay's thread. It tells its port first, and then asks its parent for the route of each call. The answers come in the same order.

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { dialRelay } from "@destiny/node/wan/dial-relay";
-import type { Route } from "@destiny/node/wan/relay-protocol";
+import { dialRelay } from "@destiny/node/network/dial-relay";
+import type { Route } from "@destiny/node/network/relay-protocol";
 import { afterEach, expect, test } from "vitest";
 import { createRelay } from "./relay.ts";
 

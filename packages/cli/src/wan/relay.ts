@@ -1,6 +1,6 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Answer, type Call, type Route } from "@destiny/node/wan/relay-protocol";
+import { Answer, type Call, type Route } from "@destiny/node/network/relay-protocol";
 import { delayStream } from "./delay-line.ts";
 
 const CONNECTIONS_MAX = 16_384;

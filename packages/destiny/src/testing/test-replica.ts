@@ -15,11 +15,11 @@ import type { Entries } from "@destiny/core/state-tree/state-tree";
 import type { Outcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { inScope } from "@destiny/node/service/command-scope";
 import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
-import { describeService, isSameService } from "@destiny/node/service/program";
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;

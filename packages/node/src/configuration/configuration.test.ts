@@ -22,8 +22,8 @@ import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { clusterOf } from "../genesis/genesis.ts";
 import { readGenesis } from "../genesis/read-genesis.ts";
+import { type InitialCluster, initCluster } from "../operator/init/init-cluster.ts";
 import { planAddresses } from "./addresses.ts";
-import { type InitialCluster, initCluster } from "./init-cluster.ts";
 import { readClientId, readClientKey } from "./key-files.ts";
 import { loadReplicaConfiguration, openReplyShares } from "./replica-configuration.ts";
 

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { SIGNER_CARD_FILE } from "@destiny/signer/card";
 import type { HostPort } from "../genesis/genesis.ts";
-import { APPROVALS_FILE } from "../signers/approval-file.ts";
+import { APPROVALS_FILE } from "./approval-file.ts";
 
 /**
  * Where a replica finds its external signer. The files may be absent, and are read when the replica connects.

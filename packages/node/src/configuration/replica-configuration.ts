@@ -12,15 +12,15 @@ import { sha256 } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SOCKET_PATH_BYTES_MAX } from "@destiny/crypto/trusted/socket-path";
 import { readText } from "@destiny/system/files/read-text";
-import { readEpochs } from "../epochs/folder/chain-files.ts";
-import { standbyKeyOf } from "../epochs/folder/machine-keys.ts";
-import { removalOf } from "../epochs/folder/removal.ts";
 import { checkSecretFile } from "../files/secret-file.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, preambleOf } from "../genesis/genesis.ts";
+import { readEpochs } from "./chain-files.ts";
 import { type ExternalSigner, externalSignerIn } from "./external-signer.ts";
 import { type ReplicaSecrets, readReplicaKey } from "./key-files.ts";
+import { standbyKeyOf } from "./machine-keys.ts";
 import { listenAfterMoves } from "./moved-listeners.ts";
+import { removalOf } from "./removal.ts";
 import { FILES } from "./replica-files.ts";
 import { type ListenAddresses, type LogLevel, type ReplicaLimits, readSettings } from "./replica-settings.ts";
 

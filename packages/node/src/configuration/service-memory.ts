@@ -6,14 +6,8 @@ import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { toJsonText } from "../files/secret-file.ts";
 import { serviceId } from "../genesis/shape.ts";
-import {
-  describeService,
-  describeVersions,
-  isSameService,
-  type Program,
-  versionsOf,
-} from "../service/program.ts";
-import { dataPath } from "../store/opening.ts";
+import { dataPath } from "../store/file/layout.ts";
+import { describeService, describeVersions, isSameService, type Program, versionsOf } from "./program.ts";
 import type { ReplicaConfiguration } from "./replica-configuration.ts";
 
 /** Name of the file in a replica's folder. */

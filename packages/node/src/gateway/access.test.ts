@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { Agent, type IncomingMessage, request } from "node:http";
 import { afterEach, expect, test } from "vitest";
-import { HostCheck, type HostOptions } from "./host-check.ts";
+import { HostCheck, type HostOptions } from "./http/host-check.ts";
 import { type GatewayOptions, HttpGateway } from "./http-gateway.ts";
 
 type Headers = Record<string, string>;

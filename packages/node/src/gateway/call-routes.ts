@@ -2,12 +2,12 @@ import type { IncomingMessage } from "node:http";
 import { encodeJson, PlainDataError } from "@destiny/core/service/canonical-json";
 import { OperationKind } from "@destiny/core/service/operation";
 import { OutcomeCode } from "@destiny/core/wire/reply";
-import { type Answer, JSON_TYPE, methodNotAllowedError } from "./answer.ts";
-import type { RouteContext } from "./backend.ts";
-import { executeOutcome } from "./execute.ts";
-import { HttpError, httpErrorOfOutcome } from "./http-error.ts";
-import { readJsonBody } from "./read-json.ts";
-import type { ServiceFacts } from "./service-facts.ts";
+import type { RouteContext } from "./backend/backend.ts";
+import { executeOutcome } from "./backend/execute.ts";
+import type { ServiceFacts } from "./backend/service-facts.ts";
+import { type Answer, JSON_TYPE, methodNotAllowedError } from "./http/answer.ts";
+import { HttpError, httpErrorOfOutcome } from "./http/http-error.ts";
+import { readJsonBody } from "./http/read-json.ts";
 
 const NEWLINE = Uint8Array.of(0x0a);
 

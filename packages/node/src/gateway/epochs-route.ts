@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import { writeEpochPage } from "@destiny/client/epochs/epoch-page";
-import { type Answer, answerIfRead, JSON_TYPE } from "./answer.ts";
-import { HttpError } from "./http-error.ts";
+import { type Answer, answerIfRead, JSON_TYPE } from "./http/answer.ts";
+import { HttpError } from "./http/http-error.ts";
 
 export const EPOCHS_PATH = "/epochs";
 

@@ -3,11 +3,11 @@ import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import { type Answer, methodNotAllowedError } from "./answer.ts";
-import type { RouteContext } from "./backend.ts";
-import { lastEventIdOf } from "./event-streams.ts";
-import { requireApplications } from "./execute.ts";
-import { queryOf } from "./target.ts";
+import type { RouteContext } from "./backend/backend.ts";
+import { lastEventIdOf } from "./backend/event-streams.ts";
+import { requireApplications } from "./backend/execute.ts";
+import { type Answer, methodNotAllowedError } from "./http/answer.ts";
+import { queryOf } from "./http/target.ts";
 
 /**
  * `GET /events`: the service's events as server-sent events, from the oldest, after a cursor, or from now on.

@@ -11,13 +11,13 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeRelayed } from "@destiny/core/wire/relayed";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import { afterEach, expect, test, vi } from "vitest";
-import type { SlotReport } from "../live/live-report.ts";
 import type { StatusReport } from "../observability/status-report.ts";
 import { factsOnDemand } from "../process/facts-on-demand.ts";
-import type { GatewayBackend, GatewayReply } from "./backend.ts";
-import { ClientRelays } from "./client-relays.ts";
-import { EventStreams } from "./event-streams.ts";
+import type { GatewayBackend, GatewayReply } from "./backend/backend.ts";
+import { ClientRelays } from "./backend/client-relays.ts";
+import { EventStreams } from "./backend/event-streams.ts";
 import { type GatewayLimits, type GatewayOptions, HttpGateway } from "./http-gateway.ts";
+import type { SlotReport } from "./live/live-report.ts";
 import { route, statusRoute } from "./routes.ts";
 
 const CLUSTER: ClusterDescription = {

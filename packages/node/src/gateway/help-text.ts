@@ -1,4 +1,4 @@
-import type { ServiceFacts } from "./service-facts.ts";
+import type { ServiceFacts } from "./backend/service-facts.ts";
 
 const KEY_ROUTES_HELP = `  PUT    /kv/KEY    sets the value to the body, any bytes up to 262080     201 new, 204 replaced
   GET    /kv/KEY    the value, as of all commands answered before          200, or 404 if there is none

@@ -3,14 +3,14 @@ import { type Duplex, finished } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostPort } from "../genesis/genesis.ts";
 import { listen } from "../network/listen.ts";
-import { type Answer, jsonText } from "./answer.ts";
-import { refuseConditions } from "./conditions.ts";
-import { CrossOrigin } from "./cross-origin.ts";
-import { HostCheck, type HostOptions } from "./host-check.ts";
-import { HttpError, httpErrorOf } from "./http-error.ts";
-import { IdleConnections } from "./idle-connections.ts";
-import { DropPacer, LoadLimit } from "./load-limit.ts";
-import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./refuse-connection.ts";
+import { type Answer, jsonText } from "./http/answer.ts";
+import { refuseConditions } from "./http/conditions.ts";
+import { CrossOrigin } from "./http/cross-origin.ts";
+import { HostCheck, type HostOptions } from "./http/host-check.ts";
+import { HttpError, httpErrorOf } from "./http/http-error.ts";
+import { IdleConnections } from "./http/idle-connections.ts";
+import { DropPacer, LoadLimit } from "./http/load-limit.ts";
+import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./http/refuse-connection.ts";
 import { touchesData } from "./routes.ts";
 
 /** Resource limits and timeouts of the gateway. */

@@ -1,18 +1,25 @@
 import type { IncomingMessage } from "node:http";
 import { encodeProvenEntry } from "@destiny/core/replica/proven-entry";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, answerIfRead, BYTES_TYPE, JSON_TYPE, json, methodNotAllowedError } from "./answer.ts";
-import type { GatewayBackend, RouteContext, StatusBackend } from "./backend.ts";
+import type { GatewayBackend, RouteContext, StatusBackend } from "./backend/backend.ts";
 import { callRoute } from "./call-routes.ts";
 import { EPOCHS_PATH, epochsRoute } from "./epochs-route.ts";
 import { eventsRoute } from "./event-routes.ts";
 import { helpText } from "./help-text.ts";
-import { HttpError } from "./http-error.ts";
+import {
+  type Answer,
+  answerIfRead,
+  BYTES_TYPE,
+  JSON_TYPE,
+  json,
+  methodNotAllowedError,
+} from "./http/answer.ts";
+import { HttpError } from "./http/http-error.ts";
+import { readBody } from "./http/read-body.ts";
+import { keyOf, pathOf, refuseQuery } from "./http/target.ts";
 import { openApiDocument } from "./openapi/document.ts";
 import { pageFile, prefersPage } from "./page-files.ts";
-import { readBody } from "./read-body.ts";
 import { isStorePath, storeRoute } from "./store/store-routes.ts";
-import { keyOf, pathOf, refuseQuery } from "./target.ts";
 
 const TEXT_TYPE = { "Content-Type": "text/plain; charset=utf-8" };
 const METRICS_TYPE = { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" };

@@ -13,36 +13,37 @@ import type { MultisigMember } from "@destiny/crypto/certificates/keys";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
-import type { ClientPort } from "../clients/client-port.ts";
-import type { ClientServer } from "../clients/client-server.ts";
+import { standbyKeyOf } from "../configuration/machine-keys.ts";
 import {
   openFastShares,
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
-import { standbyKeyOf } from "../epochs/folder/machine-keys.ts";
-import { guestsOf, outsidersOf } from "../epochs/guests.ts";
-import type { KnownEpochs } from "../epochs/known-epochs.ts";
-import { ExportServer } from "../export/export-server.ts";
 import { faultsOfGenesis, protocolOfGenesis, provesReplies } from "../genesis/check-genesis.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
-import type { Mesh } from "../mesh/mesh.ts";
-import type { Disk } from "./disk.ts";
-import { executionOptionsOf, type KeysAndVerifier, openVerifier } from "./from-genesis.ts";
-import { confirmSigner, refusalOfOldFolder } from "./old-folder.ts";
-import { openClientServer } from "./open-client-server.ts";
-import { withHistory } from "./open-history.ts";
-import { openMesh } from "./open-mesh.ts";
-import { openReplayCheck } from "./open-replay-check.ts";
-import { OwnApprovals } from "./own-approvals.ts";
-import type { Refusals } from "./refusals.ts";
-import { ReplicaDriver } from "./replica-driver.ts";
-import { StopList } from "./stop-list.ts";
-import { introduce, membersOf } from "./subsystems.ts";
-import { timeOptionsOf } from "./time-options.ts";
-import type { HostOptions, Role } from "./types.ts";
+import type { ClientPort } from "../transport/clients/client-port.ts";
+import type { ClientServer } from "../transport/clients/client-server.ts";
+import type { Mesh } from "../transport/mesh/mesh.ts";
+import type { Refusals } from "./driver/refusals.ts";
+import { ReplicaDriver } from "./driver/replica-driver.ts";
+import { guestsOf, outsidersOf } from "./epochs/guests.ts";
+import type { KnownEpochs } from "./epochs/known-epochs.ts";
+import { ExportServer } from "./export/export-server.ts";
+import type { Role } from "./running-replica.ts";
+import type { Disk } from "./setup/disk.ts";
+import { executionOptionsOf, type KeysAndVerifier, openVerifier } from "./setup/from-genesis.ts";
+import type { HostOptions } from "./setup/host-options.ts";
+import { confirmSigner, refusalOfOldFolder } from "./setup/old-folder.ts";
+import { openClientServer } from "./setup/open-client-server.ts";
+import { withHistory } from "./setup/open-history.ts";
+import { openMesh } from "./setup/open-mesh.ts";
+import { openReplayCheck } from "./setup/open-replay-check.ts";
+import { StopList } from "./setup/stop-list.ts";
+import { introduce, membersOf } from "./setup/subsystems.ts";
+import { timeOptionsOf } from "./setup/time-options.ts";
+import { OwnApprovals } from "./signer/own-approvals.ts";
 
 /**
  * How long the mesh may go on sending at the end of an epoch. A peer that is behind needs the frames that are

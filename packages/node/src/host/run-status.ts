@@ -1,10 +1,10 @@
 import { Replica, type ReplicaStatus } from "@destiny/core/replica/replica";
-import type { ClientServerStatistics } from "../clients/options.ts";
-import { newTraffic } from "../clients/traffic.ts";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { epochOf } from "../genesis/epoch.ts";
 import { epochReportOf, fromGenesis } from "../observability/epoch-facts.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
+import type { ClientServerStatistics } from "../transport/clients/options.ts";
+import { newTraffic } from "../transport/clients/traffic.ts";
 import type { EpochRun } from "./epoch-run.ts";
 
 const EMPTY_CLIENT_STATISTICS: ClientServerStatistics = {

@@ -1,6 +1,7 @@
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { RunningNode } from "./running-node.ts";
-import type { HostOptions, RunningReplica } from "./types.ts";
+import type { RunningReplica } from "./running-replica.ts";
+import type { HostOptions } from "./setup/host-options.ts";
 
 /**
  * Starts a replica from its folder: store, trusted signer, links to its peers, and its port for clients.

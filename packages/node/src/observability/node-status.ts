@@ -1,9 +1,9 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";
-import type { ClientServerStatistics } from "../clients/options.ts";
-import type { PeerStatistics } from "../mesh/options.ts";
 import type { StoreStatistics } from "../store/store-types.ts";
+import type { ClientServerStatistics } from "../transport/clients/options.ts";
+import type { PeerStatistics } from "../transport/mesh/options.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 
 /** The signer that is in force for a member, as far as the reporting replica has executed. */

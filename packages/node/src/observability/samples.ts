@@ -1,9 +1,9 @@
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import { Counter, Gauge, type Registry } from "prom-client";
-import type { ClientServerStatistics } from "../clients/options.ts";
-import type { PeerStatistics } from "../mesh/options.ts";
 import type { StoreStatistics } from "../store/store-types.ts";
+import type { ClientServerStatistics } from "../transport/clients/options.ts";
+import type { PeerStatistics } from "../transport/mesh/options.ts";
 import type { NodeStatus } from "./node-status.ts";
 
 /** The state that a scrape looks at. */

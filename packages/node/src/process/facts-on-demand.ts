@@ -3,9 +3,9 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { toHex } from "@destiny/core/wire/hex";
-import type { ServiceVersions } from "../epochs/service-versions.ts";
-import type { ServiceFacts } from "../gateway/service-facts.ts";
+import type { ServiceFacts } from "../gateway/backend/service-facts.ts";
 import type { Genesis } from "../genesis/genesis.ts";
+import type { ServiceVersions } from "../service/service-versions.ts";
 
 /**
  * Returns a function that describes the service of the current epoch to a gateway whose key is `caller`. The

@@ -1,5 +1,5 @@
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import type { StatusBackend } from "../gateway/backend.ts";
+import type { StatusBackend } from "../gateway/backend/backend.ts";
 import { type GatewayOptions, HttpGateway } from "../gateway/http-gateway.ts";
 import { statusRoute } from "../gateway/routes.ts";
 import type { GenesisReplica } from "../genesis/genesis.ts";

@@ -3,11 +3,11 @@ import { parseArgs } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { readEpochs } from "../configuration/chain-files.ts";
 import { readServiceMemory } from "../configuration/service-memory.ts";
-import { readEpochs } from "../epochs/folder/chain-files.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { guardProcess } from "../service/guard-service.ts";
-import { loadService } from "./load-service.ts";
+import { loadService } from "../service/loading/load-service.ts";
 import { replicaProgram } from "./replica-program.ts";
 import { ExitCode } from "./run-replica.ts";
 

@@ -1,9 +1,9 @@
 import { runningMillis } from "@destiny/system/time/running-time";
-import type { StatusBackend } from "../gateway/backend.ts";
+import type { StatusBackend } from "../gateway/backend/backend.ts";
+import { unreadinessOf } from "../gateway/live/cluster-view.ts";
+import type { LiveView } from "../gateway/live/live-view.ts";
 import type { HostPort } from "../genesis/genesis.ts";
-import type { Role, RunningReplica } from "../host/types.ts";
-import { unreadinessOf } from "../live/cluster-view.ts";
-import type { LiveView } from "../live/live-view.ts";
+import type { Role, RunningReplica } from "../host/running-replica.ts";
 import type { Metrics } from "../observability/metrics.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import { ProgressWatch } from "../observability/progress-watch.ts";

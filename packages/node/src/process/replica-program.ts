@@ -3,10 +3,10 @@ import { json } from "node:stream/consumers";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { Countdown } from "@destiny/system/time/running-time";
+import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
-import { catchUp } from "../epochs/catch-up.ts";
+import { catchUp } from "../host/epochs/catch-up.ts";
 import { guardService } from "../service/guard-service.ts";
-import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../service/program.ts";
 import { endProcess } from "./end-process.ts";
 import {
   CONTINUES_STATE,

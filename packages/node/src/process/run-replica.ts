@@ -5,24 +5,24 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
 import type { ServiceId } from "@destiny/core/service/service";
 import { SignerUnavailable } from "@destiny/signer/connection/subsystem";
-import {
-  configurationIn,
-  loadReplicaConfiguration,
-  type ReplicaConfiguration,
-} from "../configuration/replica-configuration.ts";
-import { readEpochs } from "../epochs/folder/chain-files.ts";
-import { promoteNextKeys } from "../epochs/folder/machine-keys.ts";
-import { areNextKeysInForce } from "../epochs/folder/next-keys.ts";
+import { readEpochs } from "../configuration/chain-files.ts";
+import { promoteNextKeys } from "../configuration/machine-keys.ts";
+import { areNextKeysInForce } from "../configuration/next-keys.ts";
 import {
   deleteSecrets,
   leftBeforePreviousEpoch,
   removalOf,
   removeMachine,
-} from "../epochs/folder/removal.ts";
-import { StoppedWhileWaiting } from "../host/external-signer.ts";
+} from "../configuration/removal.ts";
+import {
+  configurationIn,
+  loadReplicaConfiguration,
+  type ReplicaConfiguration,
+} from "../configuration/replica-configuration.ts";
+import { StoppedWhileWaiting } from "../host/signer/external-signer.ts";
+import { throughRelay } from "../network/dial-relay.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
-import { throughRelay } from "../wan/dial-relay.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";

@@ -2,11 +2,11 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { fetchStatus } from "../cluster/fetch-status.ts";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import type { LiveReport, SlotReport } from "../live/live-report.ts";
+import type { LiveReport, SlotReport } from "../gateway/live/live-report.ts";
 import { openLog } from "../observability/logger.ts";
 import type { StatusReport } from "../observability/status-report.ts";
+import { fetchStatus } from "../operator/local/fetch-status.ts";
 import { type Serving, serve } from "./serve.ts";
 
 /** A cluster of three in one process, each with its signer in one of its own; the latter run from the build. */

@@ -1,8 +1,8 @@
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { syncDirectory } from "@destiny/system/files/writing";
-import { dataPath, nodesPath } from "./opening.ts";
-import { withAdvice } from "./opening-errors.ts";
+import { dataPath, nodesPath } from "./file/layout.ts";
+import { withAdvice } from "./file/opening-errors.ts";
 
 /** The folder in which a compaction writes its copy of a store. An unfinished copy can be deleted safely. */
 export function draftDirectory(dir: string): string {

@@ -5,13 +5,13 @@ import { present } from "@destiny/core/kernel/invariant";
 import { commitCompaction, draftDirectory, finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
-import { logRange, METADATA_KEYS, parseLogKey } from "./file/layout.ts";
+import { dataPath, logRange, METADATA_KEYS, nodesPath, parseLogKey } from "./file/layout.ts";
+import { openingError } from "./file/opening-errors.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
 import { KeptTail } from "./log/recall.ts";
 import { Retention } from "./log/retention.ts";
 import { type Account, accountAfter, type Change, type StoredAccount, unitOf } from "./log/unit.ts";
 import * as opening from "./opening.ts";
-import { openingError } from "./opening-errors.ts";
 import { Checkpoints } from "./state/checkpoint.ts";
 import type { NewNode, NodeFile } from "./state/node-file.ts";
 import { NodePlaces } from "./state/node-places.ts";
@@ -44,7 +44,7 @@ const PIECE_BYTES = 4_194_304;
  */
 export async function compactStore(options: CompactionOptions): Promise<Compaction> {
   const { dir } = options;
-  if (!existsSync(opening.dataPath(dir)))
+  if (!existsSync(dataPath(dir)))
     throw new ConfigurationError(`There is no store in ${dir}. Name a replica that has run.`);
   const lock = DirectoryLock.take(dir);
   try {
@@ -55,14 +55,14 @@ export async function compactStore(options: CompactionOptions): Promise<Compacti
     return { bytesBefore, bytesAfter: bytesIn(dir) };
   } catch (error) {
     rmSync(draftDirectory(dir), { recursive: true, force: true });
-    throw openingError(opening.dataPath(dir), error);
+    throw openingError(dataPath(dir), error);
   } finally {
     lock.release();
   }
 }
 
 function bytesIn(dir: string): number {
-  const paths = [opening.dataPath(dir), opening.nodesPath(dir)];
+  const paths = [dataPath(dir), nodesPath(dir)];
   return paths.reduce((sum, path) => sum + (statSync(path, { throwIfNoEntry: false })?.size ?? 0), 0);
 }
 
@@ -116,7 +116,7 @@ async function copyStore(
   } finally {
     await copy.close();
   }
-  DataFile.fit(opening.dataPath(draft));
+  DataFile.fit(dataPath(draft));
   opening.checkDataFile(draft);
 }
 

@@ -1,26 +1,25 @@
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import {
+  dataPath,
   EPOCH_FORMAT,
   epochOfLogKey,
   FORMAT,
-  KIND_MAX,
   keyChecksum,
-  type LogKey,
-  logKey,
   METADATA_KEYS,
+  nodesPath,
   parseLogKey,
   RANGES,
   retirementNumber,
 } from "./file/layout.ts";
+import { openingError, withAdvice } from "./file/opening-errors.ts";
 import { SealedDatabase } from "./file/sealed-database.ts";
-import type { Retention, Retirement, Span, Watermark } from "./log/retention.ts";
+import type { Retention, Retirement, Watermark } from "./log/retention.ts";
 import {
   type Account,
   accountAfter,
@@ -29,7 +28,6 @@ import {
   type StoredAccount,
   unitOf,
 } from "./log/unit.ts";
-import { openingError, withAdvice } from "./opening-errors.ts";
 import { NodeFile } from "./state/node-file.ts";
 
 /** The format of a store, and the cluster and replica that it belongs to. */
@@ -41,11 +39,6 @@ export interface Identity {
   readonly replica: ReplicaId;
   /** Absent in epoch 0. */
   readonly epoch?: number | undefined;
-}
-
-/** Path of LMDB's file in a store's directory. */
-export function dataPath(dir: string): string {
-  return join(dir, "data.mdb");
 }
 
 /**
@@ -64,11 +57,6 @@ export function openNodes(dir: string, readOnly = false): NodeFile {
 /** @throws ConfigurationError when the file of nodes ends before nodes that must be there */
 export function checkNodes(dir: string, file: NodeFile): void {
   if (!file.isWhole) throw damaged(nodesPath(dir), "it is missing or was cut short");
-}
-
-/** Path of the file of nodes in a store's directory. */
-export function nodesPath(dir: string): string {
-  return join(dir, "nodes.dat");
 }
 
 /** The identity as it is stored. */
@@ -228,34 +216,6 @@ export function restore(database: SealedDatabase, dir: string, retention: Retent
     throw damaged(dataPath(dir), `its ${keys} records are not the ${account?.keys} that were written`);
   }
   return account;
-}
-
-/**
- * Yields the keys of an instance's log records in a span of sequence numbers, of all kinds for which
- * `isSkipped` is false.
- */
-export function* keysOfSpan(
-  database: SealedDatabase,
-  span: Span & { readonly epoch: number },
-  isSkipped: (kind: number) => boolean,
-): Generator<Buffer> {
-  const { instance, first, last, epoch } = span;
-  const keyOf = (kind: number, seq: number): Buffer => logKey({ instance, kind, seq }, epoch);
-  const end = keyAfter(keyOf(KIND_MAX, COUNTER_MAX));
-  let kind = 0;
-  while (kind <= KIND_MAX) {
-    const next = database.firstKey(keyOf(kind, 0), end);
-    const found: LogKey | null = next === undefined ? null : parseLogKey(next);
-    if (found === null) return;
-    if (!isSkipped(found.kind))
-      yield* database.keys(keyOf(found.kind, first), keyAfter(keyOf(found.kind, last)));
-    kind = found.kind + 1;
-  }
-}
-
-/** The first key that sorts after this one. */
-export function keyAfter(key: Buffer): Buffer {
-  return Buffer.concat([key, Buffer.alloc(1)]);
 }
 
 /** Runs a read of the store's records, and converts any error into advice for the operator. */

@@ -5,8 +5,9 @@ import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { DataFile } from "./file/data-file.ts";
+import { dataPath } from "./file/layout.ts";
 import { type Operation, SealedDatabase } from "./file/sealed-database.ts";
-import { checkDataFile, dataPath } from "./opening.ts";
+import { checkDataFile } from "./opening.ts";
 
 const KEYS = 120;
 /** Some fit into the tree, most need pages of their own: up to five. */

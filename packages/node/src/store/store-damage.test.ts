@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { inspectStore } from "./checks/inspection.ts";
+import { DamagedRecordError } from "./file/store-errors.ts";
+import { inspectStore } from "./inspection.ts";
 import { Store } from "./store.ts";
-import { DamagedRecordError } from "./store-errors.ts";
 
 let dir: string;
 let file: string;

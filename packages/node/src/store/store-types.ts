@@ -1,7 +1,7 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
 import type { LogKey } from "./file/layout.ts";
-import type { StoreFailure } from "./store-errors.ts";
+import type { StoreFailure } from "./file/store-errors.ts";
 
 /** Options of `Store.open`. */
 export interface StoreOptions {

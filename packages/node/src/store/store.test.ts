@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { inspectStore } from "./checks/inspection.ts";
+import { inspectStore } from "./inspection.ts";
 import { Store, type StoreOptions } from "./store.ts";
 
 const CLUSTER = "c".repeat(32);

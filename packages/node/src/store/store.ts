@@ -8,7 +8,15 @@ import { finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { releaseFilePages } from "./file/file-pages.ts";
-import { type LogKey, logKey, METADATA_KEYS, parseLogKey, retirementKey } from "./file/layout.ts";
+import {
+  dataPath,
+  keyAfter,
+  type LogKey,
+  logKey,
+  METADATA_KEYS,
+  parseLogKey,
+  retirementKey,
+} from "./file/layout.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
 import { Eviction } from "./log/eviction.ts";
 import { GroupCommit, type KeptRun } from "./log/group-commit.ts";
@@ -75,7 +83,7 @@ export class Store {
     const account = opening.restore(database, options.dir, this.#retention);
     this.#epoch = opening.epochIn(database);
     this.#eviction = new Eviction(database, this.#retention, this.#epoch);
-    this.#file = new DataFile(opening.dataPath(options.dir));
+    this.#file = new DataFile(dataPath(options.dir));
     const { failed, synced = () => undefined } = options;
     this.#groupCommit = new GroupCommit({ database, file: this.#file, account }, { failed, synced }, kept);
     this.#nodes = new NodeTable({
@@ -94,7 +102,7 @@ export class Store {
       this.#evict();
     });
     // LMDB reads through a memory mapping, whose touched pages would otherwise stay in our resident set.
-    const path = realpathSync(opening.dataPath(options.dir));
+    const path = realpathSync(dataPath(options.dir));
     this.#releaseTimer = setInterval(() => releaseFilePages(path), RELEASE_MILLIS).unref();
     this.#evict();
   }
@@ -281,7 +289,7 @@ export class Store {
     const start = from === undefined ? Buffer.alloc(0) : this.#encodeKey(from);
     for (const { instance, kind, firstSeq } of this.#retention.lanes()) {
       const first = this.#encodeKey({ instance, kind, seq: firstSeq });
-      const end = opening.keyAfter(this.#encodeKey({ instance, kind, seq: COUNTER_MAX }));
+      const end = keyAfter(this.#encodeKey({ instance, kind, seq: COUNTER_MAX }));
       yield* this.#stored(start.compare(first) > 0 ? start : first, end);
     }
   }
@@ -300,7 +308,7 @@ export class Store {
     const records: { seq: SequenceNumber; value: Uint8Array }[] = [];
     if (fromSeq > toSeq) return records;
     let bytes = 0;
-    const end = opening.keyAfter(this.#encodeKey({ ...lane, seq: toSeq }));
+    const end = keyAfter(this.#encodeKey({ ...lane, seq: toSeq }));
     for (const { key, value } of this.#stored(this.#encodeKey({ ...lane, seq: fromSeq }), end)) {
       bytes += value.byteLength;
       if (records.length > 0 && bytes > bytesMax) break;

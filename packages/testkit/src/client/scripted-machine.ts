@@ -2,10 +2,10 @@ import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
-import { ClientPort } from "@destiny/node/clients/client-port";
-import { ClientServer } from "@destiny/node/clients/client-server";
-import type { ClientFault, ClientPortOptions } from "@destiny/node/clients/options";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
+import { ClientPort } from "@destiny/node/transport/clients/client-port";
+import { ClientServer } from "@destiny/node/transport/clients/client-server";
+import type { ClientFault, ClientPortOptions } from "@destiny/node/transport/clients/options";
 import { IDENTITY, PREAMBLE, REPORT } from "./scripted-epochs.ts";
 
 /** A machine's real port for clients, on loopback, with a script in place of the replica. */

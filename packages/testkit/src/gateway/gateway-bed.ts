@@ -5,8 +5,8 @@ import { ALL_EVENTS, passes } from "@destiny/core/replica/events/event-questions
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import type { Outcome } from "@destiny/core/wire/reply";
-import type { GatewayBackend } from "@destiny/node/gateway/backend";
-import { EventStreams, type StreamOptions } from "@destiny/node/gateway/event-streams";
+import type { GatewayBackend } from "@destiny/node/gateway/backend/backend";
+import { EventStreams, type StreamOptions } from "@destiny/node/gateway/backend/event-streams";
 import { HttpGateway } from "@destiny/node/gateway/http-gateway";
 import { route } from "@destiny/node/gateway/routes";
 import { takesEntityTags } from "@destiny/node/gateway/store/store-routes";

@@ -12,8 +12,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { DamagedRecordError } from "@destiny/node/store/file/store-errors";
 import { Store } from "@destiny/node/store/store";
-import { DamagedRecordError } from "@destiny/node/store/store-errors";
 
 const SLOTS = { instance: 2, kind: 3 };
 /** Of a kind that retiring leaves alone. */

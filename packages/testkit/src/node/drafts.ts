@@ -2,11 +2,11 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { toHex } from "@destiny/core/wire/hex";
-import type { ClusterPlan } from "@destiny/node/configuration/init-cluster";
-import type { Survey } from "@destiny/node/epochs/changes/survey";
-import { drawKeys } from "@destiny/node/epochs/folder/draw-keys";
-import type { MemberCard } from "@destiny/node/epochs/folder/member-card";
+import type { MemberCard } from "@destiny/node/configuration/member-card";
 import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
+import type { Survey } from "@destiny/node/operator/changes/survey";
+import { drawKeys } from "@destiny/node/operator/init/draw-keys";
+import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { makeCluster } from "./cluster-files.ts";
 
 /** For tests: the survey of a new cluster that does not run. Its certificates are lists unless the plan says otherwise. */

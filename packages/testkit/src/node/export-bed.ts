@@ -17,16 +17,16 @@ import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openScheme } from "@destiny/crypto/certificates/keys";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type ClusterPlan, initCluster } from "@destiny/node/configuration/init-cluster";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import {
   loadReplicaConfiguration,
   openReplyShares,
   type ReplicaConfiguration,
 } from "@destiny/node/configuration/replica-configuration";
-import type { ExportHeader } from "@destiny/node/export/format";
-import { exportChunks, type StoredTree } from "@destiny/node/export/tree-frames";
 import { type Genesis, identityOf, preambleOf } from "@destiny/node/genesis/genesis";
+import type { ExportHeader } from "@destiny/node/host/export/format";
+import { exportChunks, type StoredTree } from "@destiny/node/host/export/tree-frames";
+import { type ClusterPlan, initCluster } from "@destiny/node/operator/init/init-cluster";
 
 /** A tree on a disk, with its digest. */
 export interface SealedTree extends StoredTree {

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { toHex } from "@destiny/core/wire/hex";
 import { createClientKey, readReplicaKey } from "@destiny/node/configuration/key-files";
-import { type MemberCard, readMemberCard, signCard } from "@destiny/node/epochs/folder/member-card";
-import { type AssemblyPlan, assembleCluster } from "@destiny/node/founding/assemble";
-import { createFounder, type FounderPlan } from "@destiny/node/founding/create-founder";
+import { type MemberCard, readMemberCard, signCard } from "@destiny/node/configuration/member-card";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { type AssemblyPlan, assembleCluster } from "@destiny/node/operator/founding/assemble";
+import { createFounder, type FounderPlan } from "@destiny/node/operator/founding/create-founder";
 import { type SignerCard, signSignerCard } from "@destiny/signer/card";
 import { NODE_CRYPTOGRAPHY, type SignerCryptography } from "@destiny/signer/cryptography";
 

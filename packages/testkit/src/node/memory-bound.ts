@@ -3,10 +3,10 @@ import { NEW_VIEWS_MAX } from "@destiny/core/agreement/shared/trusted/new-view-s
 import type { Parameters } from "@destiny/core/parameters";
 import { CLIENT_BYTES_MAX, KEPT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { LIMITS } from "@destiny/core/wire/limits";
-import { DEFAULT_CLIENT_LIMITS } from "@destiny/node/clients/options";
 import type { ReplicaLimits } from "@destiny/node/configuration/replica-settings";
-import { UNVERIFIED_BYTES_MAX } from "@destiny/node/host/ingress";
+import { UNVERIFIED_BYTES_MAX } from "@destiny/node/host/driver/ingress";
 import { GROUP_BYTES_MAX } from "@destiny/node/store/log/group-commit";
+import { DEFAULT_CLIENT_LIMITS } from "@destiny/node/transport/clients/options";
 
 /** What a replica's memory depends on. */
 export interface MemoryLoad {

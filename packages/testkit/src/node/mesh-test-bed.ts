@@ -3,10 +3,10 @@ import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { createReplicaCertificate, type ReplicaCertificate } from "@destiny/node/identity/certificates";
-import { encodeHello, MESH_VERSION } from "@destiny/node/mesh/hello";
-import { Mesh } from "@destiny/node/mesh/mesh";
-import type { MeshFault, MeshLimits, MeshOptions } from "@destiny/node/mesh/options";
-import { PROTOCOL } from "@destiny/node/mesh/tls";
+import { encodeHello, MESH_VERSION } from "@destiny/node/transport/mesh/hello";
+import { Mesh } from "@destiny/node/transport/mesh/mesh";
+import type { MeshFault, MeshLimits, MeshOptions } from "@destiny/node/transport/mesh/options";
+import { PROTOCOL } from "@destiny/node/transport/mesh/tls";
 
 /** The cluster that a test bed's replicas belong to. */
 export const CLUSTER: string = "c".repeat(32);

@@ -1,9 +1,9 @@
 import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { toHex } from "@destiny/core/wire/hex";
-import { seatsOf, withSeats } from "@destiny/node/epochs/changes/seats";
-import type { Survey } from "@destiny/node/epochs/changes/survey";
+import { entryOfSigner } from "@destiny/node/configuration/signer-card";
 import { clusterOf } from "@destiny/node/genesis/genesis";
-import { entryOfSigner } from "@destiny/node/signers/signer-card";
+import { seatsOf, withSeats } from "@destiny/node/operator/changes/seats";
+import type { Survey } from "@destiny/node/operator/changes/survey";
 import type { SignerCard } from "@destiny/signer/card";
 import { NODE_CRYPTOGRAPHY, type SignerCryptography } from "@destiny/signer/cryptography";
 import { drawExternalKeys } from "@destiny/signer/external-keys";

@@ -1,4 +1,4 @@
-import type { ServiceFacts } from "../service-facts.ts";
+import type { ServiceFacts } from "../backend/service-facts.ts";
 import { objectOf, type Part, STRING_SCHEMA } from "./parts.ts";
 import { servicePaths } from "./service-paths.ts";
 import { storePaths } from "./store-paths.ts";

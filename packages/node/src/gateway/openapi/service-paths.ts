@@ -1,5 +1,5 @@
 import type { FunctionDescription, JsonSchema } from "@destiny/core/service/service-description";
-import type { ServiceFacts } from "../service-facts.ts";
+import type { ServiceFacts } from "../backend/service-facts.ts";
 import {
   errorResponse,
   jsonBody,

@@ -1,4 +1,4 @@
-import type { ServiceFacts } from "../service-facts.ts";
+import type { ServiceFacts } from "../backend/service-facts.ts";
 import { transactionJsonSchema } from "../store/transaction-schema.ts";
 import {
   BOOLEAN_SCHEMA,

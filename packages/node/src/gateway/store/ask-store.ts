@@ -13,8 +13,8 @@ import {
   type TransactionResult,
 } from "@destiny/core/service/key-value/results";
 import { OperationKind } from "@destiny/core/service/operation";
-import type { RouteContext } from "../backend.ts";
-import { execute, requireApplications, sharingDeadline } from "../execute.ts";
+import type { RouteContext } from "../backend/backend.ts";
+import { execute, requireApplications, sharingDeadline } from "../backend/execute.ts";
 
 /** A result of the store, and the headers of its response. */
 export interface StoreAnswer<Result> {

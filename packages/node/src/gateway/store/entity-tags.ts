@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import type { Comparison } from "@destiny/core/service/key-value/requests";
-import { HttpError } from "../http-error.ts";
+import { HttpError } from "../http/http-error.ts";
 
 /** The most entity tags in one header. A conditional write may need one operation for each tag. */
 const TAGS_MAX = 8;

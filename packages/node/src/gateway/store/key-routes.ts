@@ -9,12 +9,12 @@ import {
 } from "@destiny/core/service/key-value";
 import type { Step } from "@destiny/core/service/key-value/requests";
 import { OperationKind } from "@destiny/core/service/operation";
-import { type Answer, BYTES_TYPE, json, methodNotAllowedError } from "../answer.ts";
-import type { RouteContext } from "../backend.ts";
-import { execute, sharingDeadline } from "../execute.ts";
-import { HttpError } from "../http-error.ts";
-import { readBody } from "../read-body.ts";
-import { flagOf, queryOf, refuseQuery, wholeNumberOf } from "../target.ts";
+import type { RouteContext } from "../backend/backend.ts";
+import { execute, sharingDeadline } from "../backend/execute.ts";
+import { type Answer, BYTES_TYPE, json, methodNotAllowedError } from "../http/answer.ts";
+import { HttpError } from "../http/http-error.ts";
+import { readBody } from "../http/read-body.ts";
+import { flagOf, queryOf, refuseQuery, wholeNumberOf } from "../http/target.ts";
 import { ofType, runStep, type StoreAnswer, transact } from "./ask-store.ts";
 import {
   alternativesOf,

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from "node:http";
 import type { LeaseResult } from "@destiny/core/service/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, json, methodNotAllowedError } from "../answer.ts";
-import type { RouteContext } from "../backend.ts";
-import { HttpError } from "../http-error.ts";
-import { badQuery, queryOf, refuseQuery, wholeNumberOf } from "../target.ts";
+import type { RouteContext } from "../backend/backend.ts";
+import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
+import { HttpError } from "../http/http-error.ts";
+import { badQuery, queryOf, refuseQuery, wholeNumberOf } from "../http/target.ts";
 import { askStore } from "./ask-store.ts";
 
 /** `POST /leases?ttlMillis=N` takes a lease, which belongs to this gateway's key. */

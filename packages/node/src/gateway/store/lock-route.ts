@@ -9,11 +9,11 @@ import {
 import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import { encodeKey, type RangeStep } from "@destiny/core/service/key-value/requests";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, json, methodNotAllowedError } from "../answer.ts";
-import type { RouteContext } from "../backend.ts";
-import { sharingDeadline } from "../execute.ts";
-import { HttpError } from "../http-error.ts";
-import { badQuery, queryOf, wholeNumberOf } from "../target.ts";
+import type { RouteContext } from "../backend/backend.ts";
+import { sharingDeadline } from "../backend/execute.ts";
+import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
+import { HttpError } from "../http/http-error.ts";
+import { badQuery, queryOf, wholeNumberOf } from "../http/target.ts";
 import { runStep, transact } from "./ask-store.ts";
 
 /** A key that holds a lock or waits for it, and the revision at which the key was created. */

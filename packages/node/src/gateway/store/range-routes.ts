@@ -1,10 +1,10 @@
 import type { IncomingMessage } from "node:http";
 import { present } from "@destiny/core/kernel/invariant";
 import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
-import { type Answer, json, methodNotAllowedError } from "../answer.ts";
-import type { RouteContext } from "../backend.ts";
-import { readJsonBody } from "../read-json.ts";
-import { flagOf, queryOf, wholeNumberOf } from "../target.ts";
+import type { RouteContext } from "../backend/backend.ts";
+import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
+import { readJsonBody } from "../http/read-json.ts";
+import { flagOf, queryOf, wholeNumberOf } from "../http/target.ts";
 import { runStep, transact } from "./ask-store.ts";
 import { stepJson } from "./store-json.ts";
 import { deletionStepOf, transactionOf } from "./transaction-schema.ts";

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
-import type { Answer } from "../answer.ts";
-import type { RouteContext } from "../backend.ts";
-import { HttpError } from "../http-error.ts";
-import { keyOf, refuseQuery } from "../target.ts";
+import type { RouteContext } from "../backend/backend.ts";
+import type { Answer } from "../http/answer.ts";
+import { HttpError } from "../http/http-error.ts";
+import { keyOf, refuseQuery } from "../http/target.ts";
 import { hasEntityTags, keyRoute } from "./key-routes.ts";
 import { grantRoute, leaseRoute } from "./lease-routes.ts";
 import { lockRoute } from "./lock-route.ts";

@@ -9,7 +9,7 @@ import {
 } from "@destiny/core/service/key-value/requests";
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { z } from "zod";
-import { HttpError } from "../http-error.ts";
+import { HttpError } from "../http/http-error.ts";
 
 const COMPARISON_TARGETS = [
   "value",

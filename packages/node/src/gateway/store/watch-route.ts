@@ -3,11 +3,11 @@ import type { NumberedEvent } from "@destiny/core/replica/events/event-questions
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { type Answer, methodNotAllowedError } from "../answer.ts";
-import type { RouteContext } from "../backend.ts";
-import { lastEventIdOf, type StreamedEvent } from "../event-streams.ts";
-import { HttpError } from "../http-error.ts";
-import { badQuery, queryOf } from "../target.ts";
+import type { RouteContext } from "../backend/backend.ts";
+import { lastEventIdOf, type StreamedEvent } from "../backend/event-streams.ts";
+import { type Answer, methodNotAllowedError } from "../http/answer.ts";
+import { HttpError } from "../http/http-error.ts";
+import { badQuery, queryOf } from "../http/target.ts";
 import { transact } from "./ask-store.ts";
 import { entryJson } from "./store-json.ts";
 

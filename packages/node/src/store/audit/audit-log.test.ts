@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { Writer } from "@destiny/core/wire/writer";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { HistorySource } from "../../history/history-source.ts";
-import { decodeSpan, encodeRequest, encodeSpan, type Position, START } from "../../history/questions.ts";
-import { encodeRecord } from "../../history/records.ts";
-import { inspectAuditLog } from "../checks/audit-log-check.ts";
+import { HistorySource } from "../../host/history/history-source.ts";
+import { decodeSpan, encodeRequest, encodeSpan, type Position, START } from "../../host/history/questions.ts";
+import { encodeRecord } from "../../host/history/records.ts";
 import { Store } from "../store.ts";
 import { AuditLog } from "./audit-log.ts";
+import { inspectAuditLog } from "./audit-log-check.ts";
 import { frameOf } from "./frame.ts";
 import { segmentsIn } from "./segments.ts";
 

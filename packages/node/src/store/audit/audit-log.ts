@@ -3,7 +3,7 @@ import { open, rm } from "node:fs/promises";
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { syncDirectory } from "@destiny/system/files/writing";
-import { withAdvice } from "../opening-errors.ts";
+import { withAdvice } from "../file/opening-errors.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { newSegment, type Segment, type SegmentIndex, scanSegment, segmentsIn } from "./segments.ts";
 

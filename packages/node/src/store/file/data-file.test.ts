@@ -2,8 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { dataPath, identityOf, initialise } from "../opening.ts";
+import { identityOf, initialise } from "../opening.ts";
 import { DataFile } from "./data-file.ts";
+import { dataPath } from "./layout.ts";
 
 const MEBIBYTE = 1_048_576;
 let dir: string;

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
@@ -10,6 +11,16 @@ export interface LogKey {
   readonly kind: number;
   /** 0 to 2^48 − 1. */
   readonly seq: SequenceNumber;
+}
+
+/** Path of LMDB's file in a store's directory. */
+export function dataPath(dir: string): string {
+  return join(dir, "data.mdb");
+}
+
+/** Path of the file of nodes in a store's directory. */
+export function nodesPath(dir: string): string {
+  return join(dir, "nodes.dat");
 }
 
 /** Version of the layout in epoch 0. */
@@ -216,4 +227,9 @@ function isInRange(value: number, max: number): boolean {
 
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/** The first key that sorts after this one. */
+export function keyAfter(key: Buffer): Buffer {
+  return Buffer.concat([key, Buffer.alloc(1)]);
 }

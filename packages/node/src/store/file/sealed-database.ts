@@ -2,9 +2,9 @@ import { closeSync, fdatasync, openSync } from "node:fs";
 import { promisify } from "node:util";
 import type { RootDatabase } from "lmdb";
 import { open } from "lmdb";
-import { DamagedRecordError } from "../store-errors.ts";
 import type { LogKey } from "./layout.ts";
 import { parseLogKey, seal } from "./layout.ts";
+import { DamagedRecordError } from "./store-errors.ts";
 
 /** One change in a transaction: a value to put under the key, or null to remove the key. */
 export interface Operation {

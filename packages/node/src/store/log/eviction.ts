@@ -1,7 +1,15 @@
-import { earlierLogs, retirementKey } from "../file/layout.ts";
+import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import {
+  earlierLogs,
+  KIND_MAX,
+  keyAfter,
+  type LogKey,
+  logKey,
+  parseLogKey,
+  retirementKey,
+} from "../file/layout.ts";
 import type { SealedDatabase } from "../file/sealed-database.ts";
-import { keysOfSpan } from "../opening.ts";
-import type { Retention, Retirement } from "./retention.ts";
+import type { Retention, Retirement, Span } from "./retention.ts";
 import { type Change, type Unit, unitOf } from "./unit.ts";
 
 /** Log records deleted in one go, so that no turn of the event loop takes long. */
@@ -77,4 +85,27 @@ function nextDeletions(keys: Iterator<Buffer>): Change[] {
     changes.push({ key: next.value, value: null });
   }
   return changes;
+}
+
+/**
+ * Yields the keys of an instance's log records in a span of sequence numbers, of all kinds for which
+ * `isSkipped` is false.
+ */
+function* keysOfSpan(
+  database: SealedDatabase,
+  span: Span & { readonly epoch: number },
+  isSkipped: (kind: number) => boolean,
+): Generator<Buffer> {
+  const { instance, first, last, epoch } = span;
+  const keyOf = (kind: number, seq: number): Buffer => logKey({ instance, kind, seq }, epoch);
+  const end = keyAfter(keyOf(KIND_MAX, COUNTER_MAX));
+  let kind = 0;
+  while (kind <= KIND_MAX) {
+    const next = database.firstKey(keyOf(kind, 0), end);
+    const found: LogKey | null = next === undefined ? null : parseLogKey(next);
+    if (found === null) return;
+    if (!isSkipped(found.kind))
+      yield* database.keys(keyOf(found.kind, first), keyAfter(keyOf(found.kind, last)));
+    kind = found.kind + 1;
+  }
 }

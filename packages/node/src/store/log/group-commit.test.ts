@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { DataFile } from "../file/data-file.ts";
 import type { SealedDatabase } from "../file/sealed-database.ts";
-import type { StoreFailure } from "../store-errors.ts";
+import type { StoreFailure } from "../file/store-errors.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { unitOf } from "./unit.ts";
 

@@ -3,7 +3,7 @@ import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
 import type { DataFile } from "../file/data-file.ts";
 import { METADATA_KEYS } from "../file/layout.ts";
 import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
-import { StoreFailure } from "../store-errors.ts";
+import { StoreFailure } from "../file/store-errors.ts";
 import { type Account, accountAfter, type StoredAccount, type Unit } from "./unit.ts";
 import { WriteAhead } from "./write-ahead.ts";
 

@@ -2,10 +2,9 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
 import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { DataFile } from "../file/data-file.ts";
-import { METADATA_KEYS } from "../file/layout.ts";
+import { dataPath, METADATA_KEYS } from "../file/layout.ts";
+import { openingError } from "../file/opening-errors.ts";
 import type { SealedDatabase } from "../file/sealed-database.ts";
-import { dataPath } from "../opening.ts";
-import { openingError } from "../opening-errors.ts";
 import type { KeptRun } from "./group-commit.ts";
 import { accountAfter, decodeUnit, type Progress, type StoredAccount, type Unit } from "./unit.ts";
 

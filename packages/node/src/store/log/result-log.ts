@@ -5,7 +5,7 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { syncDirectory, writeAll } from "@destiny/system/files/writing";
-import { withAdvice } from "../opening-errors.ts";
+import { withAdvice } from "../file/opening-errors.ts";
 
 /** Checksums of the outcome of executing one entry of the order. */
 export interface EntryResults {

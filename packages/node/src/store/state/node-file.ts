@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { writeAll } from "@destiny/system/files/writing";
 import { prefetchFilePages } from "../file/file-pages.ts";
-import { DamagedRecordError } from "../store-errors.ts";
+import { DamagedRecordError } from "../file/store-errors.ts";
 import { FreeBlocks } from "./free-blocks.ts";
 import { PLACES_END } from "./place-group.ts";
 

@@ -5,9 +5,9 @@ import type { SavedNodes } from "@destiny/core/state-tree/node-store";
 import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/page-bytes";
 import { afterEach, expect, test } from "vitest";
 import { DataFile } from "../file/data-file.ts";
-import { dataPath } from "../opening.ts";
+import { dataPath } from "../file/layout.ts";
+import { DamagedRecordError } from "../file/store-errors.ts";
 import { Store } from "../store.ts";
-import { DamagedRecordError } from "../store-errors.ts";
 
 const folders: string[] = [];
 afterEach(() => {

@@ -5,8 +5,8 @@ const ADMISSION = "packages/core/src/wire/admission.ts";
 const APPROVAL = "packages/core/src/wire/approval.ts";
 const CLIENT_CHECKS = "packages/core/src/wire/client-checks.ts";
 const CHECK_GENESIS = "packages/node/src/genesis/check-genesis.ts";
-const SUBSYSTEMS = "packages/node/src/host/subsystems.ts";
-const RULES = "packages/node/src/host/signer-admission.test.ts";
+const SUBSYSTEMS = "packages/node/src/host/setup/subsystems.ts";
+const RULES = "packages/node/src/host/signer/signer-admission.test.ts";
 const INTRUDER = "packages/check/src/byzantine/intruder.test.ts";
 const source = "adr/external-signer.md";
 

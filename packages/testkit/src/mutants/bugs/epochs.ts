@@ -117,10 +117,10 @@ const TESTED = plant("destiny", 3, {
   "epoch-link-outlives": {
     title: "greets with the cluster's identity in every epoch: frames of an ended epoch count in the next",
     source: "E3",
-    file: "packages/node/src/epochs/guests.ts",
+    file: "packages/node/src/host/epochs/guests.ts",
     find: "if (genesis.epoch === undefined) return cluster;",
     replace: "if (cluster.length > 0) return cluster;",
-    test: ["packages/node/src/epochs/link-name.test.ts", "each epoch has a name of its own"],
+    test: ["packages/node/src/host/epochs/link-name.test.ts", "each epoch has a name of its own"],
   },
   "epoch-advance-repeated": {
     title: "resets the trusted counters when the host repeats an advance",

@@ -2,7 +2,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const TRUSTED = "packages/core/src/agreement/shared/trusted";
 const RULES = `${TRUSTED}/readmission.test.ts`;
-const KEY_TABLES = "packages/node/src/host/key-tables.ts";
+const KEY_TABLES = "packages/node/src/host/driver/key-tables.ts";
 const CLUSTER = "packages/testkit/src/faults/readmission.test.ts";
 const TWO_IDENTITIES = "packages/testkit/src/faults/two-identities.test.ts";
 const MEMBERSHIP = "packages/core/src/replica/membership.ts";
@@ -32,7 +32,7 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     find: "return configurationOf(view, this.#options.identities.length);",
     replace:
       "return Math.max(this.#roster.configuration, configurationOf(view, this.#options.identities.length));",
-    test: ["packages/node/src/host/key-tables.test.ts", "a claim is certified by the identity"],
+    test: ["packages/node/src/host/driver/key-tables.test.ts", "a claim is certified by the identity"],
   },
   "readmission-unsealed": {
     title: "nobody leaves the configuration before an admission",

@@ -1,0 +1,41 @@
+import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { SIGNER_CARD_FILE } from "@destiny/signer/card";
+import { readText } from "@destiny/system/files/read-text";
+import { syncDirectory } from "@destiny/system/files/writing";
+import { replaceFile } from "../files/replace-file.ts";
+import { APPROVALS_FILE } from "./approval-file.ts";
+import { FILES } from "./replica-files.ts";
+import { readSettings } from "./replica-settings.ts";
+
+/**
+ * Puts the signer of the folder `next` in the place of a replica's present signer. Each of the two may be
+ * external. `childFolder` is the folder of the replica's child signer. Safe to repeat after a crash.
+ */
+export function promoteNextSigner(directory: string, next: string, childFolder: string): void {
+  const [card, nextCard] = [join(directory, SIGNER_CARD_FILE), join(next, SIGNER_CARD_FILE)];
+  const nextText = existsSync(nextCard) ? readText(nextCard, "copy it from the signer's folder") : undefined;
+  if (existsSync(card) && readFileSync(card, "utf8") !== nextText) {
+    forgetSignerAddress(join(directory, FILES.settings));
+    rmSync(join(directory, APPROVALS_FILE), { force: true });
+    rmSync(card);
+  }
+  if (nextText !== undefined) {
+    replaceFile(card, nextText);
+    // Delete the former child signer, unless its folder has a signer's card: then the folder belongs to an
+    // external signer.
+    if (!existsSync(join(childFolder, SIGNER_CARD_FILE)))
+      rmSync(childFolder, { recursive: true, force: true });
+  } else if (existsSync(join(next, FILES.signer))) {
+    // The signer is moved and never copied, because two copies could sign twice at one counter value.
+    rmSync(childFolder, { recursive: true, force: true });
+    renameSync(join(next, FILES.signer), childFolder);
+  }
+  for (const folder of [dirname(childFolder), next]) if (existsSync(folder)) syncDirectory(folder);
+}
+
+/** Removes the setting `signerAddress`, which is the address of the signer that is being replaced. */
+function forgetSignerAddress(path: string): void {
+  const { signerAddress, ...others } = readSettings(path);
+  if (signerAddress !== undefined) replaceFile(path, `${JSON.stringify(others, null, 2)}\n`);
+}

@@ -1,0 +1,77 @@
+import { once } from "node:events";
+import { connect } from "node:net";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
+import { encodeHeartbeat, HEARTBEAT_MILLIS } from "@destiny/core/wire/relayed";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { HttpGateway } from "../http-gateway.ts";
+import { route } from "../routes.ts";
+import type { GatewayBackend } from "./backend.ts";
+import { ClientRelays } from "./client-relays.ts";
+
+const cluster = { cluster: "a".repeat(32), replicas: [] } as unknown as ClusterDescription;
+const hello = Uint8Array.from(
+  encodeClientMessage({ type: "hello", cluster: cluster.cluster, client: "c".repeat(32) }),
+);
+const OPEN = Buffer.concat([
+  Buffer.from(`POST /relay HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${hello.length}\r\n\r\n`),
+  hello,
+]);
+let gateway: HttpGateway;
+
+beforeEach(async () => {
+  const backend = { relays: new ClientRelays(cluster) } as unknown as GatewayBackend;
+  gateway = await HttpGateway.open({
+    listen: { host: "127.0.0.1", port: 0 },
+    setting: "listen.http",
+    answer: (request) => route(request, { backend, deadlineMillis: 1_000 }),
+    origins: [],
+    limits: { connectionsMax: 16, commandsMax: 512, requestTimeoutMillis: 5_000 },
+    answered: () => undefined,
+    unexpected: () => undefined,
+  });
+});
+afterEach(async () => {
+  await gateway.close();
+  vi.useRealTimers();
+});
+
+function post(path: string, body: Uint8Array<ArrayBuffer> = new Uint8Array(0)): Promise<Response> {
+  return fetch(`http://127.0.0.1:${gateway.port}${path}`, { method: "POST", body });
+}
+
+test("relays that are pipelined on one connection take no places from others", async () => {
+  const socket = connect(gateway.port, "127.0.0.1");
+  socket.write(Buffer.concat(Array(300).fill(OPEN)));
+  await once(socket, "data");
+  socket.destroy();
+  const pages = [await post("/relay", hello), await post("/relay", hello), await post("/relay", hello)];
+  expect(pages.map(({ status }) => status)).toEqual([200, 200, 200]);
+});
+
+test("a relay that is pipelined behind an ordinary request begins after it", async () => {
+  const socket = connect(gateway.port, "127.0.0.1");
+  let received = Buffer.alloc(0);
+  socket.on("data", (chunk: Buffer) => {
+    received = Buffer.concat([received, chunk]);
+  });
+  socket.write(Buffer.concat([Buffer.from("GET /page.css HTTP/1.1\r\nHost: localhost\r\n\r\n"), OPEN]));
+  await vi.waitFor(() => expect(received.includes(Buffer.from(encodeHeartbeat()))).toBe(true), 10_000);
+  socket.destroy();
+});
+
+test("a relay has heartbeats, and ends when its client stops acknowledging them", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  const [current, released] = [await post("/relay", hello), await post("/relay", hello)];
+  const acknowledge = async ({ headers }: Response): Promise<number> =>
+    (await post(`/relay/${headers.get("destiny-relay")}`)).status;
+  expect((await current.body?.getReader().read())?.value).toEqual(Uint8Array.from(encodeHeartbeat()));
+  for (let round = 0; round < 3; round += 1) {
+    expect(await acknowledge(current)).toBe(204);
+    vi.advanceTimersByTime(60 * HEARTBEAT_MILLIS);
+  }
+  vi.advanceTimersByTime(HEARTBEAT_MILLIS);
+  await vi.waitFor(async () => expect(await acknowledge(current)).toBe(404), 10_000);
+  // Clients of released versions never acknowledge.
+  expect(await acknowledge(released)).toBe(204);
+});

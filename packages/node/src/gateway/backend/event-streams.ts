@@ -1,0 +1,158 @@
+import { once } from "node:events";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Answer } from "../http/answer.ts";
+import { HttpError, httpErrorOf } from "../http/http-error.ts";
+
+/** The most streams of events and waits for locks that one gateway serves at a time. */
+const STREAMS_MAX = 128;
+/**
+ * The interval between heartbeats on a stream. It is shorter than the read timeouts of proxies (nginx 60 s).
+ */
+export const HEARTBEAT_MILLIS = 10_000;
+/** A stream ends if its client has not read the buffered events for this long. */
+const STALL_MILLIS = 60_000;
+/**
+ * How long the response waits for a first event. An error in this time, such as a cursor that is too old,
+ * gets an HTTP status.
+ */
+const OPENING_MILLIS = 250;
+// `X-Accel-Buffering` stops nginx from buffering the stream.
+const STREAM_HEADERS = { "Content-Type": "text/event-stream", "X-Accel-Buffering": "no" };
+
+/** An event of a stream. The whole object is sent as JSON, and its cursor is also sent as the event's id. */
+export interface StreamedEvent {
+  readonly cursor: string | number;
+}
+
+/** The source of a stream's events, and the cursor at which they begin. */
+export interface EventFeed {
+  /**
+   * The cursor after which the events begin. A client that loses the stream before its first event resumes
+   * there.
+   */
+  readonly after: string | undefined;
+  /** Yields the events in order. The iteration must end when the signal aborts. */
+  read(signal: AbortSignal): AsyncIterable<StreamedEvent>;
+}
+
+/** Settings of {@link EventStreams}. */
+export interface StreamOptions {
+  /** Receives errors that have no HTTP mapping. */
+  readonly unexpected: (error: unknown) => void;
+  readonly streamsMax?: number;
+  readonly heartbeatMillis?: number;
+  readonly stallMillis?: number;
+}
+
+/** A reservation under the limit of streams. `end` frees the reservation and aborts the signal. */
+interface Reservation {
+  readonly signal: AbortSignal;
+  readonly end: () => void;
+}
+
+interface OpenedStream extends Reservation {
+  readonly events: AsyncIterator<StreamedEvent>;
+  readonly first: Promise<IteratorResult<StreamedEvent>>;
+}
+
+/** The id of the last event that a client has got, if the client resumes a stream. */
+export function lastEventIdOf({ headers }: IncomingMessage): string | undefined {
+  return headers["last-event-id"]?.toString() || undefined;
+}
+
+/**
+ * Sends events as server-sent events. A stream reads its next event only when its client has taken the
+ * earlier ones.
+ */
+export class EventStreams {
+  readonly #options: Required<StreamOptions>;
+  #reservationCount = 0;
+
+  constructor(options: StreamOptions) {
+    const usual = { streamsMax: STREAMS_MAX, heartbeatMillis: HEARTBEAT_MILLIS, stallMillis: STALL_MILLIS };
+    this.#options = { ...usual, ...options };
+  }
+
+  /**
+   * The response that streams a feed. Rejects with an {@link HttpError} at the limit of streams, and if the
+   * feed fails at once.
+   */
+  async answer(request: IncomingMessage, feed: EventFeed): Promise<Answer> {
+    const { signal, end } = this.reserve(request);
+    let opened: OpenedStream;
+    try {
+      const events = feed.read(signal)[Symbol.asyncIterator]();
+      opened = { signal, end, events, first: events.next() };
+      await Promise.race([opened.first, pause(OPENING_MILLIS)]);
+    } catch (error) {
+      end();
+      throw error;
+    }
+    const stream = (response: ServerResponse): void => {
+      response.once("close", end);
+      response.write(`retry: 1000\n${feed.after === undefined ? "" : `id: ${feed.after}\n`}\n`);
+      void this.#send(opened, response);
+    };
+    return { status: 200, headers: STREAM_HEADERS, body: "", stream };
+  }
+
+  /**
+   * Takes one of the places for streams, until `end` or the end of the connection. Throws an
+   * {@link HttpError} if none is free.
+   */
+  reserve({ socket }: IncomingMessage): Reservation {
+    const { streamsMax } = this.#options;
+    if (socket.destroyed) throw new HttpError(400, "aborted", "The request broke off.");
+    if (this.#reservationCount >= streamsMax) {
+      const message = `The gateway has reached its limit of ${streamsMax} streams of events and waits for locks.`;
+      throw new HttpError(503, "busy", message, { "Retry-After": "1" });
+    }
+    const controller = new AbortController();
+    const end = (): void => {
+      if (controller.signal.aborted) return;
+      this.#reservationCount -= 1;
+      socket.off("close", end);
+      controller.abort();
+    };
+    this.#reservationCount += 1;
+    // Also free the reservation when the connection closes: a pipelined response that never gets the socket
+    // emits no `close`.
+    socket.once("close", end);
+    return { signal: controller.signal, end };
+  }
+
+  async #send({ events, first, signal, end }: OpenedStream, response: ServerResponse): Promise<void> {
+    const write = (text: string): boolean => response.writableEnded || response.write(text);
+    const beat = (): void => void (response.writableNeedDrain || write(":\n\n"));
+    const heartbeats = setInterval(beat, this.#options.heartbeatMillis);
+    try {
+      for (let next = await first; next.done !== true && !signal.aborted; next = await events.next()) {
+        const isTaken = write(`id: ${next.value.cursor}\ndata: ${JSON.stringify(next.value)}\n\n`);
+        if (!isTaken) await this.#awaitDrain(response, signal);
+      }
+    } catch (error) {
+      if (!signal.aborted) write(`event: failure\ndata: ${JSON.stringify(this.#describeError(error))}\n\n`);
+    } finally {
+      clearInterval(heartbeats);
+      end();
+      response.end();
+    }
+  }
+
+  async #awaitDrain(response: ServerResponse, signal: AbortSignal): Promise<void> {
+    const stalled = setTimeout(() => response.destroy(), this.#options.stallMillis);
+    try {
+      await once(response, "drain", { signal });
+    } finally {
+      clearTimeout(stalled);
+    }
+  }
+
+  #describeError(error: unknown): object {
+    const known = httpErrorOf(error);
+    if (known === undefined) this.#options.unexpected(error);
+    const { code, message } = known ?? new HttpError(500, "internal", "The gateway failed.");
+    return { error: { code, message } };
+  }
+}

@@ -1,0 +1,55 @@
+import { encodeOperation, type OperationKind } from "@destiny/core/service/operation";
+import type { Outcome } from "@destiny/core/wire/reply";
+import { HttpError, httpErrorOfOutcome } from "../http/http-error.ts";
+import type { RouteContext } from "./backend.ts";
+
+/** An operation's outcome, and the headers that say where the operation is in the order. */
+interface Executed {
+  readonly outcome: Outcome;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/**
+ * Submits one operation under the gateway's key, and returns its outcome. Rejects like
+ * `GatewayBackend.execute`.
+ */
+export async function executeOutcome(
+  kind: OperationKind,
+  body: Uint8Array,
+  { backend, deadlineMillis }: RouteContext,
+): Promise<Executed> {
+  const { outcome, seq, entry } = await backend.execute(encodeOperation(kind, body), deadlineMillis);
+  return { outcome, headers: { "Destiny-Seq": String(seq), "Destiny-Entry": String(entry) } };
+}
+
+/** As {@link executeOutcome}, and rejects with an {@link HttpError} if the operation has failed. */
+export async function execute(
+  kind: OperationKind,
+  body: Uint8Array,
+  context: RouteContext,
+): Promise<Pick<Executed, "headers"> & { readonly result: Uint8Array }> {
+  const { outcome, headers } = await executeOutcome(kind, body, context);
+  if (!outcome.ok) throw httpErrorOfOutcome(outcome);
+  return { result: outcome.result, headers };
+}
+
+/**
+ * For a request that needs several operations: returns a function that gives a context with the time that is
+ * left of the request's deadline. That function throws an {@link HttpError} once no time is left.
+ */
+export function sharingDeadline(context: RouteContext): () => RouteContext {
+  const deadline = performance.now() + context.deadlineMillis;
+  return () => {
+    const deadlineMillis = Math.floor(deadline - performance.now());
+    if (deadlineMillis > 0) return { ...context, deadlineMillis };
+    const message = "The deadline has passed, and the request has changed no key. Repeat the request.";
+    throw new HttpError(504, "not-sent", message, { "Retry-After": "1" });
+  };
+}
+
+/** Throws an {@link HttpError} unless the cluster has feature level 3. */
+export function requireApplications({ backend }: RouteContext, what: string): void {
+  if (backend.service().hasApplications) return;
+  const message = `${what} need a cluster of feature level 3, to which destiny upgrade raises an older cluster.`;
+  throw new HttpError(501, "unsupported", message);
+}

@@ -1,0 +1,170 @@
+import type { Effect, Job, JobResult } from "@destiny/core/effects/effects";
+import { present } from "@destiny/core/kernel/invariant";
+import {
+  type Claim,
+  type HostClaim,
+  isTrusted,
+  type RequestClaim,
+  schemeOf,
+  statementOf,
+} from "@destiny/core/wire/claim";
+import type { Preamble } from "@destiny/core/wire/statement";
+import type { CertificateScheme, Share, ShareSigner } from "@destiny/crypto/certificates/scheme";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
+import { type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
+import type { HostRecorder } from "../../observability/host-recorder.ts";
+import type { KeyTables } from "./key-tables.ts";
+
+export interface JobRunnerOptions {
+  /** The prefix of all statements that are signed in this epoch. */
+  readonly preamble: Preamble;
+  readonly keys: KeyTables;
+  /** The scheme of the certificates on results and checkpoints. */
+  readonly pi: CertificateScheme;
+  /** The scheme of the fast path's certificates. Absent if the protocol has no fast path. */
+  readonly sigma?: CertificateScheme | undefined;
+  /** Makes the host's own shares of scheme pi. */
+  readonly shareSigner: ShareSigner;
+  /** Makes the host's own shares of scheme sigma. */
+  readonly fastSigner?: ShareSigner | undefined;
+  /** The host's key, which signs the replica's own requests to its cluster; absent if it makes none. */
+  readonly hostKey?: Pick<Ed25519Key, "sign"> | undefined;
+  readonly subsystem: TrustedSubsystem;
+  readonly recorder: HostRecorder;
+  readonly complete: (job: Job, result: JobResult) => void;
+  /** Called when a job fails because of a local fault. The replica must stop. */
+  readonly failed: (error: Error) => void;
+}
+
+/** A share that the host itself makes. */
+interface HostShare {
+  readonly job: Job;
+  readonly signer: ShareSigner;
+  readonly statement: Uint8Array;
+}
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/** Carries out the core's jobs off the event loop. Jobs asked for in one tick go out together. */
+export class JobRunner {
+  readonly #options: JobRunnerOptions;
+  #trustedRequests: { readonly job: Job; readonly request: CertifyRequest }[] = [];
+  #hostShares: HostShare[] = [];
+  /** Shares made by this replica, which need no verification. */
+  readonly #ownShares = new WeakSet<Uint8Array>();
+  #scheduled = false;
+  #runningCount = 0;
+
+  constructor(options: JobRunnerOptions) {
+    this.#options = options;
+  }
+
+  /** Number of jobs that have not completed. */
+  get underWay(): number {
+    return this.#runningCount;
+  }
+
+  certify({ job, claim }: Effect & { type: "certify" }): void {
+    this.#runningCount += 1;
+    if (claim.type === "request") return this.#signRequest(job, claim);
+    if (isTrusted(claim)) {
+      this.#trustedRequests.push({ job, request: requestOfClaim(claim) });
+    } else this.#hostShares.push({ job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) });
+    this.#schedule();
+  }
+
+  combine({ job, claim, shares }: Effect & { type: "combine" }): void {
+    this.#runningCount += 1;
+    const scheme = this.#schemeFor(claim);
+    const start = performance.now();
+    this.#failOnRejection(
+      scheme.combine(this.#statementOf(claim), this.#markOwnShares(shares)).then((combined) => {
+        this.#options.recorder.combined((performance.now() - start) / 1_000);
+        const { certificate: aggregate = null, culprits = [] } = combined;
+        this.#complete(job, { type: "combined", aggregate, culprits });
+      }),
+    );
+  }
+
+  #markOwnShares(shares: readonly Share[]): readonly Share[] {
+    return shares.map(({ signer, share }) => ({ signer, share, own: this.#ownShares.has(share) }));
+  }
+
+  #schemeFor(claim: Claim): CertificateScheme {
+    const scheme = schemeOf(claim);
+    if (scheme === "tau") return this.#options.keys.tauOf(claim);
+    return present(this.#options[scheme], "a scheme that the protocol asks for");
+  }
+
+  /** Signs a request with the host key. Readmission requests are rare, so they are not batched. */
+  #signRequest(job: Job, claim: RequestClaim): void {
+    const certificate = present(this.#options.hostKey, "a host key").sign(this.#statementOf(claim));
+    queueMicrotask(() => this.#complete(job, { type: "certified", share: NO_BYTES, certificate }));
+  }
+
+  #schedule(): void {
+    if (this.#scheduled) return;
+    this.#scheduled = true;
+    queueMicrotask(() => {
+      this.#scheduled = false;
+      const slots = this.#trustedRequests;
+      const shares = this.#hostShares;
+      this.#trustedRequests = [];
+      this.#hostShares = [];
+      if (slots.length > 0) this.#failOnRejection(this.#certifySlots(slots));
+      for (const signer of new Set(shares.map((share) => share.signer))) {
+        const own = shares.filter((share) => share.signer === signer);
+        this.#failOnRejection(this.#certifyShares(signer, own));
+      }
+    });
+  }
+
+  /** Sends the requests to the trusted subsystem as one ordered batch, because its counters only increase. */
+  async #certifySlots(slots: readonly { job: Job; request: CertifyRequest }[]): Promise<void> {
+    const start = performance.now();
+    const outcomes = await this.#options.subsystem.certify(slots.map(({ request }) => request));
+    this.#options.recorder.certified(slots.length, (performance.now() - start) / 1_000);
+    for (const [index, { job }] of slots.entries()) {
+      const outcome = outcomes[index];
+      if (outcome?.ok === true) {
+        const { share = NO_BYTES, certificate, old } = outcome;
+        if (outcome.share !== undefined) this.#ownShares.add(outcome.share);
+        const result = { type: "certified", share, certificate } as const;
+        this.#complete(job, old === undefined ? result : { ...result, old });
+      } else this.#complete(job, { type: "refused" });
+    }
+  }
+
+  async #certifyShares(signer: ShareSigner, shares: readonly HostShare[]): Promise<void> {
+    const start = performance.now();
+    const made = await signer.sign(shares.map(({ statement }) => statement));
+    this.#options.recorder.certified(shares.length, (performance.now() - start) / 1_000);
+    for (const [index, { job }] of shares.entries()) {
+      const share = made[index] ?? NO_BYTES;
+      this.#ownShares.add(share);
+      this.#complete(job, { type: "certified", share, certificate: NO_BYTES });
+    }
+  }
+
+  #complete(job: Job, result: JobResult): void {
+    this.#runningCount -= 1;
+    this.#options.complete(job, result);
+  }
+
+  #signerOf(claim: HostClaim): ShareSigner {
+    const { shareSigner, fastSigner } = this.#options;
+    return claim.type === "fast" ? present(fastSigner, "a key of the fast path") : shareSigner;
+  }
+
+  #statementOf(claim: Claim): Uint8Array {
+    return statementOf(claim, this.#options.preamble, digestOf);
+  }
+
+  #failOnRejection(work: Promise<void>): void {
+    work.catch((error: unknown) => {
+      this.#options.failed(error instanceof Error ? error : new Error(String(error)));
+    });
+  }
+}

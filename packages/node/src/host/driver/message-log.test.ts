@@ -1,0 +1,73 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { encodeFrame } from "@destiny/core/frames";
+import { MessageKind, NOTHING, Proposal } from "@destiny/core/wire/messages";
+import { Value } from "@destiny/core/wire/value";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { expect, onTestFinished, test } from "vitest";
+import { Store } from "../../store/store.ts";
+import { FrameCache } from "./frames.ts";
+import { MessageLog } from "./message-log.ts";
+
+const INSTANCE = 2;
+const SEQ = 5;
+
+function draftOf(fill: number, view = 0): Proposal {
+  const value = Value.of(new Uint8Array(50_000).fill(fill), digestOf);
+  const header = { kind: MessageKind.Prepare, view, seq: SEQ, digest: value.digest, extension: 0 };
+  return new Proposal({ ...header, value, certificate: NOTHING, share: NOTHING, evidence: [] });
+}
+
+function certified(draft: Proposal): Proposal {
+  return new Proposal({
+    ...draft,
+    certificate: new Uint8Array(64).fill(7),
+    share: new Uint8Array(64).fill(8),
+  });
+}
+
+/** Logs the Prepares in one slot, and returns what a restart and a peer get, and the bytes given to the store. */
+async function logged(prepares: readonly Proposal[], separatesCertificates = true) {
+  const dir = mkdtempSync(join(tmpdir(), "destiny-log-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const options = { dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 1 << 26, failed: () => {} };
+  const first = await Store.open(options);
+  const writer = new MessageLog(first, new FrameCache(), separatesCertificates);
+  for (const message of prepares) writer.append({ instance: INSTANCE, seq: SEQ, message }, false);
+  const bytes = first.statistics().pendingBytes;
+  await first.close();
+  const second = await Store.open(options);
+  const reader = new MessageLog(second, new FrameCache(), separatesCertificates);
+  const recovered = [...reader.records()].map(({ instance, message }) => encodeFrame(instance, message));
+  const served = [...reader.history({ instance: INSTANCE, to: 1, first: SEQ, last: SEQ })];
+  await second.close();
+  return { bytes, digests: [...recovered, ...served].map((frame) => digestOf(frame)) };
+}
+
+function twice(prepare: Proposal): string[] {
+  const digest = digestOf(encodeFrame(INSTANCE, prepare));
+  return [digest, digest];
+}
+
+test("a proposer's value is written once, and is recovered and served with its certificate", async () => {
+  const { bytes, digests } = await logged([draftOf(1), certified(draftOf(1))]);
+  expect(digests).toEqual(twice(certified(draftOf(1))));
+  expect(bytes).toBeLessThan(51_000);
+});
+
+test("below the feature's level the log has only records that earlier versions read", async () => {
+  const { bytes, digests } = await logged([draftOf(1), certified(draftOf(1))], false);
+  expect(digests).toEqual(twice(certified(draftOf(1))));
+  expect(bytes).toBeGreaterThan(100_000);
+});
+
+test.each([
+  ["a draft alone", [draftOf(1)]],
+  ["a draft of a later view", [draftOf(1), certified(draftOf(1)), draftOf(1, 3)]],
+  ["a draft of another value", [draftOf(1), certified(draftOf(1)), draftOf(2)]],
+  ["a Prepare of another value", [draftOf(1), certified(draftOf(2))]],
+  ["a Prepare whose draft was replaced", [draftOf(1), certified(draftOf(2, 1)), certified(draftOf(1))]],
+])("the Prepare that was logged last is the one that is read: %s", async (_, prepares) => {
+  expect((await logged(prepares)).digests).toEqual(twice(prepares.at(-1) as Proposal));
+});

@@ -1,0 +1,360 @@
+import type {
+  Effect,
+  EpochNews,
+  HistoryRequest,
+  Job,
+  JobResult,
+  LogRecord,
+  StateRequest,
+} from "@destiny/core/effects/effects";
+import type { Outbox } from "@destiny/core/effects/port";
+import { encodeFrame } from "@destiny/core/frames";
+import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
+import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import type { Driven } from "@destiny/core/replica/driven";
+import { approvalChecks, changeOf } from "@destiny/core/wire/change";
+import { assignCheck, requestCheck } from "@destiny/core/wire/client-checks";
+import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/core/wire/messages";
+import type { Reply } from "@destiny/core/wire/reply";
+import type { Request } from "@destiny/core/wire/request";
+import { StatePages } from "@destiny/core/wire/state-transfer";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
+import type { HostRecorder } from "../../observability/host-recorder.ts";
+import type { StoredCheckpoint } from "../../store/state/checkpoint.ts";
+import type { Store } from "../../store/store.ts";
+import type { ReadHandler } from "../../transport/clients/options.ts";
+import { EffectGate } from "./effect-gate.ts";
+import { FrameCache } from "./frames.ts";
+import { Ingress } from "./ingress.ts";
+import { JobRunner, type JobRunnerOptions } from "./jobs.ts";
+import { MessageLog } from "./message-log.ts";
+import { PageReader } from "./page-reader.ts";
+import { Timers } from "./timers.ts";
+import type { Verifier } from "./verifier.ts";
+
+/**
+ * Number of pending jobs plus effects waiting for the disk above which peers' messages are not processed. The
+ * limit is several times what a full window needs. It bounds memory when the local signer or disk is slower
+ * than those of the peers, which then proceed without this replica.
+ */
+const UNDER_WAY_MAX = 32_768;
+
+/** The connections to peers. */
+export interface Links {
+  send(to: ReplicaId, frame: Uint8Array): void;
+  broadcast(frame: Uint8Array, isUrgent: boolean): void;
+  pause(peer: ReplicaId): void;
+  resume(peer: ReplicaId): void;
+}
+
+/** What the driver needs of a store. */
+export type DriverStore = Pick<
+  Store,
+  | "append"
+  | "barrier"
+  | "durablePosition"
+  | "entrustedPosition"
+  | "onDurable"
+  | "saveCheckpoint"
+  | "loadCheckpoint"
+  | "records"
+  | "range"
+  | "page"
+  | "nodes"
+  | "retire"
+>;
+
+export interface ReplicaDriverOptions<R extends Driven> {
+  readonly self: ReplicaId;
+  /** Makes the replica that is driven. */
+  readonly create: (outbox: Outbox) => R;
+  readonly store: DriverStore;
+  /**
+   * Whether the cluster's feature level lets the log store a Prepare's certificate in a separate record (see
+   * `MessageLog`).
+   */
+  readonly separateCertificates: boolean;
+  readonly links: Links;
+  readonly verifier: Verifier;
+  readonly jobs: Omit<JobRunnerOptions, "complete" | "failed" | "recorder">;
+  readonly recorder: HostRecorder;
+  readonly reply: (reply: Reply) => void;
+  readonly onEpoch?: ((news: EpochNews) => void) | undefined;
+  /** A peer's misbehaviour, to be counted. */
+  readonly report: (peer: ReplicaId, reason: Misbehaviour) => void;
+  /** Called on a local fault or a broken invariant. The replica must stop at once. */
+  readonly failed: (error: Error) => void;
+}
+
+/**
+ * The production driver of one replica. Every event (a message from `Ingress`, a client request, a timer, a
+ * completed job) runs in `#step`, one at a time, and its effects are then performed in order. Local effects,
+ * such as store writes and timers, are performed at once. Messages, replies and `certify` jobs pass through
+ * the `EffectGate`, which holds them until earlier `persist` records are durable, and then reach
+ * `#performReleased`.
+ * The result of a job returns from the `JobRunner` as a new event.
+ */
+export class ReplicaDriver<R extends Driven> {
+  readonly #options: ReplicaDriverOptions<R>;
+  /** The driven replica. Callers may only read from it; all events must go through the driver. */
+  readonly replica: R;
+  readonly #gate: EffectGate;
+  readonly #timers: Timers;
+  readonly #jobs: JobRunner;
+  readonly #ingress: Ingress;
+  readonly #frames: FrameCache = new FrameCache();
+  readonly #log: MessageLog;
+  readonly #pages: PageReader;
+  readonly #stopListeningToStore: () => void;
+  #effects: Effect[] = [];
+  #isInStep = false;
+  #started = false;
+  #stopped = false;
+  #failure: Error | null = null;
+
+  constructor(options: ReplicaDriverOptions<R>) {
+    this.#options = options;
+    const { store, verifier, links } = options;
+    const outbox = { push: (effect: Effect) => void this.#effects.push(effect), nodes: store.nodes };
+    this.replica = options.create(outbox);
+    this.#gate = new EffectGate(store, (effect) => this.#performReleased(effect));
+    this.#stopListeningToStore = store.onDurable(() => {
+      this.#gate.open();
+      this.#ingress.wake();
+    });
+    this.#log = new MessageLog(store, this.#frames, options.separateCertificates);
+    this.#pages = new PageReader(store);
+    this.#timers = new Timers((instance, timer) => this.#step(() => this.replica.expire(instance, timer)));
+    this.#jobs = new JobRunner({
+      ...options.jobs,
+      recorder: options.recorder,
+      complete: (job, result) => this.#complete(job, result),
+      failed: (error) => this.#fail(error),
+    });
+    this.#ingress = new Ingress({
+      verifier,
+      recorder: options.recorder,
+      frames: this.#frames,
+      admits: (from, instance, message) => this.#admits(from, instance, message),
+      checks: (instance, message) => this.replica.checks(instance, message),
+      deliver: (from, instance, message) => this.#step(() => this.replica.receive(from, instance, message)),
+      report: options.report,
+      pause: (peer) => links.pause(peer),
+      resume: (peer) => links.resume(peer),
+      behind: () => this.held + this.#jobs.underWay > UNDER_WAY_MAX,
+    });
+  }
+
+  /** Number of effects that wait for the disk. */
+  get held(): number {
+    return this.#gate.held;
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
+  /** Restores the checkpoint and the log from the store. Call before `start`. Throws DamagedRecordError. */
+  async recover(): Promise<void> {
+    const { store } = this.#options;
+    const saved = store.loadCheckpoint();
+    if (saved !== undefined) {
+      const older = saved.older.map((each) => ({ seq: each.seq, pages: pagesOf(each, saved) }));
+      this.replica.restore({ seq: saved.seq, pages: [...pagesOf(saved, null)] as Uint8Array[], older });
+    }
+    for (const record of this.#log.records()) {
+      const checks = this.replica.checks(record.instance, record.message) ?? [];
+      applyVerdicts(checks, await this.#options.verifier.verifyClients(checks));
+      this.replica.recover(record);
+    }
+  }
+
+  /** Replays the log and joins the protocol. Throws the error that made the replay fail, if any. */
+  start(): void {
+    this.#started = true;
+    this.#step(() => this.replica.start());
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Called when a link comes up: announces this replica's progress to its peers. */
+  onLink(): void {
+    if (this.#started) this.#step(() => this.replica.announce());
+  }
+
+  /**
+   * Takes a frame from an authenticated peer. Frames are dropped before {@link start} and after {@link stop}.
+   */
+  onFrame(from: ReplicaId, frame: Uint8Array): void {
+    if (this.#started && !this.#stopped) this.#ingress.onFrame(from, frame);
+  }
+
+  /** Verifies a client's request and passes it to the replica. Returns whether the signature is valid. */
+  async submit(request: Request): Promise<boolean> {
+    const { verifier } = this.#options;
+    const checks = [requestCheck(request)];
+    applyVerdicts(checks, await verifier.verifyClients(checks));
+    // A coordinator does not verify its own batch again.
+    const change = request.valid === true ? changeOf(request) : null;
+    if (change !== null) {
+      const approvals = approvalChecks(change);
+      applyVerdicts(approvals, await verifier.verifyClients(approvals));
+    }
+    this.#step(() => this.replica.submit(request));
+    return request.valid === true;
+  }
+
+  /** Like {@link submit}, for a client's request to be assigned another coordinator. */
+  async reassign(request: AssignRequest): Promise<boolean> {
+    const checks = [assignCheck(request)];
+    applyVerdicts(checks, await this.#options.verifier.verifyClients(checks));
+    this.#step(() => this.replica.reassign(request));
+    return request.valid === true;
+  }
+
+  /** Submits this machine's signed `Ready` request for the pending change, so that the cluster orders it. */
+  sayReady(request: Request): void {
+    this.#step(() => this.replica.sayReady?.(request));
+  }
+
+  /** Passes clients' certified reads to the replica. */
+  get reads(): ReadHandler {
+    return {
+      isSigned: (request) => this.#options.verifier.isReadSigned(request, this.#options.self),
+      open: (read) => this.#step(() => this.replica.reads?.open(read)),
+      cancel: (read) => this.#step(() => this.replica.reads?.cancel(read)),
+    };
+  }
+
+  /** Stops the driver: later events are ignored and no further effect leaves. */
+  stop(): void {
+    this.#stopped = true;
+    this.#stopListeningToStore();
+    this.#timers.close();
+    this.#ingress.close();
+  }
+
+  #complete(job: Job, result: JobResult): void {
+    this.#step(() => this.replica.complete(job, result));
+    this.#ingress.wake();
+  }
+
+  #admits(from: ReplicaId, instance: InstanceId, message: Message): boolean {
+    let admitted = true;
+    this.#step(() => {
+      admitted = this.replica.admits?.(from, instance, message) ?? true;
+    });
+    return admitted;
+  }
+
+  /**
+   * Runs one event and performs its effects. An exception stops the driver and drops the remaining effects.
+   */
+  #step(event: () => void): void {
+    if (this.#stopped) return;
+    if (this.#isInStep) return queueMicrotask(() => this.#step(event));
+    this.#isInStep = true;
+    try {
+      event();
+      const effects = this.#effects;
+      this.#effects = [];
+      for (const effect of effects) this.#perform(effect);
+    } catch (error) {
+      this.#fail(error instanceof Error ? error : new Error(String(error)));
+    } finally {
+      this.#isInStep = false;
+    }
+  }
+
+  #perform(effect: Effect): void {
+    switch (effect.type) {
+      case "persist":
+        this.#log.append(effect.record, true);
+        this.#recordProposal(effect.record);
+        return this.#gate.close();
+      case "note":
+        return this.#log.append(effect.record, false);
+      case "configure":
+        return this.#options.jobs.keys.configure(effect.roster);
+      case "set-timer":
+        return this.#timers.set(effect.instance, effect.timer, effect.delay);
+      case "cancel-timer":
+        return this.#timers.cancel(effect.instance, effect.timer);
+      case "combine":
+        return this.#jobs.combine(effect);
+      case "report":
+        return this.#options.report(effect.peer, effect.reason);
+      case "save-checkpoint":
+        return this.#options.store.saveCheckpoint({ cut: [], meta: new Uint8Array(0), ...effect.checkpoint });
+      case "retire":
+        return this.#log.retire(effect.watermarks);
+      default:
+        return this.#gate.pass(effect);
+    }
+  }
+
+  /** Performs an effect that the gate has released. */
+  #performReleased(effect: Effect): void {
+    if (this.#stopped) return;
+    const { links, reply } = this.#options;
+    switch (effect.type) {
+      case "send":
+        return links.send(effect.to, this.#frames.of(effect.instance, effect.message));
+      case "broadcast": {
+        // A proof of execution is not urgent: peers only store it for clients that retry.
+        const isUrgent = !(effect.message instanceof ExecProof);
+        return links.broadcast(this.#frames.of(effect.instance, effect.message), isUrgent);
+      }
+      case "certify":
+        return this.#jobs.certify(effect);
+      case "reply":
+        if (effect.reply.type === "refusal") this.#options.recorder.refused(effect.reply.code);
+        return reply(effect.reply);
+      case "serve-history":
+        return this.#serveHistory(effect.request);
+      case "serve-state":
+        return this.#serveState(effect.request);
+      case "epoch":
+        return this.#options.onEpoch?.(effect.news);
+      default:
+        throw new Error(`an effect that never waits: ${effect.type}`);
+    }
+  }
+
+  /** Counts our own proposals for metrics. Each is persisted exactly once, before it is certified. */
+  #recordProposal({ instance, message }: LogRecord): void {
+    if (instance !== this.#options.self || !(message instanceof Proposal)) return;
+    if (message.value !== null) this.#options.recorder.batchProposed(message.value.bytes.length);
+  }
+
+  #serveHistory(request: HistoryRequest): void {
+    for (const frame of this.#log.history(request)) this.#options.links.send(request.to, frame);
+  }
+
+  #serveState(request: StateRequest): void {
+    const pieces = this.#pages.pieces(request);
+    if (pieces === null) return;
+    const { to, seq, ticket } = request;
+    this.#options.links.send(to, encodeFrame(ROOT, new StatePages({ seq, ticket, pieces })));
+  }
+
+  #fail(error: Error): void {
+    if (this.#stopped) return;
+    this.#failure = error;
+    this.stop();
+    this.#options.failed(error);
+  }
+}
+
+/**
+ * Yields a checkpoint's pages lazily, because a checkpoint kept for peers need not be held in memory. Yields
+ * null for a page that has the same version in `newest`.
+ */
+function* pagesOf(
+  checkpoint: StoredCheckpoint,
+  newest: StoredCheckpoint | null,
+): Generator<Uint8Array | null> {
+  for (let index = 0; index < checkpoint.pageCount; index += 1) {
+    const isSame = newest !== null && newest.version(index) === checkpoint.version(index);
+    yield isSame ? null : (checkpoint.page(index) ?? new Uint8Array(0));
+  }
+}

@@ -1,0 +1,29 @@
+import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { readEpochs } from "../../configuration/chain-files.ts";
+import { addressesInClientFile } from "./epoch-watch.ts";
+import { KnownEpochs } from "./known-epochs.ts";
+
+const ANSWER_TIMEOUT_MILLIS = 2_000;
+
+/**
+ * Asks the members once for handovers, and saves the valid ones in the replica's folder. Returns whether the
+ * folder now has a later epoch than before. Called when a replica cannot start in the newest epoch in its
+ * folder, because its program or its address fits only a later epoch. Throws `ConfigurationError`.
+ */
+export async function catchUp(directory: string): Promise<boolean> {
+  const known = new KnownEpochs(directory, readEpochs(directory));
+  const after = known.number;
+  const addresses = [
+    ...known.current.replicas.map(({ client }) => client),
+    ...addressesInClientFile(directory),
+  ];
+  const ask = async (address: (typeof addresses)[number]): Promise<void> => {
+    const page = await fetchEpochs(address, {
+      after,
+      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MILLIS),
+    }).catch(() => null);
+    known.append(await known.verified(page?.handovers ?? []));
+  };
+  await Promise.all(addresses.map(ask));
+  return known.number > after;
+}

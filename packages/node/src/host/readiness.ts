@@ -1,0 +1,221 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { clientStatementOf } from "@destiny/core/wire/client-checks";
+import { toHex } from "@destiny/core/wire/hex";
+import { toDigest } from "@destiny/core/wire/reader";
+import { readyFields } from "@destiny/core/wire/ready";
+import { Request } from "@destiny/core/wire/request";
+import { CheckQueue } from "@destiny/crypto/bls/check-queue";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { flawOfChange, flawOfExternalSigners, flawOfSigner } from "../configuration/change-flaws.ts";
+import { readNextKeys } from "../configuration/machine-keys.ts";
+import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "../configuration/next-keys.ts";
+import {
+  openFastShares,
+  openReplyShares,
+  type ReplicaConfiguration,
+} from "../configuration/replica-configuration.ts";
+import { type Genesis, preambleOf } from "../genesis/genesis.ts";
+import { openSchemes } from "../genesis/open-schemes.ts";
+import type { Listener } from "../transport/mesh/listener.ts";
+import type { EpochRun } from "./epoch-run.ts";
+import { type DescribedChange, nextOf } from "./epochs/change-finder.ts";
+import { occupyNextAddresses, whyUnreachable } from "./epochs/next-addresses.ts";
+import { flawOfExternalSigner } from "./signer/external-signer.ts";
+
+const RETRY_MILLIS_MIN = 100;
+const RETRY_MILLIS_MAX = 1_000;
+const CHECKING_REASON = "it is checking the change";
+/**
+ * The reason for not being ready is logged only this long after the checks began, because a new machine takes
+ * a moment to answer.
+ */
+const LOG_DELAY_MILLIS = 3_000;
+
+export interface ReadinessOptions {
+  /** The checks begin when this promise has resolved. */
+  readonly after: Promise<unknown>;
+  /** Whether the machine holds a recent state. */
+  readonly isCaughtUp: () => boolean;
+}
+
+/**
+ * Checks repeatedly whether this machine can run the next epoch. Once it can, submits a `Ready` request,
+ * signed with the host key that the machine will have in that epoch.
+ */
+export class Readiness {
+  readonly #run: EpochRun;
+  readonly #change: DescribedChange;
+  readonly #options: ReadinessOptions;
+  readonly #startedAt = performance.now();
+  #unreadyReason: string | null = null;
+  #loggedReason: string | null = null;
+  #areKeysSound = false;
+  /** The listeners at the next addresses. Undefined again after a failure. */
+  #nextListeners: Promise<Listener[]> | undefined;
+  #wake: () => void = () => {};
+  #isStopped = false;
+
+  constructor(run: EpochRun, change: DescribedChange, options: ReadinessOptions) {
+    this.#run = run;
+    this.#change = change;
+    this.#options = options;
+    if (this.#isRequired()) this.#unreadyReason = CHECKING_REASON;
+    options.after.then(() => this.#checkUntilReady()).catch(run.shared.fail);
+  }
+
+  /** Why the machine is not ready, as a sentence for operators; null if it is ready or not required. */
+  get unready(): string | null {
+    return this.#unreadyReason;
+  }
+
+  /** Checks again at once. */
+  retry(): void {
+    this.#wake();
+  }
+
+  /** Releases the next addresses. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#wake();
+    const listeners = (await this.#nextListeners?.catch(() => undefined)) ?? [];
+    await Promise.all(listeners.map((listener) => listener.close()));
+  }
+
+  /**
+   * Whether the change requires this machine to be ready. The keys in `next/` count too, and are read each
+   * time, because the operator may have drawn them since the last check.
+   */
+  #isRequired(): boolean {
+    const own = hostKeysIn(this.#run.configuration);
+    return this.#requiredHostKeys().some((key) => own.includes(key));
+  }
+
+  /**
+   * A reason for not being ready if the change requires a machine at this address whose keys this machine
+   * lacks; otherwise null.
+   */
+  #missingKeysReason(): string | null {
+    const { host, port } = this.#run.configuration.self.client;
+    const here = nextOf(this.#change)?.replicas.find(
+      ({ client }) => client.host === host && client.port === port,
+    );
+    if (here === undefined || !this.#requiredHostKeys().includes(here.hostKey)) return null;
+    return "the change names keys at its address that are not in next/ of its folder";
+  }
+
+  #requiredHostKeys(): string[] {
+    return this.#change.approved.change.required.map(toHex);
+  }
+
+  async #checkUntilReady(): Promise<void> {
+    for (let pause = RETRY_MILLIS_MIN; !this.#isStopped; pause = Math.min(RETRY_MILLIS_MAX, pause * 1.5)) {
+      const outcome = this.#isRequired()
+        ? await this.#check().catch(describeError)
+        : this.#missingKeysReason();
+      if (this.#isStopped) return;
+      if (outcome !== null && typeof outcome !== "string") return this.#announceReady(outcome);
+      this.#recordReason(outcome);
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, pause);
+        this.#wake = () => resolve(clearTimeout(timer));
+      });
+    }
+  }
+
+  #recordReason(unready: string | null): void {
+    this.#unreadyReason = unready;
+    if (unready === null || unready === this.#loggedReason) return;
+    if (performance.now() - this.#startedAt < LOG_DELAY_MILLIS) return;
+    this.#loggedReason = unready;
+    this.#run.shared.log("warn", "not ready for the pending change", { reason: unready });
+  }
+
+  /**
+   * Runs all checks once. Returns the machine's configuration in the next epoch if it is ready, and otherwise
+   * the reason why not. A `ConfigurationError` that is thrown is such a reason too.
+   */
+  async #check(): Promise<ReplicaConfiguration | string> {
+    const { epoch, configuration, shared } = this.#run;
+    const { next } = this.#change;
+    if (next instanceof ConfigurationError) return `it cannot run the description: ${next.message}`;
+    const required = this.#requiredHostKeys();
+    const flaw = flawOfChange(epoch, next, required) ?? this.#flawOfOthers(next);
+    if (flaw !== null) return flaw;
+    const own = nextConfigurationOf(configuration, shared.known.all, next);
+    if (own === null) return `the description names its host key, but not as replica ${configuration.member}`;
+    const otherSigner = await this.#checkSigner(own);
+    if (otherSigner !== null) return otherSigner;
+    await this.#checkKeys(next, own);
+    await this.#listenAtNextAddresses(own);
+    if (!this.#options.isCaughtUp()) return "it is fetching the state";
+    const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
+    const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
+    const unreached = reasons.find((reason) => reason !== null);
+    if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING_REASON;
+    return shared.services.readiness(next) ?? own;
+  }
+
+  /**
+   * Checks that `next` names the present external signer of every member. Only a member can check this,
+   * because only a member has executed the admissions of new signers.
+   */
+  #flawOfOthers(next: Genesis): string | null {
+    const { role, epoch, roster } = this.#run;
+    return role === "member"
+      ? flawOfExternalSigners(epoch, next, (id) => roster.of(id)?.identities.at(-1))
+      : null;
+  }
+
+  /** Why the machine cannot run the signer that the description names; null if it can. */
+  async #checkSigner(own: ReplicaConfiguration): Promise<string | null> {
+    const { configuration, shared } = this.#run;
+    const { directory, self } = configuration;
+    const isRotating = own.self.hostKey !== self.hostKey;
+    const signer = isRotating ? nextSignerOf(directory) : shared.disk.signer.description;
+    const flaw = flawOfSigner(own.genesis, own.self, signer);
+    if (flaw !== null) return flaw;
+    const { external } = (isRotating ? readNextKeys(directory)?.card.signer : undefined) ?? self.signer;
+    if (external !== own.self.signer.external)
+      return `its signer is ${external ? "" : "not "}external, and the description says otherwise: make the change again`;
+    // Only a new external signer is probed. The present signer was checked when the machine connected to it,
+    // and a second connection would displace that connection.
+    return isRotating && external ? flawOfExternalSigner(own) : null;
+  }
+
+  async #listenAtNextAddresses(own: ReplicaConfiguration): Promise<void> {
+    if (this.#isStopped) return;
+    this.#nextListeners ??= occupyNextAddresses(this.#run.configuration, own);
+    await this.#nextListeners.catch((error: unknown) => {
+      this.#nextListeners = undefined;
+      throw error;
+    });
+  }
+
+  async #checkKeys(next: Genesis, own: ReplicaConfiguration): Promise<void> {
+    if (this.#areKeysSound) return;
+    const { backend } = this.#run.shared;
+    await openSchemes(next, backend, new CheckQueue(backend));
+    openReplyShares(own, backend);
+    openFastShares(own, backend);
+    this.#areKeysSound = true;
+  }
+
+  #announceReady({ self, secrets }: ReplicaConfiguration): void {
+    const { epoch, driver, shared } = this.#run;
+    const { change, digest } = this.#change.approved;
+    const key = openEd25519().keyFromSeed(Buffer.from(secrets.hostSeed, "hex"));
+    const fields = readyFields(toDigest(Buffer.from(self.hostKey, "hex")), { ...change, change: digest });
+    const request = Request.create(fields, digestOf, (own) =>
+      key.sign(clientStatementOf({ type: "request", digest: own }, preambleOf(epoch))),
+    );
+    this.#unreadyReason = null;
+    shared.log("info", "ready for the pending change", { epoch: change.epoch, serial: change.serial });
+    driver.sayReady(request);
+  }
+}
+
+function describeError(error: unknown): string {
+  if (error instanceof ConfigurationError) return error.message;
+  throw error;
+}

@@ -1,0 +1,45 @@
+import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-messages";
+import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import type { NodeStatus } from "../observability/node-status.ts";
+
+/**
+ * What a machine with a store does in its epoch. Only a `member` runs a `Replica`. The others run a
+ * `Learner`.
+ */
+export type Role = Exclude<MachineReport["role"], "waiting">;
+
+/**
+ * Why a machine has nothing more to do. `removed`: it has left the cluster. `unnamed`: the change that it
+ * joined for is gone.
+ */
+export type Ending = "removed" | "unnamed";
+
+/** A running replica. */
+export interface RunningReplica {
+  /** The configuration in the newest epoch of which the machine is, was or will be a member. */
+  readonly configuration: ReplicaConfiguration;
+  readonly role: Role;
+  readonly epochs: EpochSource;
+  /** Resolves when the machine has nothing more to do, and must be stopped. */
+  readonly ended: Promise<Ending>;
+  /**
+   * Calls the listener now, and whenever the epoch or the role has changed. There can be only one listener.
+   * Resolves with a function that ends the calls.
+   */
+  watchRuns(listener: () => Promise<void>): Promise<() => Promise<void>>;
+  status(): NodeStatus;
+  /** The ports that the replica listens on, including any that the operating system chose. */
+  readonly ports: { readonly mesh: number; readonly client: number };
+  /**
+   * Proves the service's value under a key at the newest stable checkpoint; null if no proof is available.
+   */
+  prove(key: Uint8Array): ProvenEntry | null;
+  /**
+   * Leaves the protocol, flushes the store and ends the trusted signer. Repeated calls have no further
+   * effect.
+   */
+  stop(): Promise<void>;
+  /** Resolves if the replica had to stop by itself: a failed disk or signer, or a broken invariant. */
+  readonly failed: Promise<Error>;
+}

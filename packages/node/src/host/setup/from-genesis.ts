@@ -1,0 +1,82 @@
+import { hasFeature } from "@destiny/core/kernel/features";
+import type { Digest } from "@destiny/core/kernel/ids";
+import type { ExecutionStateOptions } from "@destiny/core/replica/execution-state";
+import type { ClientPolicy } from "@destiny/core/replica/executor";
+import { toDigest } from "@destiny/core/wire/reader";
+import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { CheckQueue } from "@destiny/crypto/bls/check-queue";
+import { replaceKeys } from "@destiny/crypto/certificates/keys";
+import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { epochOf } from "../../genesis/epoch.ts";
+import { type Genesis, parametersOf, preambleOf } from "../../genesis/genesis.ts";
+import { canReadmit, openSchemes } from "../../genesis/open-schemes.ts";
+import { KeyTables } from "../driver/key-tables.ts";
+import { Verifier } from "../driver/verifier.ts";
+import { admissionVerifier } from "./subsystems.ts";
+
+type OptionsFromGenesis =
+  | "epoch"
+  | "faults"
+  | "parameters"
+  | "clientPolicy"
+  | "explainsFailures"
+  | "hash"
+  | "hostKeys";
+
+/** The options of execution that follow from the genesis. A replica and an audit must use the same ones. */
+export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions, OptionsFromGenesis> {
+  const parameters = parametersOf(genesis);
+  return {
+    faults: faultsOfGenesis(genesis),
+    epoch: epochOf(genesis),
+    parameters,
+    clientPolicy: clientPolicyOf(genesis),
+    explainsFailures: hasFeature(parameters, "failureTexts"),
+    hash: digestOf,
+    hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(Buffer.from(hostKey, "hex"))),
+  };
+}
+
+/** Who may submit, in the form that the core takes. */
+export function clientPolicyOf(genesis: Genesis): ClientPolicy {
+  const { admission, parameters } = genesis;
+  if (admission.type === "anyone") return { type: "anyone", clientsMax: parameters.clientsMax };
+  const clients = new Set<Digest>(admission.clients.map((key) => toDigest(Buffer.from(key, "hex"))));
+  return { type: "list", clients };
+}
+
+/** A cluster's public keys, and the verifier that uses them. */
+export interface KeysAndVerifier {
+  readonly keys: KeyTables;
+  /** The scheme of the certificates on results and checkpoints. */
+  readonly pi: CertificateScheme;
+  /** The scheme of the fast path's certificates; undefined if the protocol has no fast path. */
+  readonly sigma: CertificateScheme | undefined;
+  readonly verifier: Verifier;
+}
+
+/** Opens the public keys of a genesis. Throws `ConfigurationError` if one is invalid. */
+export async function openVerifier(
+  genesis: Genesis,
+  backend: BlsBackend,
+  signatures: SignatureVerifier,
+): Promise<KeysAndVerifier> {
+  const queue = new CheckQueue(backend);
+  const { commits: tau, replies: pi, fast: sigma } = await openSchemes(genesis, backend, queue);
+  const keys = new KeyTables({
+    ...{ tau, identities: signerIdentitiesOf(genesis) },
+    replaced: (replaced) => replaceKeys({ backend, queue }, genesis.schemes.commits, replaced),
+  });
+  const admission = canReadmit(genesis) ? admissionVerifier(genesis, { backend, queue }) : undefined;
+  const verifier = new Verifier({ preamble: preambleOf(genesis), keys, pi, sigma, signatures, admission });
+  return { keys, pi, sigma, verifier };
+}
+
+function signerIdentitiesOf(genesis: Genesis): { bootEpoch: number; publicKey: Uint8Array }[] {
+  return genesis.replicas.map(({ signer: { bootEpoch, identityKey } }) => {
+    return { bootEpoch, publicKey: Uint8Array.from(Buffer.from(identityKey, "hex")) };
+  });
+}

@@ -1,0 +1,19 @@
+import type { OpenSocket } from "@destiny/client/links/open-socket";
+import type { BatchObserver } from "@destiny/core/ordering/orderer";
+import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import type { HostLog } from "../../observability/host-log.ts";
+import type { HostRecorder } from "../../observability/host-recorder.ts";
+import type { ServiceVersions } from "../../service/service-versions.ts";
+
+/** The objects that a replica needs from its process, beside its configuration. */
+export interface HostOptions {
+  readonly log: HostLog;
+  readonly recorder: HostRecorder;
+  readonly services: ServiceVersions;
+  /** Ends a wait for an external signer. */
+  readonly stopping?: AbortSignal | undefined;
+  /** Opens the TCP connections to other machines; direct ones by default. */
+  readonly openSocket?: OpenSocket | undefined;
+  /** Returns, for each epoch, the observer that is notified of each batch's progress. */
+  readonly observerOf?: (configuration: ReplicaConfiguration) => BatchObserver | undefined;
+}

@@ -1,0 +1,79 @@
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
+import type { Driven } from "@destiny/core/replica/driven";
+import type { Replica } from "@destiny/core/replica/replica";
+import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { ClientPort } from "../../transport/clients/client-port.ts";
+import { ClientServer } from "../../transport/clients/client-server.ts";
+import { affordableConnections, openFilesMax } from "../../transport/clients/open-files.ts";
+import type { ClientPortOptions, ExportHandler } from "../../transport/clients/options.ts";
+import { OverloadDetector } from "../driver/overload-detector.ts";
+import type { Refusals } from "../driver/refusals.ts";
+import type { ReplicaDriver } from "../driver/replica-driver.ts";
+import { clientPolicyOf } from "./from-genesis.ts";
+
+type Reporter = Pick<Refusals, "report">;
+
+/** Opens the port for clients, which answers questions about epochs in every role. */
+export function openClientPort(
+  configuration: ReplicaConfiguration,
+  epochs: EpochSource,
+  refusals: Reporter,
+): Promise<ClientPort> {
+  return ClientPort.open({ ...portOptionsOf(configuration, refusals), epochs });
+}
+
+interface ClientServerParts {
+  readonly driver: ReplicaDriver<Driven>;
+  /** The replica that the driver drives. */
+  readonly replica: Replica;
+  readonly port: ClientPort;
+  readonly refusals: Reporter;
+  readonly exports: ExportHandler;
+}
+
+/** Begins to serve the clients of one epoch. */
+export function openClientServer(
+  configuration: ReplicaConfiguration,
+  { driver, replica, port, refusals, exports }: ClientServerParts,
+): Promise<ClientServer> {
+  const clientPolicy = clientPolicyOf(configuration.genesis);
+  const overload = new OverloadDetector();
+  return ClientServer.open(
+    {
+      ...portOptionsOf(configuration, refusals),
+      replica: configuration.id,
+      cluster: configuration.preamble.cluster,
+      coordinatorOf: (client) => replica.coordinatorOf(client),
+      noticeFor: (client) => {
+        const { assigns } = replica;
+        return { client, latest: replica.latestOf(client), assigns, crowded: assigns && overload.crowded };
+      },
+      admits: (client) => clientPolicy.type === "anyone" || clientPolicy.clients.has(client),
+      onSubmit: async (request, from) => {
+        if (await driver.submit(request)) from.prove();
+      },
+      onAssign: async (assign, from) => {
+        if (await driver.reassign(assign)) from.prove();
+      },
+      reads: driver.reads,
+      exports,
+    },
+    port,
+  );
+}
+
+function portOptionsOf(
+  { self, listen, limits, tlsKeyPem }: ReplicaConfiguration,
+  refusals: Reporter,
+): ClientPortOptions {
+  return {
+    listen: listen.client,
+    certPem: self.certificate.pem,
+    keyPem: tlsKeyPem,
+    limits: {
+      connectionsMax: affordableConnections(limits.clientConnectionsMax, openFilesMax()),
+      backlogBytesMax: limits.clientBacklogBytesMax,
+    },
+    report: (fault) => refusals.report(undefined, `client-${fault}`),
+  };
+}

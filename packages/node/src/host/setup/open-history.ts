@@ -1,0 +1,75 @@
+import { hasFeature } from "@destiny/core/kernel/features";
+import type { Digest } from "@destiny/core/kernel/ids";
+import type { ReplicaOptions } from "@destiny/core/replica/replica";
+import type { Service } from "@destiny/core/service/service";
+import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
+import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { epochOf } from "../../genesis/epoch.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import type { Store } from "../../store/store.ts";
+import { HistorySource } from "../history/history-source.ts";
+import { Recorder } from "../history/recorder.ts";
+import { encodeRecord } from "../history/records.ts";
+import type { CheckedService } from "./open-replay-check.ts";
+
+type HistoryHooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "readSources">;
+
+/**
+ * Whether the replicas of an epoch record the history. They do so only if the state is a tree from the
+ * epoch's first slot on, because an audit can compute no other form.
+ */
+export function hasHistory(genesis: Genesis): boolean {
+  const parameters = parametersOf(genesis);
+  return hasFeature(parameters, "applications") && parameters.treeFrom === 0;
+}
+
+interface HistoryParts {
+  readonly store: Pick<Store, "openAuditLog">;
+  /** The bytes whose digest is the cluster's identity: `identityOf` the genesis of epoch 0. */
+  readonly identity: Uint8Array;
+}
+
+/**
+ * Adds two things to the options of one epoch's replica: a recorder that writes the history to the audit log,
+ * and a source that serves the history to followers. The store must hold the state from which that replica
+ * starts.
+ */
+export function withHistory(
+  { service, onResults }: CheckedService,
+  { genesis, limits }: Pick<ReplicaConfiguration, "genesis" | "limits">,
+  { store, identity }: HistoryParts,
+): HistoryHooks {
+  if (!hasHistory(genesis)) return { service, onResults };
+  const log = store.openAuditLog(limits.auditBytesMax, epochOf(genesis).slotsBefore);
+  const recorder = new Recorder(log);
+  let first: Uint8Array | undefined;
+  const source = new HistorySource({
+    log,
+    genesis: () => {
+      const { isPartitioned } = recorder;
+      first ??= Buffer.concat(encodeRecord({ type: "genesis", seq: 0, isPartitioned, identity }));
+      return first;
+    },
+    allows: (client) => mayReadEverything(service, client),
+  });
+  return {
+    service,
+    history: recorder,
+    readSources: [source],
+    onResults: (delivery, executed) => recorder.onResults(onResults(delivery, executed)),
+  };
+}
+
+/**
+ * Whether the service lets a client read all events. Only such a client may read the history, which has every
+ * command.
+ */
+function mayReadEverything(service: Service, client: Digest): boolean {
+  if (service.mayReadEvents === undefined) return true;
+  try {
+    return service.mayReadEvents(client, { key: new Uint8Array(0), isPrefix: true }) === true;
+  } catch (error) {
+    if (error instanceof DamagedStateError) throw error;
+    return false;
+  }
+}

@@ -1,0 +1,56 @@
+import type { ReplicaOptions } from "@destiny/core/replica/replica";
+import { OutcomeCode } from "@destiny/core/wire/reply";
+import type { HostLog } from "../../observability/host-log.ts";
+import { shortenForMessage } from "../replay/replay-check.ts";
+
+/**
+ * The most failures of scheduled commands that are logged in one second. The next line that is logged says
+ * how many were omitted.
+ */
+const LOGGED_FAILURES_PER_SECOND = 10;
+/** The bytes of a command that are decoded for a log line. This is more than the line shows. */
+const COMMAND_BYTES = 512;
+
+type TimeOptions = Pick<ReplicaOptions, "clock" | "onClocksDisagree" | "onScheduledFailure">;
+
+/**
+ * The replica's options for the agreed time: this machine's clock, and callbacks that log what no client is
+ * told, namely disagreeing clocks and failed scheduled commands.
+ */
+export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): TimeOptions {
+  let [second, logged, omitted] = [0, 0, 0];
+  return {
+    clock,
+    onClocksDisagree: (readings) => {
+      const shownReadings = [...readings].map(
+        ([replica, millis]) => `replica ${replica}: ${formatDate(millis)}`,
+      );
+      const advice = "commands that need the time wait until the clocks are set right, for example by NTP";
+      log("warn", "clocks disagree", { readings: shownReadings.sort().join(", "), advice });
+    },
+    onScheduledFailure: ({ at, command }, outcome) => {
+      // A result that is too large is no failure here: the command has run, and nobody reads a scheduled
+      // command's result.
+      if (outcome.ok || outcome.code === OutcomeCode.ResultTooLarge) return;
+      const now = Math.floor(clock() / 1_000);
+      if (now !== second) [second, logged] = [now, 0];
+      logged += 1;
+      omitted += Number(logged > LOGGED_FAILURES_PER_SECOND);
+      if (logged > LOGGED_FAILURES_PER_SECOND) return;
+      log("warn", "scheduled command failed", {
+        command: shortenForMessage(Buffer.from(command.subarray(0, COMMAND_BYTES)).toString("utf8")),
+        due: formatDate(at),
+        error: shortenForMessage(
+          outcome.text ||
+            (outcome.code === OutcomeCode.Malformed ? "the service has no such command" : "unknown"),
+        ),
+        ...(omitted > 0 && { omittedBefore: omitted }),
+      });
+      omitted = 0;
+    },
+  };
+}
+
+function formatDate(millis: number): string {
+  return new Date(millis).toISOString();
+}

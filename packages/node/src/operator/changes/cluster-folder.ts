@@ -1,0 +1,95 @@
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import { readClusterFile } from "@destiny/client/cluster-file";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { isThere } from "@destiny/system/files/read-text";
+import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import { readClientKey, readReplicaKey, writeClientKey } from "../../configuration/key-files.ts";
+import { machineFolders } from "../../configuration/machine-folders.ts";
+import { FILES } from "../../configuration/replica-files.ts";
+import { describeEpochs } from "../../genesis/describe-cluster.ts";
+import { administratorsOf } from "../../genesis/epoch.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { replaceJsonFile } from "./change-file.ts";
+import type { AdministratorKeys } from "./intent.ts";
+import { publicKeyOf } from "./proposal.ts";
+import type { Survey } from "./survey.ts";
+
+const SEED_BYTES = 32;
+
+/** The seed of the host key in a machine's folder. Throws {@link ConfigurationError}. */
+export function hostSeedOf(folder: string): Uint8Array {
+  return fromHex(readReplicaKey(join(folder, FILES.key)).hostSeed);
+}
+
+/**
+ * The approving keys that lie beside `client.json`: `admin.key`, or the host keys in the replicas' folders if
+ * the cluster has no administrators.
+ */
+export function seedsAtHand({ clientFile, current }: Survey): Uint8Array[] {
+  const directory = dirname(clientFile);
+  const own = hasFile(directory, CLUSTER_FILES.adminKey) ? [join(directory, CLUSTER_FILES.adminKey)] : [];
+  const hosts = machineFolders(directory).filter((folder) => hasFile(folder, FILES.key));
+  const seeds = current.administrators ? own.map(readClientKey) : hosts.map(hostSeedOf);
+  const { keys } = administratorsOf(current);
+  return seeds.filter((seed) => keys.includes(publicKeyOf(seed)));
+}
+
+/** The administrator that the first change of a cluster without administrators names. */
+export interface FirstAdministrator {
+  readonly administrators: AdministratorKeys;
+  readonly path: string;
+  /** Writes the key if it is new. */
+  save(): void;
+}
+
+/** The key in a file, by default `admin.key` beside `client.json`; a new key if there is no such file. */
+export function firstAdministrator({ clientFile }: Survey, file?: string): FirstAdministrator {
+  const path = file ?? join(dirname(clientFile), CLUSTER_FILES.adminKey);
+  const isNew = file === undefined && !isThere(path);
+  const seed = isNew ? randomBytes(SEED_BYTES) : readClientKey(path);
+  return {
+    administrators: { keys: [publicKeyOf(seed)], threshold: 1 },
+    path,
+    save: () => void (isNew && writeClientKey(path, toHex(seed))),
+  };
+}
+
+/**
+ * The key that submits a change: the given one, a new one if the cluster admits anyone, or `client.key`.
+ * Throws {@link ConfigurationError}.
+ */
+export function submitterSeed(
+  { clientFile, current: { admission } }: Survey,
+  given?: Uint8Array,
+): Uint8Array {
+  if (admission.type === "anyone") return given ?? randomBytes(SEED_BYTES);
+  const beside = join(dirname(clientFile), CLUSTER_FILES.clientKey);
+  const seed = given ?? (isThere(beside) ? readClientKey(beside) : undefined);
+  if (seed !== undefined && admission.clients.includes(publicKeyOf(seed))) return seed;
+  throw new ConfigurationError(
+    "only a client that the cluster lists can submit the change: name the key of one with --client-key",
+  );
+}
+
+/**
+ * Rewrites `client.json` if it describes an earlier epoch than the last of `epochs`. Throws {@link
+ * ConfigurationError}.
+ */
+export function updateClientFile(path: string, epochs: readonly Genesis[]): void {
+  const { epoch = 0 } = isThere(path) ? readClusterFile(path, "restore it") : {};
+  if (epoch >= epochs.length - 1) return;
+  try {
+    replaceJsonFile(path, clusterDescriptionToJson(describeEpochs(epochs)));
+  } catch (error) {
+    throw new ConfigurationError(`epoch ${epochs.length - 1} is in force, but ${(error as Error).message}`);
+  }
+}
+
+/** Whether the folder has the file. Also false if this user has no permission to enter the folder. */
+function hasFile(folder: string, name: string): boolean {
+  return existsSync(join(folder, name));
+}

@@ -1,0 +1,155 @@
+import { isDeepStrictEqual } from "node:util";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";
+import { fingerprintOfSeat } from "./card-seat.ts";
+import { nameReplicas } from "./change-error.ts";
+import { withGateways } from "./gateway-keys.ts";
+import { addressesOf } from "./intent.ts";
+import { fingerprintOfNamed } from "./known-signers.ts";
+import type { Proposal } from "./proposal.ts";
+import { type Seat, seatsOf } from "./seats.ts";
+import { hasExternalSigners } from "./signer-rules.ts";
+
+const KEY_NAMES = {
+  certificate: "TLS certificate",
+  hostKey: "host key",
+  gatewayKey: "gateway key",
+  signer: "signer",
+  commitKey: "key for commits",
+  replyKey: "key for replies",
+  fastKey: "key for the fast path",
+} as const satisfies Partial<Record<keyof Seat, string>>;
+
+/**
+ * All that a proposal changes, in words: a heading with n and f, then an indented line for each difference.
+ * Administrators approve what these lines say, so no field of a description may change without a line.
+ */
+export function describeDifference(current: Genesis, { cluster, epoch, next, required }: Proposal): string[] {
+  if (next === null) return [`epoch ${epoch - 1} stays: the pending change is cancelled`];
+  const [before, after] = [faultsOfGenesis(current), faultsOfGenesis(next)];
+  const omitted = seatsOf(next).filter(({ hostKey }) => !required.includes(hostKey));
+  const lines = [
+    ...signerWarnings(current, next),
+    ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
+    ...describeAdministratorChanges(current, next),
+    ...describeSettingChanges(current, next),
+    ...(omitted.length === 0
+      ? []
+      : [`${nameReplicas(omitted.map(({ member }) => member))} need not be ready`]),
+  ];
+  const heading = `epoch ${epoch - 1} -> ${epoch}: n ${describeTransition(before.n, after.n)}, f ${describeTransition(before.f, after.f)}`;
+  return [heading, ...lines.map((line) => `  ${line}`)];
+}
+
+function describeTransition(before: number, after: number): string {
+  return before === after ? `stays ${after}` : `${before} -> ${after}`;
+}
+
+function describeMemberChanges(before: readonly Seat[], after: readonly Seat[], cluster: string): string[] {
+  const leavers = before.filter(({ member }) => !after.some((seat) => seat.member === member));
+  return [
+    ...leavers.map((seat) => `replica ${seat.member} at ${formatAddress(seat.mesh)} leaves`),
+    ...after.flatMap((seat) => {
+      const old = before.find(({ member }) => member === seat.member);
+      return [...describeSeatChanges(old, seat, cluster), ...describeSignerChanges(old, seat)].map(
+        (line) => `replica ${seat.member} ${line}`,
+      );
+    }),
+  ];
+}
+
+function describeSeatChanges(old: Seat | undefined, seat: Seat, cluster: string): string[] {
+  const { mesh, client, http, status } = seat;
+  const others = Object.entries({ clients: client, HTTP: http, status }).flatMap(([name, address]) =>
+    address === null ? [] : `${name} ${address.host === mesh.host ? address.port : formatAddress(address)}`,
+  );
+  const place = `${formatAddress(mesh)} (${others.join(", ")})`;
+  if (old === undefined)
+    return [`joins at ${place}`, `has the fingerprint ${fingerprintOfSeat(seat, cluster)}`];
+  const moves = isDeepStrictEqual(addressesOf(old), addressesOf(seat))
+    ? []
+    : [`moves from ${formatAddress(old.mesh)} to ${place}`];
+  if (old.hostKey !== seat.hostKey)
+    return [...moves, `gets new keys with the fingerprint ${fingerprintOfSeat(seat, cluster)}`];
+  const fields = Object.keys(KEY_NAMES) as (keyof typeof KEY_NAMES)[];
+  const changed = fields.filter((field) => !isDeepStrictEqual(old[field], seat[field]));
+  if (changed.length === 0) return moves;
+  return [...moves, `gets a new ${changed.map((field) => KEY_NAMES[field]).join(" and a new ")}`];
+}
+
+function describeSignerChanges(old: Seat | undefined, seat: Seat): string[] {
+  const isSame = isDeepStrictEqual([old?.signer, old?.commitKey], [seat.signer, seat.commitKey]);
+  return isSame || !seat.signer.external ? [] : [`has the external signer ${fingerprintOfNamed(seat)}`];
+}
+
+function signerWarnings(current: Genesis, next: Genesis): string[] {
+  if (!hasExternalSigners(current)) return [];
+  const hadChild = ({ hostKey }: Seat): boolean =>
+    current.replicas.some((old) => old.hostKey === hostKey && !old.signer.external);
+  return seatsOf(next)
+    .filter((seat) => !seat.signer.external && !hadChild(seat))
+    .map(
+      ({ member }) =>
+        `WARNING: replica ${member} has NO EXTERNAL SIGNER, so an intruder on its machine can break agreement`,
+    );
+}
+
+/** An address as operators type it. */
+export function formatAddress({ host, port }: HostPort): string {
+  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+function describeAdministratorChanges(
+  { administrators: before }: Genesis,
+  { administrators: after }: Genesis,
+): string[] {
+  if (after === undefined || isDeepStrictEqual(before, after)) return [];
+  const was =
+    before === undefined ? "the replicas' host keys" : `${before.threshold} of ${before.keys.length}`;
+  return [
+    `later changes need ${after.threshold} of ${after.keys.length} administrators, in place of ${was}`,
+    ...describeSetChanges("administrator", before?.keys ?? [], after.keys),
+  ];
+}
+
+function describeSetChanges(name: string, before: readonly string[], after: readonly string[]): string[] {
+  const [was, is] = [new Set(before), new Set(after)];
+  return [
+    ...after.filter((key) => !was.has(key)).map((key) => `${name} ${key} is added`),
+    ...before.filter((key) => !is.has(key)).map((key) => `${name} ${key} is removed`),
+  ];
+}
+
+function describeSettingChanges(current: Genesis, next: Genesis): string[] {
+  const followed = withGateways(current, next);
+  const [before, after] = [settingsOf(current, followed), settingsOf(next, next)];
+  const names = [...new Set([...Object.keys(before), ...Object.keys(after)])];
+  const show = (value: unknown): string => (value === undefined ? "none" : JSON.stringify(value));
+  const listed = ({ admission }: Genesis) => (admission.type === "list" ? admission.clients : []);
+  return [
+    ...names
+      .filter((name) => !isDeepStrictEqual(before[name], after[name]))
+      .map((name) => `${name}: ${show(before[name])} -> ${show(after[name])}`),
+    ...describeSetChanges("client", listed(followed), listed(next)),
+    ...(current.parameters.treeFrom === 0 ? [] : ["the state is kept as a tree"]),
+  ];
+}
+
+/**
+ * The fields of a description other than members and administrators, under the names that operators see.
+ * Admission and access rules are taken from `rights`, so that a gateway key that only follows its member is
+ * not shown as a difference.
+ */
+function settingsOf(genesis: Genesis, rights: Genesis): Record<string, unknown> {
+  const { name, protocol, service, founding, schemes } = genesis;
+  const { featureLevel, treeFrom: _, ...parameters } = parametersOf(genesis);
+  const kinds = Object.entries(schemes).map(([purpose, scheme]) => [
+    `certificates of ${purpose}`,
+    scheme?.kind === "threshold" ? `threshold ${scheme.groupKey}` : scheme?.kind,
+  ]);
+  return {
+    ...{ name, protocol, service: service?.name, "version of the service": service?.version },
+    ...{ "feature level": featureLevel, ...parameters, ...Object.fromEntries(kinds) },
+    ...{ "founding data": founding, admission: rights.admission.type, "access rules": rights.access },
+  };
+}

@@ -1,0 +1,63 @@
+import { isDeepStrictEqual } from "node:util";
+import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
+import type { ServiceId } from "@destiny/core/service/service";
+import type { MemberCard } from "../../configuration/member-card.ts";
+import { memberOf } from "../../genesis/epoch.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { upgraded } from "./upgraded.ts";
+
+/** The keys that approve changes, in hex, and how many of them must. */
+export type AdministratorKeys = NonNullable<Genesis["administrators"]>;
+
+/** What an operator wants to change. `member` is a member number. */
+export type Intent =
+  /** Another machine takes the member's number. */
+  | { readonly type: "replace"; readonly member: number; readonly card: MemberCard }
+  /** The member keeps its machine and its addresses, and gets the card's keys. */
+  | { readonly type: "rotate"; readonly member: number; readonly card: MemberCard }
+  | { readonly type: "add"; readonly card: MemberCard }
+  | { readonly type: "remove"; readonly member: number }
+  | { readonly type: "move"; readonly member: number; readonly addresses: MemberAddresses }
+  | { readonly type: "admins"; readonly administrators: AdministratorKeys }
+  /**
+   * An upgrade of the service or of the feature level. With neither field, the feature level rises to the
+   * newest.
+   */
+  | {
+      readonly type: "upgrade";
+      readonly service?: ServiceId | undefined;
+      readonly featureLevel?: number | undefined;
+    };
+
+/** The addresses of a replica or of a card, without its other fields. */
+export function addressesOf({ mesh, client, http, status }: MemberAddresses): MemberAddresses {
+  return { mesh, client, http, status };
+}
+
+/**
+ * Whether the `current` epoch already has the change that `intent` asks for, for example because an
+ * interrupted command has had its effect.
+ */
+export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: Intent): boolean {
+  const find = ({ replicas }: Genesis) =>
+    replicas.find((replica) => "member" in intent && memberOf(replica) === intent.member);
+  const replica = find(current);
+  switch (intent.type) {
+    case "replace":
+    case "rotate":
+      return replica?.hostKey === intent.card.hostKey;
+    case "add":
+      return current.replicas.some(({ hostKey }) => hostKey === intent.card.hostKey);
+    case "remove":
+      return replica === undefined && epochs.some((epoch) => find(epoch) !== undefined);
+    case "move":
+      return replica !== undefined && isDeepStrictEqual(addressesOf(replica), addressesOf(intent.addresses));
+    case "admins": {
+      const { keys = [], threshold } = current.administrators ?? {};
+      const wanted = intent.administrators;
+      return threshold === wanted.threshold && isDeepStrictEqual(new Set(keys), new Set(wanted.keys));
+    }
+    case "upgrade":
+      return isDeepStrictEqual(upgraded(current, intent), current);
+  }
+}

@@ -1,0 +1,182 @@
+import { randomInt } from "node:crypto";
+import { setTimeout } from "node:timers/promises";
+import type { Client } from "@destiny/client/calls/client";
+import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { ExportError } from "../../host/export/format.ts";
+import { download, type MinimumSpeed, SourceError } from "./download.ts";
+import { checkTarget, saveExport } from "./export-file.ts";
+import type { ExportFacts, OnProgress } from "./export-reader.ts";
+import type { ExportHead } from "./header-check.ts";
+
+/** A query that no service has. It fills a slot and changes nothing. */
+const FILLER_QUERY = encodeOperation(OperationKind.Query, new Uint8Array(0));
+/**
+ * The number of fillers that are sent without a pause. No checkpoint period has more slots, so further
+ * fillers are sent slowly.
+ */
+const FILLERS_WITHOUT_PAUSE = 256;
+const FILLER_PAUSE_MILLIS = 100;
+const EPOCHS_TIMEOUT_MILLIS = 2_000;
+const ROUND_PAUSE_MILLIS = 1_000;
+
+/**
+ * Every replica is asked once in each round. A slow link is accepted only after no replica has been faster.
+ */
+const MINIMUM_SPEED_BY_ROUND: readonly MinimumSpeed[] = [
+  { bytesPerSecond: 1_000_000, lagMillis: 5_000 },
+  { bytesPerSecond: 100_000, lagMillis: 15_000 },
+  { bytesPerSecond: 10_000, lagMillis: 35_000 },
+];
+
+/** How a running cluster is exported. */
+export interface FetchExportOptions {
+  readonly cluster: ClusterDescription;
+  /** The client that submits the filler queries, which make the cluster reach its next checkpoint. */
+  readonly client: Pick<Client, "submit">;
+  /** The seed of an administrator's key. */
+  readonly administrator: Uint8Array;
+  readonly out: string;
+  /** The position of the replica that is asked first; a random one if absent. */
+  readonly first?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: OnProgress | undefined;
+  /** Gets a line when a replica is given up, and when a new epoch has begun. */
+  readonly log?: ((line: string) => void) | undefined;
+  /** Replaces the default speeds of the rounds. Only tests set this. */
+  readonly rounds?: readonly MinimumSpeed[] | undefined;
+}
+
+/**
+ * Writes a verified export of a running cluster, which holds everything that was acknowledged before the
+ * call. Throws {@link ExportError} if no replica gives one, `ConfigurationError` if the file cannot be
+ * written, and the client's errors.
+ *
+ * The function first orders a filler query, whose slot the export must include, and goes on ordering fillers
+ * so that the cluster reaches a checkpoint. Meanwhile `download` asks one replica, whose `ExportServer` waits
+ * for a stable checkpoint at or after that slot and streams its state. `saveExport` verifies the bytes while
+ * it writes them. If the replica fails, is too slow or sends wrong bytes, the next replica is asked.
+ */
+export async function fetchExport(options: FetchExportOptions): Promise<ExportFacts> {
+  const { client, signal = new AbortController().signal } = options;
+  checkTarget(options.out);
+  const { seq: slot } = await client.submit(FILLER_QUERY, { signal });
+  const stable = new AbortController();
+  const filling = submitFillers(client, AbortSignal.any([signal, stable.signal]));
+  try {
+    return await new ExportFetcher({ ...options, signal, slot, onStable: () => stable.abort() }).run();
+  } finally {
+    stable.abort();
+    await filling;
+  }
+}
+
+/**
+ * An idle cluster never reaches its next checkpoint, so this function fills slots until the signal aborts.
+ */
+async function submitFillers(client: FetchExportOptions["client"], signal: AbortSignal): Promise<void> {
+  for (let sent = 0; !signal.aborted; sent += 1) {
+    // Failures are ignored here: a cluster that orders nothing reaches no checkpoint, and the download
+    // reports that.
+    const isOrdered = await client.submit(FILLER_QUERY, { signal }).then(Boolean, () => false);
+    if (!isOrdered || sent >= FILLERS_WITHOUT_PAUSE) await setTimeout(FILLER_PAUSE_MILLIS);
+  }
+}
+
+interface FetchOptions extends FetchExportOptions {
+  readonly signal: AbortSignal;
+  /** The slot that the state must include. */
+  readonly slot: number;
+  readonly onStable: () => void;
+}
+
+/**
+ * Asks one replica after the other. Each attempt begins anew, because replicas under load hold different
+ * checkpoints.
+ */
+class ExportFetcher {
+  readonly #options: FetchOptions;
+  readonly #chain: EpochChain;
+  /** The last failure of each replica of the newest epoch, by position. */
+  readonly #failures = new Map<number, SourceError>();
+
+  constructor(options: FetchOptions) {
+    this.#options = options;
+    this.#chain = new EpochChain(options.cluster);
+  }
+
+  async run(): Promise<ExportFacts> {
+    const { rounds = MINIMUM_SPEED_BY_ROUND, log, signal } = this.#options;
+    await this.#learnLaterEpochs();
+    for (let round = 0; round < rounds.length; round += 1) {
+      const facts = await this.#runRound(rounds[round] as MinimumSpeed);
+      if (facts !== null) return facts;
+      await setTimeout(ROUND_PAUSE_MILLIS);
+      signal.throwIfAborted();
+      if (!(await this.#learnLaterEpochs())) continue;
+      log?.(`epoch ${this.#chain.epoch} has begun meanwhile: asking its replicas`);
+      round = -1;
+    }
+    const reasons = [...this.#failures].map(([id, { message }]) => `replica ${id}: ${message}`);
+    throw new ExportError(`no replica has given an export. ${reasons.sort().join("; ")}`);
+  }
+
+  async #runRound(patience: MinimumSpeed): Promise<ExportFacts | null> {
+    const { replicas } = this.#chain.current;
+    const first = (this.#options.first ?? randomInt(replicas.length)) % replicas.length;
+    for (const replica of [...replicas.slice(first), ...replicas.slice(0, first)]) {
+      try {
+        return await this.#downloadFrom(replica, patience);
+      } catch (error) {
+        const isRefused = error instanceof ExportError;
+        const failure = isRefused ? new SourceError(`its export is refused: ${error.message}`) : error;
+        if (!(failure instanceof SourceError)) throw error;
+        this.#recordFailure(replica.id, failure);
+      }
+    }
+    return null;
+  }
+
+  /**
+   * Records why a replica has given no export. Throws once f + 1 replicas give the same final reason, because
+   * one of them is correct.
+   */
+  #recordFailure(replica: number, failure: SourceError): void {
+    this.#failures.set(replica, failure);
+    if (!failure.isFinal) return this.#options.log?.(`replica ${replica} is given up: ${failure.message}`);
+    const same = [...this.#failures.values()].filter(({ message }) => message === failure.message);
+    if (same.length >= this.#chain.current.faults.oneCorrect) throw new ExportError(failure.message);
+  }
+
+  #downloadFrom(replica: ReplicaAddress, patience: MinimumSpeed): Promise<ExportFacts> {
+    const { administrator, out, slot, signal, onProgress } = this.#options;
+    const cluster = this.#chain.current;
+    const key = openEd25519().keyFromSeed(administrator);
+    const chunks = download(replica, { cluster: cluster.cluster, key, slot, minimumSpeed: patience, signal });
+    return saveExport(out, chunks, { cluster, onProgress, onHead: (head) => this.#checkHead(head) });
+  }
+
+  #checkHead({ slot, epoch, survivor }: ExportHead): void {
+    if (survivor !== null) throw new ExportError("it has no certificate");
+    if (epoch < this.#chain.epoch) throw new ExportError(`it is of epoch ${epoch}, which has ended`);
+    if (slot < this.#options.slot)
+      throw new ExportError(`it ends at slot ${slot}, before slot ${this.#options.slot} was acknowledged`);
+    this.#options.onStable();
+  }
+
+  /** Asks all replicas for later epochs. Returns whether there is one. */
+  async #learnLaterEpochs(): Promise<boolean> {
+    const { epoch: after, current } = this.#chain;
+    const signal = AbortSignal.timeout(EPOCHS_TIMEOUT_MILLIS);
+    const ask = async ({ clientHost: host, clientPort: port }: ReplicaAddress): Promise<void> =>
+      this.#chain.extend(await fetchEpochs({ host, port }, { after, signal }));
+    await Promise.allSettled(current.replicas.map(ask));
+    if (this.#chain.epoch === after) return false;
+    this.#failures.clear();
+    await this.#learnLaterEpochs();
+    return true;
+  }
+}

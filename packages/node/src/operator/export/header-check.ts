@@ -1,0 +1,171 @@
+import { isDeepStrictEqual } from "node:util";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { HandoverError } from "@destiny/client/epochs/errors";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { Digest } from "@destiny/core/kernel/ids";
+import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
+import { decodeJson } from "@destiny/core/service/canonical-json";
+import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
+import type { Check } from "@destiny/core/wire/check";
+import { decodeHandover } from "@destiny/core/wire/handover";
+import { toHex } from "@destiny/core/wire/hex";
+import { DecodeError } from "@destiny/core/wire/reader";
+import { exportStatement } from "@destiny/core/wire/statement";
+import { applyVerdicts } from "@destiny/core/wire/verdicts";
+import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { openBls } from "@destiny/crypto/bls/open";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
+import { genesisAfter } from "../../genesis/description.ts";
+import { epochOf, firstStateOf, memberOf } from "../../genesis/epoch.ts";
+import { type Genesis, preambleOf } from "../../genesis/genesis.ts";
+import { parseIdentity } from "../../genesis/read-genesis.ts";
+import { serviceId } from "../../genesis/shape.ts";
+import {
+  ExportError,
+  type ExportHeader,
+  type SurvivorWord,
+  wordSubjectOf,
+} from "../../host/export/format.ts";
+import { openVerifier } from "../../host/setup/from-genesis.ts";
+
+/** What the header of an export proves. */
+export interface ExportHead {
+  /** The cluster's identity, in hex. */
+  readonly cluster: string;
+  /**
+   * The digest of the genesis. It equals the cluster's identity, unless the genesis states its `identity` in
+   * a field.
+   */
+  readonly genesisDigest: Digest;
+  /** The configuration that the state belongs to. */
+  readonly genesis: Genesis;
+  readonly epoch: number;
+  /** The last slot that the state includes, counted from the genesis. */
+  readonly slot: number;
+  /** The digest of the tree. */
+  readonly state: Digest;
+  /** The member number of the one replica that vouches for the state; null if the cluster has certified the state. */
+  readonly survivor: number | null;
+}
+
+interface VerificationTools {
+  readonly backend: BlsBackend;
+  readonly signatures: SignatureVerifier;
+}
+
+/**
+ * Verifies the chain of proofs in a header: the genesis, each handover, and the certificate or signature over
+ * the state's digest. With `expected`, the export must be of that cluster. Throws {@link ExportError}.
+ */
+export async function checkHeader(header: ExportHeader, expected?: ClusterDescription): Promise<ExportHead> {
+  const tools = { backend: openBls(() => undefined), signatures: new SignatureVerifier(openEd25519()) };
+  try {
+    const epochs = await verifyEpochs(header);
+    if (expected !== undefined) checkCluster(header, epochs, expected);
+    return await checkState(header, epochs.at(-1) as Genesis, tools);
+  } catch (error) {
+    if (!(error instanceof ConfigurationError || error instanceof DecodeError)) throw error;
+    throw new ExportError(`its description of the cluster cannot be used: ${error.message}`);
+  } finally {
+    await tools.signatures.close();
+    await tools.backend.close();
+  }
+}
+
+async function verifyEpochs({ identity, handovers }: ExportHeader): Promise<readonly Genesis[]> {
+  const first = parseIdentity(identity);
+  if (first.epoch !== undefined) throw new ExportError("its genesis is the description of a later epoch");
+  // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
+  // digest that covers the addresses.
+  const epochs: Genesis[] = [{ ...first, identity: first.identity ?? toHex(digestOf(identity)) }];
+  for (const bytes of handovers) {
+    const ended = epochs.at(-1) as Genesis;
+    const handover = decodeHandover(bytes, digestOf);
+    const next = (await endsEpochOf(ended, bytes)) ? genesisAfter(handover) : null;
+    if (next === null || next.identity !== ended.identity || next.epoch !== epochs.length)
+      throw new ExportError(`the handover that ends epoch ${epochs.length - 1} is not valid`);
+    epochs.push(next);
+  }
+  return epochs;
+}
+
+/** Whether the members of an epoch have certified this handover as the epoch's end, and its administrators have approved it. */
+async function endsEpochOf(ended: Genesis, handover: Uint8Array): Promise<boolean> {
+  const chain = new EpochChain(describeCluster(ended));
+  await chain.extend({ handovers: [handover] }).catch((error: unknown) => {
+    if (!(error instanceof HandoverError)) throw error;
+  });
+  return chain.handovers.length === 1;
+}
+
+function checkCluster(header: ExportHeader, epochs: readonly Genesis[], expected: ClusterDescription): void {
+  const [found, wanted] = [epochs[0]?.identity, toHex(expected.cluster)];
+  if (found !== wanted)
+    throw new ExportError(`it is of the cluster ${found}, and client.json describes the cluster ${wanted}`);
+  if (digestOf(header.identity) === expected.cluster) return;
+  // Anybody can write a genesis that names an identity, so only equal keys show that the cluster is the same.
+  const hasKeys = (genesis: Genesis): boolean =>
+    isDeepStrictEqual(describeCluster(genesis).replyScheme, expected.replyScheme);
+  if (expected.replyScheme.kind !== "plain" && epochs.slice(-1).some(hasKeys)) return;
+  throw new ExportError(
+    'its genesis has a hand-written "identity", which proves nothing, and client.json does not have the keys of its last epoch',
+  );
+}
+
+async function checkState(
+  header: ExportHeader,
+  genesis: Genesis,
+  tools: VerificationTools,
+): Promise<ExportHead> {
+  const { slot, state, anchor, word } = header;
+  const { number: epoch, slotsBefore } = epochOf(genesis);
+  const names = { cluster: genesis.identity as string, genesisDigest: digestOf(header.identity) };
+  const head = { ...names, genesis, epoch, slot, state, survivor: null };
+  if (word !== null) return { ...head, ...checkSurvivorSignature(header, word, genesis) };
+  const isCertified =
+    anchor === null
+      ? slot === slotsBefore && state === firstStateOf(genesis)
+      : slot === slotsBefore + anchor.seq &&
+        leadsTo(anchor, state) &&
+        (await passesChecks(genesis, [anchorCheck(faultsOfGenesis(genesis), anchor)], tools));
+  if (!isCertified) throw new ExportError(`the cluster has not certified its state of slot ${slot}`);
+  return head;
+}
+
+/**
+ * Whether the stable checkpoint (`anchor`) covers the state tree with this digest. A checkpoint's Merkle tree
+ * has two leaves, and the state tree is the second.
+ */
+function leadsTo(anchor: Anchor, state: Digest): boolean {
+  return (
+    anchor.pageCount === TREE_LEAVES && anchor.path[0] === state && openAnchor(anchor, digestOf) !== null
+  );
+}
+
+function checkSurvivorSignature(
+  header: ExportHeader,
+  { replica, service, signature }: SurvivorWord,
+  genesis: Genesis,
+): Pick<ExportHead, "genesis" | "survivor"> {
+  const signer = genesis.replicas[replica];
+  const message = exportStatement(preambleOf(genesis), "word", wordSubjectOf(header));
+  const publicKey = Buffer.from(signer?.hostKey ?? "", "hex");
+  if (signer === undefined || !openEd25519().verify({ publicKey, message, signature }))
+    throw new ExportError("the signature of the replica that wrote it is not valid");
+  const ran = serviceId.safeParse(decodeJson(service)).data;
+  return { genesis: { ...genesis, service: genesis.service ?? ran }, survivor: memberOf(signer) };
+}
+
+async function passesChecks(
+  genesis: Genesis,
+  checks: readonly Check[],
+  tools: VerificationTools,
+): Promise<boolean> {
+  const { verifier } = await openVerifier(genesis, tools.backend, tools.signatures);
+  return applyVerdicts(checks, await verifier.verify(checks));
+}

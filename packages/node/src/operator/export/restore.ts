@@ -1,0 +1,167 @@
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import type { Parameters } from "@destiny/core/parameters";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { toHex } from "@destiny/core/wire/hex";
+import { describeService, isSameService } from "../../configuration/program.ts";
+import {
+  clusterOf,
+  type EpochStart,
+  type Genesis,
+  type GenesisAccessRule,
+  parametersOf,
+} from "../../genesis/genesis.ts";
+import { ExportError } from "../../host/export/format.ts";
+import { GATEWAYS } from "../init/access-file.ts";
+import {
+  type ClusterPlan,
+  type ClusterTerms,
+  type InitialCluster,
+  initCluster,
+} from "../init/init-cluster.ts";
+import { readExportFile } from "./export-file.ts";
+import type { OnProgress } from "./export-reader.ts";
+import { type TreeSource, writeFirstStores } from "./first-stores.ts";
+import type { ExportHead } from "./header-check.ts";
+import { openService } from "./open-service.ts";
+
+/** How an export is restored. */
+export interface RestoreOptions {
+  readonly file: string;
+  /** The cluster that the export must be of. */
+  readonly cluster?: ClusterDescription | undefined;
+  /**
+   * The new cluster. The service, the founding data and the feature level come
+   * from the export. So do the name, the admitted clients and the access rules, unless the plan has them.
+   */
+  readonly plan: ClusterPlan;
+  readonly log: (line: string) => void;
+  readonly onProgress?: OnProgress | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A cluster that was made of an export. */
+export interface RestoredCluster extends InitialCluster {
+  readonly from: ExportHead;
+}
+
+/**
+ * Makes a cluster with new keys whose state is that of an export. Throws {@link ExportError} or
+ * `ConfigurationError`, and then leaves no files.
+ */
+export async function restoreCluster(options: RestoreOptions): Promise<RestoredCluster> {
+  const { from, at, source } = await openExport(options);
+  const start: ClusterPlan["start"] = {
+    at,
+    write: (directories, genesis) => writeFirstStores(directories, clusterOf(genesis), source),
+  };
+  const terms = await termsAfter(from.genesis, options.plan, options.log);
+  const plan = { ...options.plan, ...terms, start };
+  return { ...(await initCluster(plan, options.log, options.signal)), from };
+}
+
+/** An export whose header is verified. */
+export interface OpenedExport {
+  readonly from: ExportHead;
+  /** The field `start` of the genesis of a cluster that begins with this export. */
+  readonly at: EpochStart;
+  /** Reads and verifies the whole state. */
+  readonly source: TreeSource;
+}
+
+/** Verifies the header of an export. Throws {@link ExportError} or `ConfigurationError`. */
+export async function openExport(options: Omit<RestoreOptions, "plan" | "log">): Promise<OpenedExport> {
+  const { file, cluster, onProgress, signal } = options;
+  const from = await readExportFile(file, { cluster, signal, isPreview: true });
+  const onHead = ({ state }: ExportHead): void => {
+    if (state !== from.state) throw new ExportError("it was replaced while it was being read");
+  };
+  return {
+    from,
+    at: { slot: from.slot, state: toHex(from.state), exportedFrom: from.cluster },
+    source: (sink, pace) => readExportFile(file, { onHead, sink, pace, onProgress, signal }),
+  };
+}
+
+/**
+ * The settings of a new cluster that continues the exported one: the operator's choices, completed from the
+ * old genesis. Throws `ConfigurationError` unless the chosen program can run the service.
+ */
+export async function termsAfter(
+  old: Genesis,
+  chosen: ClusterTerms,
+  log: RestoreOptions["log"],
+): Promise<ClusterTerms> {
+  return { ...withInheritedTerms(chosen, old), service: await serviceFor(chosen, old, log) };
+}
+
+/** The service of the new cluster. Throws `ConfigurationError` unless the plan's program can run it. */
+async function serviceFor(
+  { program }: ClusterTerms,
+  old: Genesis,
+  log: RestoreOptions["log"],
+): Promise<ClusterPlan["service"]> {
+  if (program === undefined && old.service !== undefined && !isSameService(old.service, KEY_VALUE)) {
+    throw new ConfigurationError(
+      `the export is of ${describeService(old.service)}: name its module with --program FILE`,
+    );
+  }
+  if (program === undefined) return old.service;
+  if (old.service === undefined)
+    log(
+      `the export names no service, which usually means the key-value store: ${program} must be what its cluster ran`,
+    );
+  return (await openService(old, { program, log })).service.id;
+}
+
+function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
+  const access = plan.access ?? accessOf(old);
+  return {
+    ...{ ...plan, access, founding: old.founding },
+    name: plan.name ?? old.name,
+    admission: plan.admission ?? admissionOf(old, access),
+    parameters: { ...plan.parameters, ...parametersFor(old, plan.program === undefined) },
+  };
+}
+
+/**
+ * The parameters that the state's content depends on. A higher level runs a user's service under stricter
+ * rules, which its code may break, so only the built-in store gets the newest level.
+ */
+export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
+  const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance } =
+    parametersOf(old);
+  const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance });
+  return {
+    ...{ pipeline, clientsMax, treeFrom: 0, featureLevel: isStore ? NEWEST_FEATURE_LEVEL : featureLevel },
+    ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
+  };
+}
+
+/**
+ * The access rules for the new cluster. A rule that names all old gateways names the new gateways in their
+ * place.
+ */
+function accessOf({ access, replicas }: Genesis): readonly GenesisAccessRule[] | undefined {
+  const gateways = replicas.map(({ gatewayKey }) => gatewayKey);
+  return access?.map((rule) =>
+    gateways.every((key) => rule.clients.includes(key))
+      ? { ...rule, clients: [...rule.clients.filter((key) => !gateways.includes(key)), GATEWAYS] }
+      : rule,
+  );
+}
+
+/**
+ * The admitted clients of the new cluster. The old gateways' keys are dropped, because they lie on the lost
+ * machines. A gateway's key that an access rule still names is kept.
+ */
+function admissionOf(
+  { admission, replicas }: Genesis,
+  access: readonly GenesisAccessRule[] = [],
+): ClusterPlan["admission"] {
+  if (admission.type === "anyone") return "anyone";
+  const dropped = new Set(replicas.map(({ gatewayKey }) => gatewayKey));
+  for (const { clients } of access) for (const key of clients) dropped.delete(key);
+  return admission.clients.filter((key) => !dropped.has(key));
+}

@@ -1,0 +1,52 @@
+import { join, resolve } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
+import { CARD_FILE } from "../../configuration/member-card.ts";
+import { FILES } from "../../configuration/replica-files.ts";
+import { protocolOf } from "../../genesis/check-genesis.ts";
+import { type DrawnKeys, type MachinePlace, writeSettings } from "../init/create-machine.ts";
+import { drawCard } from "../init/draw-keys.ts";
+import { writeNewFolder } from "../init/new-folder.ts";
+import type { FoundingScheme } from "./founding-cards.ts";
+
+/** The specification of one machine of a cluster that is yet to be founded. */
+export interface FounderPlan extends MachinePlace {
+  /** `destiny` if absent. */
+  readonly protocol?: string | undefined;
+  /** The kind of all certificates. If absent, that of the external signer, or else lists. */
+  readonly certificates?: FoundingScheme | undefined;
+  /** The public key of the organisation's administrator, in lower-case hex. */
+  readonly administrator?: string | undefined;
+}
+
+/**
+ * Makes a replica's folder that has keys and a founding card, and no genesis yet. Throws {@link
+ * ConfigurationError}, and then leaves no files.
+ */
+export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
+  const { signer, administrator, certificates: kind = signer?.scheme ?? "list" } = plan;
+  const protocol = protocolOf(plan.protocol ?? "destiny");
+  if (administrator !== undefined && !isValidPublicKey(administrator))
+    throw new ConfigurationError(
+      "the administrator's id is no public key: destiny key show FILE prints the id",
+    );
+  const directory = resolve(plan.directory);
+  const card = await writeNewFolder(directory, FILES.settings, async (draft) =>
+    drawCard(draft, {
+      purpose: {
+        cluster: null,
+        protocol: protocol.name,
+        ...(administrator !== undefined && { administrator }),
+      },
+      name: "destiny",
+      kinds: { commits: kind, replies: kind, fast: protocol.fastPath === true ? kind : undefined },
+      addresses: await writeSettings(draft, plan),
+      signer,
+    }),
+  );
+  return { card, cardPath: join(directory, CARD_FILE) };
+}
+
+function isValidPublicKey(text: string): boolean {
+  return /^[0-9a-f]{64}$/.test(text) && isSoundPoint(Buffer.from(text, "hex"));
+}

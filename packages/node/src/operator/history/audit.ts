@@ -1,0 +1,129 @@
+import { existsSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { ServiceId } from "@destiny/core/service/service";
+import { toHex } from "@destiny/core/wire/hex";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Genesis } from "../../genesis/genesis.ts";
+import type { GenesisRecord } from "../../host/history/records.ts";
+import { type AuditPagesOptions, type AuditProgress, auditPages } from "./audit-pages.ts";
+import { type AuditedChange, changesOf } from "./audited-changes.ts";
+import { readBeginning } from "./beginning.ts";
+import { EpochKeys } from "./epoch-keys.ts";
+import { type AuditedServices, EpochReplay } from "./epoch-replay.ts";
+import { loadExportedStart, slotsBeforeHistory } from "./exported-start.ts";
+import { type Finding, FindingError } from "./finding.ts";
+import { HistoryEpochs } from "./history-epochs.ts";
+import { fileNumbersIn, HEAD_FILE } from "./page-files.ts";
+import { ScratchNodes } from "./scratch-nodes.ts";
+
+export interface AuditOptions extends Pick<AuditPagesOptions, "dir" | "signal" | "onProgress"> {
+  /**
+   * The identity of the cluster that the auditor trusts. If absent, the auditor must compare the identity in
+   * the report.
+   */
+  readonly cluster?: Digest | undefined;
+  /** Loads the cluster's program. It gets the configuration of the first epoch that is executed. */
+  readonly services: (first: Genesis) => Promise<AuditedServices>;
+  /** The path of an export. The audit then takes that state as given, and executes the later slots. */
+  readonly from?: string | undefined;
+  readonly log?: ((line: string) => void) | undefined;
+}
+
+/** The result of an audit. The history is valid if `finding` is null. */
+export interface AuditReport extends AuditProgress {
+  /** Null if the folder has no intact genesis. */
+  readonly cluster: {
+    /** In hexadecimal, as in `client.json`. */
+    readonly identity: string;
+    /** Whether the auditor has named this cluster. */
+    readonly isTrusted: boolean;
+    readonly name: string;
+    readonly protocol: string;
+    readonly service: ServiceId | null;
+  } | null;
+  /** The last slot of the export's state, with which the audit began; 0 for the genesis. */
+  readonly after: SequenceNumber;
+  /** The changes of epoch that the folder proves, oldest first. */
+  readonly changes: readonly AuditedChange[];
+  readonly finding: Finding | null;
+}
+
+const EMPTY_REPORT: Omit<AuditReport, "finding"> = {
+  cluster: null,
+  after: 0,
+  changes: [],
+  holdsThrough: 0,
+  stateThrough: 0,
+  commands: 0,
+  checkpoints: 0,
+  certificates: 0,
+};
+
+/**
+ * Audits a follower's folder offline: the genesis, every handover and certificate, that nothing is missing,
+ * and that the service computes every certified root. Changes nothing in the folder.
+ * @throws ConfigurationError when the folder is no follower's, or the export or the program does not fit the
+ * history
+ */
+export async function auditHistory(options: AuditOptions): Promise<AuditReport> {
+  const { dir } = options;
+  const isFolder = statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
+  if (!(isFolder && (existsSync(join(dir, HEAD_FILE)) || fileNumbersIn(dir).length > 0)))
+    throw new ConfigurationError(`${dir} has no history: name the folder that a follower has written`);
+  let beginning: GenesisRecord;
+  try {
+    beginning = readBeginning(dir, options.cluster);
+  } catch (error) {
+    if (error instanceof FindingError) return { ...EMPTY_REPORT, finding: error.finding };
+    throw error;
+  }
+  const epochs = new HistoryEpochs(beginning.identity);
+  const { name, protocol, service = null } = epochs.at(0);
+  const identity = toHex(digestOf(beginning.identity));
+  const cluster = { identity, isTrusted: options.cluster !== undefined, name, protocol, service };
+  // An audit from the genesis goes on despite an invalid handover, to verify the slots before it, and
+  // `auditPages` reports the handover. An audit from an export stops here.
+  const finding = await epochs.read(dir);
+  if (finding !== null && options.from !== undefined) return { ...EMPTY_REPORT, cluster, finding };
+  return { cluster, ...(await executeHistory(epochs, beginning, options)) };
+}
+
+async function executeHistory(
+  epochs: HistoryEpochs,
+  { isPartitioned }: GenesisRecord,
+  options: AuditOptions,
+): Promise<Omit<AuditReport, "cluster">> {
+  const { from, signal } = options;
+  if (from === undefined) checkBeginsEmpty(epochs);
+  const [keys, nodes] = [new EpochKeys(epochs, options.log), new ScratchNodes()];
+  try {
+    const start = from === undefined ? null : await loadExportedStart(from, { epochs, nodes }, signal);
+    const { epoch: first = 0, slot: after = 0 } = start ?? {};
+    const services = await options.services(epochs.at(first));
+    const replay = new EpochReplay({ epochs, services, isPartitioned, nodes, start });
+    const found = await auditPages({ ...options, epochs, keys, replay, after });
+    if (found.finding === null && found.holdsThrough > 0 && found.holdsThrough < after) {
+      throw new ConfigurationError(
+        `the history ends with slot ${found.holdsThrough}, and ${from} has the state after slot ${after}: follow further, or name an earlier export`,
+      );
+    }
+    const changes = changesOf(epochs, (ended) => ended >= first && ended < replay.unfinished);
+    return { ...found, holdsThrough: Math.max(found.holdsThrough, after), after, changes };
+  } finally {
+    await Promise.all([keys.close(), nodes.close()]);
+  }
+}
+
+function checkBeginsEmpty(epochs: HistoryEpochs): void {
+  const slot = slotsBeforeHistory(epochs);
+  if (slot === 0) return;
+  const why =
+    epochs.at(0).start === undefined
+      ? "was raised to feature level 3"
+      : "was made from an export of a cluster";
+  throw new ConfigurationError(
+    `the history begins after slot ${slot}, where this cluster ${why}: give --from an export of that slot or a later one`,
+  );
+}

@@ -1,0 +1,50 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import {
+  describeService,
+  describeVersions,
+  isSameService,
+  STORE_PROGRAM,
+  versionsOf,
+} from "../../configuration/program.ts";
+import { decodeDescription } from "../../genesis/description.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { interceptReplicaProgram } from "../../process/replica-program.ts";
+import { guardProcess } from "../../service/guard-service.ts";
+import { loadService } from "../../service/loading/load-service.ts";
+import { ServiceVersions } from "../../service/service-versions.ts";
+import type { AuditedServices } from "./epoch-replay.ts";
+
+/**
+ * Loads the versions of a cluster's service as its replicas run them. Without a file the service is the
+ * key-value store. The result throws `ConfigurationError` at an epoch whose version the program lacks.
+ */
+export async function loadAuditedServices(
+  first: Genesis,
+  file: string | undefined,
+  log: (line: string) => void,
+): Promise<AuditedServices> {
+  // Install the guards against non-determinism before the module is loaded, because the module may keep a
+  // reference to `Date.now` or compute a local date.
+  if (file !== undefined) guardProcess(parametersOf(first));
+  const program =
+    file === undefined ? STORE_PROGRAM : await Promise.race([interceptReplicaProgram(), loadService(file)]);
+  const ids = versionsOf(program);
+  const check = ({ service, epoch = 0 }: Genesis): void => {
+    if (service === undefined || ids.some((id) => isSameService(service, id))) return;
+    const has = file === undefined ? "" : `, and ${file} has ${describeVersions(ids)}`;
+    throw new ConfigurationError(
+      `in epoch ${epoch} the cluster runs ${describeService(service)}${has}: name the module that has all versions with --program FILE`,
+    );
+  };
+  const versions = new ServiceVersions(program, { log: (_, event) => log(event) });
+  return {
+    open(genesis) {
+      check(genesis);
+      return versions.open(genesis);
+    },
+    convert(change) {
+      check(decodeDescription(change.description));
+      return versions.convert(change);
+    },
+  };
+}

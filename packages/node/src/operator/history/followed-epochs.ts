@@ -1,0 +1,147 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
+import { HandoverError } from "@destiny/client/epochs/errors";
+import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { verifyRead } from "@destiny/client/reads/certified-reader";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { saveHandover } from "../../configuration/chain-files.ts";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { encodeSpan } from "../../host/history/questions.ts";
+import { readBeginning } from "./beginning.ts";
+import { slotsBeforeHistory } from "./exported-start.ts";
+import { FindingError } from "./finding.ts";
+import { HistoryEpochs } from "./history-epochs.ts";
+import type { Page } from "./page-files.ts";
+
+/** How long one machine may take to answer a request for handovers. */
+const ANSWER_MILLIS = 5_000;
+/** The pause after all members have been asked in vain. */
+const RETRY_MILLIS = 500;
+
+/**
+ * The handovers in a follower's folder. They lead from the genesis to the newest epoch that has signed a page
+ * of the folder.
+ */
+export class FollowedEpochs {
+  readonly #dir: string;
+  readonly #givenDescription: ClusterDescription;
+  readonly #fetch: typeof fetchEpochs;
+  /** Null until the folder or a machine has given the genesis. */
+  #epochs: HistoryEpochs | null = null;
+  #obstacle: string | null = null;
+
+  constructor(dir: string, given: ClusterDescription, fetch: typeof fetchEpochs = fetchEpochs) {
+    this.#dir = dir;
+    this.#givenDescription = given;
+    this.#fetch = fetch;
+  }
+
+  /** The later of the given description and the folder's newest epoch. */
+  get description(): ClusterDescription {
+    const isLater = this.#newestEpoch > (this.#givenDescription.epoch ?? 0);
+    return isLater && this.#epochs !== null ? this.#epochs.description : this.#givenDescription;
+  }
+
+  /** Why {@link reach} waits, as a clause; null if it does not. */
+  get obstacle(): string | null {
+    return this.#obstacle;
+  }
+
+  /**
+   * Reads the genesis and the handovers of an existing folder, whose last page is `last`. Returns whether the
+   * folder belongs to the given cluster.
+   */
+  async resume(last: Page): Promise<boolean> {
+    try {
+      this.#epochs = this.#readFromFolder();
+    } catch (error) {
+      if (!(error instanceof FindingError)) throw error;
+      return verifyRead(this.#givenDescription, {
+        ...last,
+        topic: ReadTopic.History,
+        question: encodeSpan(last),
+      });
+    }
+    await this.#epochs.read(this.#dir); // What does not hold is fetched again.
+    return true;
+  }
+
+  /** The first slot that the cluster's replicas have recorded. The folder must have the genesis. */
+  firstSlot(): SequenceNumber {
+    this.#epochs ??= this.#readFromFolder();
+    return slotsBeforeHistory(this.#epochs) + 1;
+  }
+
+  /** Asks each member once for later epochs, until one has some. */
+  async look(signal: AbortSignal): Promise<void> {
+    const { replicas, epoch = 0 } = this.description;
+    for (const replica of replicas)
+      if (this.#newestEpoch <= epoch) await this.#askForHandovers(replica, signal);
+  }
+
+  /**
+   * Stores the handovers up to the epoch of a verified description, however long its members take to give
+   * them.
+   */
+  async reach({ replicas, epoch = 0 }: ClusterDescription, signal: AbortSignal): Promise<void> {
+    for (let asked = 0; this.#newestEpoch < epoch; asked += 1) {
+      if (asked > 0 && asked % replicas.length === 0) {
+        this.#obstacle = `no replica gives ${this.#epochs === null ? "a genesis whose digest is the cluster's identity, and " : ""}the handover that ends epoch ${this.#newestEpoch}`;
+        await sleep(RETRY_MILLIS, undefined, { signal });
+      }
+      await this.#askForHandovers(replicas[asked % replicas.length] as ReplicaAddress, signal);
+    }
+    this.#obstacle = null;
+  }
+
+  /** Why changes of the cluster may have made a slot unavailable, in sentences; null if they cannot have. */
+  lossOf(slot: SequenceNumber): string | null {
+    if (this.#epochs === null) return null;
+    const first = this.firstSlot();
+    if (slot < first) return `This cluster has recorded its history only from slot ${first} on.`;
+    const epoch = this.#epochs.epochOf(slot);
+    const [then, now] = [this.#epochs.at(epoch), this.#epochs.at(this.#newestEpoch)];
+    const keys = new Set(then.replicas.map(({ hostKey }) => hostKey));
+    const newcomers = now.replicas.filter(({ hostKey }) => !keys.has(hostKey)).length;
+    if (newcomers === 0) return null;
+    const { n, oneCorrect } = faultsOfGenesis(now);
+    return (
+      `Slot ${slot} is of epoch ${epoch}, and the cluster is in epoch ${this.#newestEpoch}. Since then ${newcomers} of its ${n} members ` +
+      `${newcomers === 1 ? "has" : "have"} joined or got new keys. A new machine has no earlier history, and ${oneCorrect} members must have each page.`
+    );
+  }
+
+  get #newestEpoch(): number {
+    return this.#epochs?.handovers.length ?? 0;
+  }
+
+  #readFromFolder(): HistoryEpochs {
+    return new HistoryEpochs(readBeginning(this.#dir, this.#givenDescription.cluster).identity);
+  }
+
+  async #askForHandovers(
+    { clientHost: host, clientPort: port }: ReplicaAddress,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const within = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MILLIS)]);
+    // Any machine may answer, because handovers are verified by their signatures. A machine that fails is
+    // skipped.
+    const page = await this.#fetch({ host, port }, { after: this.#newestEpoch, signal: within }).catch(
+      () => null,
+    );
+    signal.throwIfAborted();
+    if (page === null || page.handovers.length === 0) return;
+    if (this.#epochs === null && digestOf(page.identity) !== this.#givenDescription.cluster) return;
+    this.#epochs ??= new HistoryEpochs(page.identity);
+    try {
+      for (const handover of page.handovers) {
+        await this.#epochs.add(handover);
+        saveHandover(this.#dir, this.#newestEpoch, handover);
+      }
+    } catch (error) {
+      if (!(error instanceof HandoverError)) throw error;
+    }
+  }
+}

@@ -1,0 +1,117 @@
+import type { CertifiedReader } from "@destiny/client/reads/certified-reader";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { ReadRefusal } from "@destiny/core/wire/client-reads";
+import { comparePositions, decodeSpan, encodeRequest, type Position } from "../../host/history/questions.ts";
+import type { Page } from "./page-files.ts";
+
+/** The replicas have deleted a part of the history, or have never had it. */
+export class HistoryGoneError extends Error {
+  override readonly name = "HistoryGoneError";
+
+  /** `cause` says in sentences why the replicas lack the slot, if that is known. */
+  constructor(slot: number, cause: string | null = null) {
+    const what = slot <= 1 ? "the start of the history" : `slot ${slot}, so this history cannot be continued`;
+    super(
+      `the replicas no longer have ${what}. ${cause === null ? "" : `${cause} `}Each replica keeps limits.auditBytesMax bytes, and lacks the ` +
+        "slots that a state transfer has skipped. Continue with a copy of another follower's folder, or run destiny export and follow " +
+        "into a new folder with --from that export. Replicas whose results differ refuse in the same way: see destiny status",
+    );
+  }
+}
+
+/**
+ * How many times all replicas must refuse a page before the page counts as gone. One round can fail because
+ * of an overload.
+ */
+const REFUSAL_ROUNDS = 2;
+/** The most replicas that the text of {@link PageFetcher.obstacle} names. */
+const LISTED_REPLICAS_MAX = 3;
+
+type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
+
+/** Gets certified pages of the history from a cluster, and notices when the replicas do not have them. */
+export class PageFetcher {
+  readonly #reader: Reader;
+  readonly #refusingReplicas = new Set<ReplicaId>();
+  #requestedSlot = 0;
+
+  constructor(reader: Reader) {
+    this.#reader = reader;
+  }
+
+  /** Why a running call cannot succeed at present, as a clause; null if no reason is known. */
+  get obstacle(): string | null {
+    const { cluster, troubles } = this.#reader;
+    const { n, oneCorrect } = cluster.faults;
+    const unreachable = [...troubles].map(([id, reason]) => `replica ${id} cannot be reached (${reason})`);
+    if (new Set([...troubles.keys(), ...this.#refusingReplicas]).size <= n - oneCorrect) return null;
+    const refusing = [...this.#refusingReplicas].map(
+      (id) => `replica ${id} cannot have slot ${this.#requestedSlot} certified`,
+    );
+    const reasons = [...refusing, ...unreachable];
+    const more = reasons.length - LISTED_REPLICAS_MAX;
+    return `${oneCorrect} replicas must sign each page, but ${reasons.slice(0, LISTED_REPLICAS_MAX).join(", ")}${more > 0 ? `, and ${more} more` : ""}`;
+  }
+
+  /** The end of the history. All replicas are asked, because a replica may be behind. */
+  async end(signal: AbortSignal): Promise<Position> {
+    const reads = this.#reader.cluster.replicas.map(({ id }) =>
+      // Each read gets its own signal, because Node warns when one signal has more than ten listeners.
+      this.#reader.read(ReadTopic.History, encodeRequest("end"), {
+        ...{ signal: AbortSignal.any([signal]), first: id },
+        accepts: (question) => decodeSpan(question).to.offset === 0,
+      }),
+    );
+    const ends = (await Promise.all(reads)).map(({ question }) => decodeSpan(question).to.slot);
+    return { slot: Math.max(...ends), offset: 0 };
+  }
+
+  /**
+   * The page that begins at a position, as soon as the cluster has executed so far. Rejects with
+   * {@link HistoryGoneError}.
+   */
+  async page(from: Position, signal: AbortSignal): Promise<Page> {
+    this.#requestedSlot = from.slot;
+    for (let rounds = 0; rounds < REFUSAL_ROUNDS; ) {
+      const { epoch } = this.#reader.cluster;
+      const page = await this.#fetchUnlessAllRefuse(from, signal);
+      this.#refusingReplicas.clear();
+      if (page !== null) return page;
+      // Replicas also refuse when they cannot reach each other. Reading the end of the history succeeds only
+      // when they can, so wait for that.
+      await this.end(signal);
+      // A round in which the epoch has changed does not count: all links close at the end of an epoch, which
+      // looks like a refusal.
+      rounds = this.#reader.cluster.epoch === epoch ? rounds + 1 : 0;
+    }
+    throw new HistoryGoneError(from.slot);
+  }
+
+  async #fetchUnlessAllRefuse(from: Position, signal: AbortSignal): Promise<Page | null> {
+    signal.throwIfAborted();
+    const stop = new AbortController();
+    const abort = (): void => stop.abort(signal.reason);
+    signal.addEventListener("abort", abort);
+    try {
+      const { question, ...rest } = await this.#reader.read(ReadTopic.History, encodeRequest(from), {
+        signal: stop.signal,
+        accepts: (asked) => {
+          const span = decodeSpan(asked);
+          return comparePositions(span.from, from) === 0 && comparePositions(span.to, from) > 0;
+        },
+        onRefusal: (replica, refusal) => {
+          if (refusal === ReadRefusal.Unavailable) this.#refusingReplicas.add(replica);
+          else this.#refusingReplicas.delete(replica);
+          if (this.#refusingReplicas.size >= this.#reader.cluster.faults.n) stop.abort();
+        },
+      });
+      return { ...decodeSpan(question), ...rest };
+    } catch (error) {
+      if (stop.signal.aborted && !signal.aborted) return null;
+      throw error;
+    } finally {
+      signal.removeEventListener("abort", abort);
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { z } from "zod";
+import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import { readClientKey } from "../../configuration/key-files.ts";
+import { readJsonFile } from "../../files/json-file.ts";
+import { ANYONE, accessShape } from "../../genesis/access-rules.ts";
+import type { Genesis, GenesisAccessRule } from "../../genesis/genesis.ts";
+import type { DealtCluster } from "./deal.ts";
+
+/** The word that stands for the keys of all gateways in an access rule. */
+export const GATEWAYS = "gateways";
+/**
+ * The words that a rule may use in place of a public key. These clients' keys do not exist yet when the file
+ * is written.
+ */
+const KEY_ALIASES: readonly string[] = [ANYONE, GATEWAYS, CLUSTER_FILES.clientKey];
+const CLIENT_MESSAGE = `must be a public key of 64 hexadecimal digits, or one of ${KEY_ALIASES.map((name) => `"${name}"`).join(", ")}`;
+const REMEDY =
+  'write it like {"rules": [{"clients": ["client.key"], "read": ["public/"], "write": ["app/"]}]}';
+
+const clientShape = z
+  .string(CLIENT_MESSAGE)
+  .trim()
+  .toLowerCase()
+  .refine((text) => KEY_ALIASES.includes(text) || /^[0-9a-f]{64}$/.test(text), CLIENT_MESSAGE);
+
+/** Reads the file of `init --access`. Throws a `ConfigurationError` that names the invalid place. */
+export function readAccessFile(path: string): readonly GenesisAccessRule[] {
+  return readJsonFile(path, z.strictObject({ rules: accessShape(clientShape) }), REMEDY).rules;
+}
+
+/** Adds the access rules to the genesis of a new cluster, with keys in place of the clients' names. */
+export function withAccessRules(
+  cluster: DealtCluster,
+  rules: readonly GenesisAccessRule[] | undefined,
+): DealtCluster {
+  if (rules === undefined) return cluster;
+  const { genesis, clientSeed } = cluster;
+  return {
+    ...cluster,
+    genesis: { ...genesis, access: resolveAccessRules(rules, genesis, () => Buffer.from(clientSeed, "hex")) },
+  };
+}
+
+/** Whether the cluster in a folder was made with these rules. */
+export function hasAccessRules(
+  directory: string,
+  genesis: Genesis,
+  rules: readonly GenesisAccessRule[],
+): boolean {
+  const clientSeed = (): Uint8Array => readClientKey(join(directory, CLUSTER_FILES.clientKey));
+  return isDeepStrictEqual(resolveAccessRules(rules, genesis, clientSeed), genesis.access);
+}
+
+/** The rules with the keys of the gateways and of the default client in place of their names. */
+export function resolveAccessRules(
+  rules: readonly GenesisAccessRule[],
+  { replicas }: Genesis,
+  clientSeed: () => Uint8Array,
+): GenesisAccessRule[] {
+  const keysOf = (name: string): string[] => {
+    if (name === GATEWAYS) return replicas.map(({ gatewayKey }) => gatewayKey);
+    if (name !== CLUSTER_FILES.clientKey) return [name];
+    return [Buffer.from(openEd25519().publicKeyFromSeed(clientSeed())).toString("hex")];
+  };
+  return rules.map(({ clients, read, write }) => ({
+    clients: [...new Set(clients.flatMap(keysOf))],
+    read,
+    write,
+  }));
+}

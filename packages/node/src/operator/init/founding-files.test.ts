@@ -1,0 +1,58 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { readFoundingFile } from "../../genesis/founding-data.ts";
+import { readClientsFile } from "./clients-file.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "destiny-founding-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const [A, B] = ["a1".repeat(32), "b2".repeat(32)];
+
+function fileWith(content: string | Buffer): string {
+  const path = join(folder, "file");
+  writeFileSync(path, content);
+  return path;
+}
+
+test.each<[string, string | Buffer]>([
+  ["lines", `${A}\n${B}\n${A}\n`],
+  [
+    "names and comments",
+    `# founders\r\nalice: ${A.toUpperCase()} # Berlin\r\n\r\n# ${"c3".repeat(32)}\r\n0x${B} bob`,
+  ],
+  ["a spreadsheet", Buffer.from(`\ufeffName;Public Key\r\nalice;"${A}"\r\nbob;${B}\r\n;\r\n`, "utf16le")],
+  ["a JSON list", JSON.stringify([A, B.toUpperCase()])],
+  ["JSON by name", JSON.stringify({ alice: A, bob: B })],
+  [
+    "JSON records",
+    JSON.stringify({
+      clients: [
+        { name: "alice", id: A },
+        { id: 2, publicKey: B },
+      ],
+    }),
+  ],
+])("a list of clients may be written as %s", (_, content) => {
+  expect(readClientsFile(fileWith(content))).toEqual([A, B]);
+});
+
+test.each([
+  ["lists no client", "# nobody\n"],
+  ["line 2, has no client id", `${A}\n${B.slice(1)}\n`],
+  ["line 2, has no client id", `${A}\nbob\n`],
+  ["line 1, has no client id", "00".repeat(32)],
+  ['at "bob", has no client id', JSON.stringify({ alice: A, bob: "" })],
+  ["holds a secret key", JSON.stringify({ format: 1, seed: A })],
+  ["holds a secret key", `${B}\n${JSON.stringify({ format: 1, seed: A }, null, 2)}`],
+])("a list of clients is refused: %s", (text, content) => {
+  expect(() => readClientsFile(fileWith(content))).toThrow(text);
+});
+
+test("founding data is what the written genesis will hold, within a limit", () => {
+  expect(readFoundingFile(fileWith('\ufeff{ "n": -0 }'))).toEqual({ n: 0 });
+  expect(() => readFoundingFile(fileWith("[1e999]"))).toThrow("Infinity is not plain data");
+  expect(readFoundingFile(fileWith(`"${"x".repeat(2 ** 20 - 2)}"`))).toHaveLength(2 ** 20 - 2);
+  expect(() => readFoundingFile(fileWith(`"${"x".repeat(2 ** 20 - 1)}"`))).toThrow("may have 1048576");
+});

@@ -1,0 +1,284 @@
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import { hasFeature } from "@destiny/core/kernel/features";
+import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import type { Json } from "@destiny/core/service/canonical-json";
+import type { ServiceId } from "@destiny/core/service/service";
+import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { openBls } from "@destiny/crypto/bls/open";
+import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
+import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
+import {
+  type HttpExposure,
+  hostsOf,
+  planAddresses,
+  type ReplicaAddresses,
+} from "../../configuration/addresses.ts";
+import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import { writeClientKey, writeReplicaKey } from "../../configuration/key-files.ts";
+import { writeProtocolMemory } from "../../configuration/protocol-memory.ts";
+import { FILES } from "../../configuration/replica-configuration.ts";
+import { type LogLevel, newSettings } from "../../configuration/replica-settings.ts";
+import { writeServiceMemory } from "../../configuration/service-memory.ts";
+import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
+import { checkParametersFit, faultsOf, protocolOf } from "../../genesis/check-genesis.ts";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
+import {
+  type EpochStart,
+  type Genesis,
+  type GenesisAccessRule,
+  instanceCountOf,
+  preambleOf,
+} from "../../genesis/genesis.ts";
+import { protocolFileOf } from "../../genesis/own-protocol.ts";
+import { parseGenesis } from "../../genesis/read-genesis.ts";
+import { withAccessRules } from "./access-file.ts";
+import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
+import { checkEmpty, makeDraft, moveContent } from "./new-folder.ts";
+
+/** @public Released programs import the names of the files from here. */
+export { CLUSTER_FILES };
+
+/** Largest cluster whose certificates are lists of signatures unless the plan says otherwise. */
+export const LIST_REPLICAS_MAX = 9;
+
+/** The specification of a new cluster. Every optional field has a default. */
+export interface ClusterPlan {
+  readonly replicas: number;
+  /** The folder to create. An existing folder must be empty. */
+  readonly directory: string;
+  readonly protocol?: string | undefined;
+  readonly name?: string | undefined;
+  /** The id of the replicated service. If given, replicas refuse to start with any other service. */
+  readonly service?: ServiceId | undefined;
+  /**
+   * The service's program, which is recorded in each replica's folder. The default is the built-in key-value
+   * store.
+   */
+  readonly program?: string | undefined;
+  /** The value that the service's function `initial` gets. The genesis holds this value. */
+  readonly founding?: Json | undefined;
+  /** Host of each replica, `{i}` standing for its id; `127.0.0.1` if absent. */
+  readonly hostTemplate?: string | undefined;
+  /** First port on each host; if absent, free ones are found on this machine, and 7100 is taken on others. */
+  readonly basePort?: number | undefined;
+  /** Who reaches the HTTP gateways; `loopback` if absent. */
+  readonly http?: HttpExposure | undefined;
+  /**
+   * Who can reach the status listeners. The default is `exposed`, or `off` for replicas on a loopback
+   * address.
+   */
+  readonly status?: HttpExposure | undefined;
+  /** Origins of pages that may use the HTTP gateways from a browser; none if absent, `*` for all. */
+  readonly origins?: readonly string[] | undefined;
+  /**
+   * Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; anyone if
+   * absent.
+   */
+  readonly admission?: "anyone" | readonly string[] | undefined;
+  /**
+   * Access rules of the key-value store, as `readAccessFile` returns them. Without them, every client may
+   * read and write every key.
+   */
+  readonly access?: readonly GenesisAccessRule[] | undefined;
+  /**
+   * The public keys that approve changes, and how many of them must. If absent, one key is drawn and written
+   * to `admin.key`.
+   */
+  readonly administrators?: Genesis["administrators"];
+  readonly parameters?: Partial<Parameters> | undefined;
+  /** Kinds of certificates; if absent, lists of signatures in small clusters, else BLS. */
+  readonly schemes?: Partial<Record<"commits" | "replies", SchemeKeys["kind"]>> | undefined;
+  readonly logLevel?: LogLevel | undefined;
+  /**
+   * The state with which the cluster begins, and the function that writes it into the replicas' data folders.
+   */
+  readonly start?:
+    | { readonly at: EpochStart; write(directories: readonly string[], genesis: Genesis): Promise<void> }
+    | undefined;
+}
+
+/**
+ * The settings of a new cluster that do not depend on how its keys are made: its service, its data and its
+ * clients.
+ */
+export type ClusterTerms = Pick<
+  ClusterPlan,
+  "name" | "service" | "program" | "founding" | "admission" | "access" | "parameters"
+>;
+
+/** A cluster that was made. */
+export interface InitialCluster {
+  readonly directory: string;
+  readonly genesis: Genesis;
+  /** One folder per replica, containing all files that the replica needs. */
+  readonly replicaDirectories: readonly string[];
+}
+
+/**
+ * Creates a cluster: the genesis, a folder for each replica, and a description and key for clients. The files
+ * are written to a temporary folder and moved into place only when complete. Throws {@link
+ * ConfigurationError} for an invalid plan, and the signal's reason if aborted.
+ */
+export async function initCluster(
+  plan: ClusterPlan,
+  log: (line: string) => void,
+  signal?: AbortSignal,
+): Promise<InitialCluster> {
+  const directory = resolve(plan.directory);
+  checkEmpty(directory);
+  const dealt = await dealKeysAndAddresses(plan, log);
+  const { genesis } = dealt.cluster;
+  const isNew = !existsSync(directory);
+  const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
+  try {
+    await writeCluster(draft, dealt, plan, signal);
+    const stores = genesis.replicas.map(({ id }) => join(draft, replicaFolderName(id), FILES.data));
+    await plan.start?.write(stores, genesis);
+    if (isNew) renameSync(draft, directory);
+    else moveContent(draft, directory, CLUSTER_FILES.genesis);
+  } catch (error) {
+    rmSync(draft, { recursive: true, force: true });
+    throw error;
+  }
+  const replicaDirectories = genesis.replicas.map(({ id }) => join(directory, replicaFolderName(id)));
+  return { directory, genesis, replicaDirectories };
+}
+
+interface DealtKeysAndAddresses {
+  readonly cluster: DealtCluster;
+  readonly addresses: readonly ReplicaAddresses[];
+}
+
+async function dealKeysAndAddresses(
+  plan: ClusterPlan,
+  log: (line: string) => void,
+): Promise<DealtKeysAndAddresses> {
+  const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
+  const parameters = newParameters(protocol, n, plan.parameters);
+  const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
+  const addresses = await planAddresses({
+    hosts,
+    basePort: plan.basePort,
+    http: plan.http ?? "loopback",
+    status: plan.status,
+  });
+  const kinds = { ...defaultSchemes(n), ...schemes };
+  const dealPlan = {
+    ...{ name, protocol, parameters, addresses, schemes: kinds, admitted: admission },
+    service: plan.service,
+    founding: plan.founding,
+  };
+  const usesBls = Object.values(kinds).some((kind) => kind !== "list");
+  const cluster = await withBlsBackend(usesBls ? log : () => undefined, async (backend) =>
+    withAdministrators(
+      withAccessRules(await dealCluster(dealPlan, backend), plan.access),
+      plan.administrators,
+    ),
+  );
+  const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
+  const genesis = {
+    ...cluster.genesis,
+    ...(protocolFile && { protocolFile }),
+    ...(plan.start && { start: plan.start.at }),
+  };
+  // Validate the genesis now, as every replica will at startup.
+  parseGenesis(genesis);
+  return { cluster: { ...cluster, genesis }, addresses };
+}
+
+/**
+ * The parameters of a new cluster: the defaults for its size, and the chosen ones. Throws
+ * `ConfigurationError` if these do not go together.
+ */
+export function newParameters(protocol: string, n: number, chosen?: Partial<Parameters>): Parameters {
+  const parameters = withReplies({ ...defaultParameters(n), ...chosen });
+  faultsOf(protocol, n, parameters.slowReplicas);
+  checkParametersFit(parameters);
+  return parameters;
+}
+
+/**
+ * Adds the default `replies: "proven"`, so that new clusters prove their replies under every protocol. Below
+ * feature level 3 the setting is left out, because earlier versions refuse it.
+ */
+function withReplies({ replies, ...others }: Parameters): Parameters {
+  if (replies !== undefined) return { ...others, replies };
+  return hasFeature(others, "applications") ? { ...others, replies: "proven" } : others;
+}
+
+/** The default kinds of certificates for n replicas. docs/adr/certificate-schemes.md has the measurements. */
+function defaultSchemes(n: number): Record<"commits" | "replies", SchemeKeys["kind"]> {
+  if (n <= LIST_REPLICAS_MAX) return { commits: "list", replies: "list" };
+  return { commits: "multisig", replies: "threshold" };
+}
+
+async function withBlsBackend<T>(
+  log: (line: string) => void,
+  use: (backend: BlsBackend) => Promise<T>,
+): Promise<T> {
+  const backend = openBls(log);
+  try {
+    return await use(backend);
+  } finally {
+    await backend.close();
+  }
+}
+
+async function writeCluster(
+  directory: string,
+  { cluster, addresses }: DealtKeysAndAddresses,
+  { logLevel = "info", origins = [], service, program }: ClusterPlan,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { genesis, replicas, clientSeed, adminSeed } = cluster;
+  const genesisText = toJsonText(genesis);
+  writePublicFiles(directory, genesis);
+  const { source } = protocolOf(genesis.protocol);
+  if (source !== undefined) writeProtocolMemory(directory, source.file);
+  writeClientKey(join(directory, CLUSTER_FILES.clientKey), clientSeed);
+  if (adminSeed !== undefined) writeClientKey(join(directory, CLUSTER_FILES.adminKey), adminSeed);
+  for (const [id, replica] of replicas.entries()) {
+    // Writing a replica's folder blocks on the disk several times, so yield to let a Ctrl-C be handled.
+    await setImmediate();
+    signal?.throwIfAborted();
+    const folder = join(directory, replicaFolderName(id));
+    mkdirSync(folder, { mode: 0o700 });
+    writeNewFile(join(folder, FILES.genesis), genesisText, 0o644);
+    const listen = addresses[id]?.listen;
+    if (listen !== undefined) {
+      const text = toJsonText(newSettings({ id, listen, logLevel, origins }));
+      writeNewFile(join(folder, FILES.settings), text, 0o644);
+    }
+    if (program !== undefined)
+      writeServiceMemory(folder, { service: service ?? null, program: resolve(program) });
+    if (source !== undefined) writeProtocolMemory(folder, source.file);
+    writeSecrets(folder, genesis, id, replica);
+  }
+}
+
+/** Writes `genesis.json` and `client.json` into a cluster's folder. */
+export function writePublicFiles(directory: string, genesis: Genesis): void {
+  writeNewFile(join(directory, CLUSTER_FILES.genesis), toJsonText(genesis), 0o644);
+  const description = clusterDescriptionToJson(describeCluster(genesis));
+  writeNewFile(join(directory, CLUSTER_FILES.client), toJsonText(description), 0o644);
+}
+
+function writeSecrets(folder: string, genesis: Genesis, id: number, replica: DealtReplica): void {
+  writeReplicaKey(join(folder, FILES.key), replica.secrets);
+  writeNewFile(join(folder, FILES.tlsKey), replica.tlsKeyPem, 0o600);
+  createSignerDirectory(join(folder, FILES.signer), {
+    preamble: preambleOf(genesis),
+    replica: id,
+    bootEpoch: genesis.replicas[id]?.signer.bootEpoch ?? 0,
+    instances: instanceCountOf(genesis),
+    scheme: genesis.schemes.commits.kind,
+    ...replica.signer,
+  });
+}
+
+function replicaFolderName(id: number): string {
+  return `replica-${id}`;
+}

@@ -1,0 +1,53 @@
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { resolve } from "node:path";
+import { text } from "node:stream/consumers";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { Json } from "@destiny/core/service/canonical-json";
+import type { ServiceId } from "@destiny/core/service/service";
+import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../../process/run-replica.ts";
+import { entryPath } from "./replica-process.ts";
+
+/**
+ * Returns the id of the service that `destiny start --program` would run for this file. The file is loaded in
+ * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}, also if the service
+ * cannot begin with the founding data.
+ */
+export function describeProgram(file: string, founding?: Json): Promise<ServiceId> {
+  return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding);
+}
+
+/**
+ * Like {@link describeProgram}, for a cluster that has data already. The founding data is not checked,
+ * because only the service's first version must accept it.
+ */
+export function describeLaterProgram(file: string): Promise<ServiceId> {
+  return askProgram(file, [`--${CONTINUES_STATE}`]);
+}
+
+async function askProgram(file: string, flags: readonly string[], founding?: Json): Promise<ServiceId> {
+  const path = resolve(file);
+  const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags], {
+    stdio: [founding === undefined ? "ignore" : "pipe", "ignore", "pipe", "ipc"],
+  });
+  // Ignore write errors: a program that cannot be loaded exits without reading its input, and gives the
+  // reason on its standard error.
+  child.stdin?.on("error", () => undefined).end(JSON.stringify(founding));
+  let reportedId: ServiceId | null = null;
+  child.on("message", (message: ServiceId | null) => {
+    reportedId = message;
+  });
+  const [errorOutput, [code]] = await Promise.all([
+    child.stderr === null ? "" : text(child.stderr),
+    once(child, "exit"),
+  ]);
+  if (reportedId !== null) return reportedId;
+  if (code === 0) {
+    throw new ConfigurationError(
+      `the service of ${path} does not say what it is: make it with defineService, or give it an id`,
+    );
+  }
+  throw new ConfigurationError(
+    errorOutput.trim().replace(/^destiny: /, "") || `${path} ended with status ${code}`,
+  );
+}

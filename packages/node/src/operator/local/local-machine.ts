@@ -1,0 +1,34 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { present } from "@destiny/core/kernel/invariant";
+import { hasHandover, readHandovers } from "../../configuration/chain-files.ts";
+import type { MemberCard } from "../../configuration/member-card.ts";
+import { FILES } from "../../configuration/replica-files.ts";
+import { readSettings } from "../../configuration/replica-settings.ts";
+import { readServiceMemory } from "../../configuration/service-memory.ts";
+import { createMachine } from "../init/create-machine.ts";
+import type { ClusterMachines } from "./cluster-machines.ts";
+
+/**
+ * Makes the folder of a new machine in a cluster's folder: `replica-N` for member N, or `replica-N.2` and so
+ * on if that is taken. The machine gets free ports, and the program, origins and log level of a present
+ * member.
+ */
+export async function createLocalMachine(
+  { directory, machines }: { readonly directory: string; readonly machines: ClusterMachines },
+  member: number,
+): Promise<{ readonly folder: string; readonly card: MemberCard }> {
+  const epochs = machines.epochs();
+  const folders = machines.current().replicas.flatMap((replica) => machines.folderOf(replica) ?? []);
+  const model =
+    folders.find((each) => hasHandover(each, epochs.length - 1)) ?? present(folders[0], "a local member");
+  const { origins, logLevel } = readSettings(join(model, FILES.settings));
+  let folder = join(directory, `replica-${member}`);
+  for (let count = 2; existsSync(folder); count += 1) folder = join(directory, `replica-${member}.${count}`);
+  const { card } = await createMachine({
+    ...{ directory: folder, host: "127.0.0.1", origins, logLevel },
+    cluster: { genesis: present(epochs[0], "the genesis"), handovers: readHandovers(model) },
+    program: readServiceMemory(model)?.program ?? undefined,
+  });
+  return { folder, card };
+}

@@ -1,0 +1,41 @@
+import { decodeFrame, STATE_KINDS } from "@destiny/core/frames";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { Anchor } from "@destiny/core/wire/anchor";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { loadClusterProtocol } from "../../protocols/cluster-protocol.ts";
+import { type Compaction, compactStore } from "../../store/compaction.ts";
+import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
+
+/**
+ * Compacts the store of a stopped replica. The replica's signer is opened for this, because after a crash the
+ * signer may hold the newest records of the log.
+ */
+export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
+  // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
+  // watermark.
+  await loadClusterProtocol(configuration);
+  const { directory, dataDirectory, preamble, member } = configuration;
+  let signer: Awaited<ReturnType<typeof openKeeper>>;
+  const keeper = async (): Promise<typeof signer> => {
+    if (!hasSignerRun(configuration)) {
+      throw new ConfigurationError(
+        `The signer of ${directory} is missing or has never run. Start the replica once, stop it, and compact it then.`,
+      );
+    }
+    signer = await openKeeper(configuration);
+    return signer;
+  };
+  try {
+    const store = { dir: dataDirectory, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS };
+    return await compactStore({ ...store, keeper, stableSeqIn });
+  } finally {
+    await signer?.close();
+  }
+}
+
+function stableSeqIn(record: Uint8Array): SequenceNumber {
+  const { message } = decodeFrame(record, digestOf);
+  return message instanceof Anchor ? message.seq : 0;
+}

@@ -1,0 +1,94 @@
+import { existsSync } from "node:fs";
+import { decodeFrame, STATE_KINDS } from "@destiny/core/frames";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { ROOT, type SequenceNumber } from "@destiny/core/kernel/ids";
+import { Anchor } from "@destiny/core/wire/anchor";
+import { MessageKind } from "@destiny/core/wire/messages";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { loadClusterProtocol } from "../../protocols/cluster-protocol.ts";
+import { dataPath } from "../../store/file/layout.ts";
+import { discardResults } from "../../store/log/result-log.ts";
+import { Store } from "../../store/store.ts";
+import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
+
+/** What a roll-back did to one replica. Slots count from the genesis. */
+export interface RolledBack {
+  /** Slot of the newest stable checkpoint that the replica knows; 0 stands for the initial state. */
+  readonly agreed: SequenceNumber;
+  /** Slots of the later checkpoints that were discarded. */
+  readonly discarded: readonly SequenceNumber[];
+}
+
+/**
+ * Discards the checkpoints of a stopped replica that come after its newest stable one. The log and the
+ * signer's counters stay, so the replica contradicts none of its votes, and at its next start it executes the
+ * commands after that checkpoint again.
+ * @throws ConfigurationError if the replica runs, has never run, or no longer has the stable checkpoint
+ */
+export async function rollBack(configuration: ReplicaConfiguration): Promise<RolledBack> {
+  // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
+  // watermark.
+  await loadClusterProtocol(configuration);
+  const { directory, dataDirectory, preamble, limits } = configuration;
+  if (!existsSync(dataPath(dataDirectory)) || !hasSignerRun(configuration)) {
+    throw new ConfigurationError(`${directory} has no data or no signer that has run: nothing to roll back`);
+  }
+  let signer: Awaited<ReturnType<typeof openKeeper>>;
+  try {
+    const store = await Store.open({
+      dir: dataDirectory,
+      cluster: preamble.cluster,
+      replica: configuration.member,
+      historyBytesMax: limits.historyBytesMax,
+      keptKinds: STATE_KINDS,
+      // After a crash the signer's journal has the newest records of the store.
+      keeper: async () => {
+        signer = await openKeeper(configuration);
+        return signer;
+      },
+      failed: () => undefined, // `whenDurable` rejects with the same failure.
+    });
+    try {
+      const rolledBack = await discardUnstable(store, configuration);
+      // The commands after the agreed state may now have other results.
+      discardResults(dataDirectory);
+      return rolledBack;
+    } finally {
+      await store.close();
+    }
+  } finally {
+    await signer?.close();
+  }
+}
+
+async function discardUnstable(
+  store: Store,
+  { directory, genesis }: ReplicaConfiguration,
+): Promise<RolledBack> {
+  if (store.epoch !== (genesis.epoch ?? 0)) {
+    throw new ConfigurationError(
+      `${directory} is in the middle of a change of epoch, and was not changed: start the replica, which completes the change`,
+    );
+  }
+  const before = genesis.start?.slot ?? 0;
+  const agreed = stableSlotOf(store);
+  const newest = store.loadCheckpoint();
+  const saved = newest === undefined ? [] : [...newest.older, newest].map(({ seq }) => seq);
+  const discarded = saved.filter((seq) => seq > agreed);
+  if (discarded.length > 0 && before + agreed > 0 && !saved.includes(agreed)) {
+    throw new ConfigurationError(
+      `${directory} no longer has the agreed state of slot ${before + agreed}, and was not changed. If another replica has that state, ` +
+        "move data/ of this replica away: the replica then fetches the state",
+    );
+  }
+  store.discardCheckpointsAfter(agreed);
+  await store.whenDurable(store.barrier());
+  return { agreed: before + agreed, discarded: discarded.map((seq) => before + seq) };
+}
+
+function stableSlotOf(store: Store): SequenceNumber {
+  const [record] = store.range({ instance: ROOT, kind: MessageKind.Anchor }, 0, 0, 0);
+  const message = record === undefined ? null : decodeFrame(record.value, digestOf).message;
+  return message instanceof Anchor ? message.seq : 0;
+}

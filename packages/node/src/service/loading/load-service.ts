@@ -1,0 +1,95 @@
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
+import { isDefinition } from "../../configuration/program.ts";
+import { loadTypeScript } from "./load-typescript.ts";
+
+/**
+ * Loads the service of a module: the default export, or else the only export created by `defineService` that
+ * no other export follows. A module that exports no service may run a replica itself by calling
+ * `replicaProgram`; this function then never returns. Throws {@link ConfigurationError}.
+ */
+export async function loadService(file: string): Promise<ServiceVersion> {
+  const path = resolve(file);
+  if (!existsSync(path)) {
+    throw new ConfigurationError(
+      `${path}, the program of the service, is missing: name it with --program FILE`,
+    );
+  }
+  const exports = await importModule(path);
+  const found = definitionsIn(exports);
+  const [definition, another] = found;
+  if (definition === undefined) return awaitModuleReplica(path);
+  if (another !== undefined) {
+    const names = found.map(({ name }) => `"${name}"`).join(", ");
+    throw new ConfigurationError(
+      `${path} exports several services (${names}): export the one to run as default`,
+    );
+  }
+  return definition;
+}
+
+/** Imports a user's module. `describe` may put an error into words. Throws {@link ConfigurationError}. */
+export async function importModule(
+  path: string,
+  describe?: (error: unknown) => string | undefined,
+): Promise<Record<string, unknown>> {
+  if (/\.[cm]?ts$/i.test(path)) loadTypeScript();
+  try {
+    return (await import(pathToFileURL(path).href)) as Record<string, unknown>;
+  } catch (error) {
+    const cause = describe?.(error) ?? `${String(error)}${placeOf(error, path)}`;
+    throw new ConfigurationError(`${path} cannot be loaded: ${cause}`);
+  }
+}
+
+/** Where in the user's files an error arose, if that can be told. */
+function placeOf(error: unknown, path: string): string {
+  const [frame, file] = firstFrameOf(error);
+  const [, ownFile] = firstFrameOf(new Error("the place of this function"));
+  if (frame !== undefined && file !== ownFile) return ` (${formatFileAndLine(frame)})`;
+  // A syntax error has no stack frame in the user's file, but `node --check` prints the line.
+  const { stderr } = spawnSync(process.execPath, ["--check", path], { encoding: "utf8" });
+  const line = /^\S+:\d+$/m.exec(stderr)?.[0];
+  return line === undefined ? "" : ` (${formatFileAndLine(line)})`;
+}
+
+/** The first stack frame that lies in a file, as `URL:line` and as the URL alone. Empty if there is none. */
+function firstFrameOf(error: unknown): readonly (string | undefined)[] {
+  return /\b(file:\/\/\S+?):\d+/.exec(error instanceof Error ? (error.stack ?? "") : "") ?? [];
+}
+
+function formatFileAndLine(place: string): string {
+  const [, file = "", line = ""] = /^(.*):(\d+)$/.exec(place) ?? [];
+  return `${file.startsWith("file:") ? fileURLToPath(file) : file}:${line}`;
+}
+
+/** Returns the default export if it is a service, or else the newest versions of all exported services. */
+function definitionsIn(exports: Readonly<Record<string, unknown>>): readonly ServiceVersion[] {
+  const main = exports["default"];
+  if (isDefinition(main)) return [main];
+  // The exports of a CommonJS module are the properties of its default export.
+  const inside = typeof main === "object" && main !== null ? Object.values(main) : [];
+  const found = [...new Set([...Object.values(exports), ...inside].filter(isDefinition))];
+  const earlier = new Set(found.flatMap((each) => lineOf(each).slice(0, -1)));
+  return found.filter((each) => !earlier.has(each));
+}
+
+/**
+ * Never resolves. If the module runs a replica, that replica ends the process. If the event loop empties
+ * instead, the module runs no replica and the promise rejects.
+ */
+function awaitModuleReplica(path: string): Promise<never> {
+  return new Promise((_, reject) => {
+    process.once("beforeExit", () => {
+      reject(
+        new ConfigurationError(
+          `${path} exports no service and runs no replica: export what defineService returns as default`,
+        ),
+      );
+    });
+  });
+}

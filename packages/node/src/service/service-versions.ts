@@ -1,0 +1,215 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { KeyValue } from "@destiny/core/service/key-value";
+import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
+import { Convertible } from "@destiny/core/service/versions/convertible";
+import { lineOf } from "@destiny/core/service/versions/versions";
+import { withState } from "@destiny/core/service/with-state";
+import type { Change } from "@destiny/core/wire/change";
+import {
+  describeService,
+  describeVersions,
+  isInstance,
+  isSameService,
+  type Program,
+  STORE_PROGRAM,
+  versionsOf,
+} from "../configuration/program.ts";
+import { applyAccessRules } from "../genesis/access-rules.ts";
+import { decodeDescription } from "../genesis/description.ts";
+import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+import type { HostLog } from "../observability/host-log.ts";
+import { guardForGenesis } from "./guard-service.ts";
+import { runConversion, tryConversion } from "./guarded-conversion.ts";
+import { lastingState } from "./lasting-state.ts";
+
+/**
+ * A trial runs a conversion of the service's data and discards the result. Its outcome is cached for this
+ * many times the trial's duration, so that trials take a small share of a replica's time.
+ */
+const CACHE_TIME_FACTOR = 30;
+
+export interface ServiceVersionsOptions {
+  readonly log: HostLog;
+  /** The version in force where a genesis names no service. The program's oldest version if absent. */
+  readonly assumed?: ServiceId | null | undefined;
+  /** Wraps each service that has code of a user, as `WatchedService` does. */
+  readonly watch?: ((service: Service) => Service) | undefined;
+}
+
+/** The service of the epoch that was opened last. */
+interface OpenEpoch {
+  readonly genesis: Genesis;
+  /** The index of the service's version among the program's versions. */
+  readonly place: number;
+  readonly convertible: Convertible;
+  readonly service: Service;
+}
+
+/**
+ * The versions of the service that a program has, and the service that runs in each epoch of one process
+ * (docs/upgrades.md).
+ */
+export class ServiceVersions {
+  /** The ids of the program's versions, the oldest first. Empty if the service has no id. */
+  readonly versions: readonly ServiceId[];
+  readonly #program: Program;
+  readonly #ids: readonly (ServiceId | null)[];
+  readonly #options: ServiceVersionsOptions;
+  /**
+   * The state that all epochs share, if the program is a service instance and so cannot create a new service
+   * for each epoch.
+   */
+  readonly #sharedState: PagedState | undefined;
+  #runningEpoch: OpenEpoch | null = null;
+  #conversionFailure: string | null = null;
+  #lastTrial: { readonly place: number; readonly failure: string | null; readonly until: number } | null =
+    null;
+
+  /** Without a program, the service is the key-value store. */
+  constructor(program: Program | undefined, options: ServiceVersionsOptions) {
+    this.#program = program ?? STORE_PROGRAM;
+    this.#options = options;
+    this.#ids = versionsOf(this.#program);
+    this.versions = this.#ids.filter((id) => id !== null);
+    this.#sharedState = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
+  }
+
+  /** The epoch that was opened last, and its service; null before the first call of {@link open}. */
+  get current(): Pick<OpenEpoch, "genesis" | "service"> | null {
+    return this.#runningEpoch;
+  }
+
+  /** The id and the description of an epoch's service, for a machine that does not execute yet. */
+  preview(genesis: Genesis): Pick<Service, "id" | "describe"> {
+    return this.#createService(Math.max(0, this.#versionIndexOf(genesis)));
+  }
+
+  /** Why the last conversion in this epoch has failed; null if none has. */
+  get failure(): string | null {
+    return this.#conversionFailure;
+  }
+
+  /**
+   * The service for one `Replica` or one replay of an epoch: in the epoch's version, guarded, and with the
+   * access rules. The service that was opened before must no longer be used. Throws
+   * {@link ConfigurationError} if the program cannot run the epoch.
+   */
+  open(genesis: Genesis): Service {
+    const { log, watch } = this.#options;
+    const place = this.#versionIndexOf(genesis);
+    if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
+    const made = this.#createService(place);
+    applyAccessRules(made, genesis);
+    const line = isInstance(this.#program) ? [] : lineOf(this.#program).slice(place);
+    const convertible = new Convertible(this.#sharedState ? withState(made, this.#sharedState) : made, line);
+    let { service } = convertible;
+    if (!(made instanceof KeyValue)) {
+      const guarded = guardForGenesis(service, genesis, log);
+      service = watch?.(guarded) ?? guarded;
+    }
+    this.#runningEpoch = { genesis, place, convertible, service };
+    this.#conversionFailure = null;
+    this.#lastTrial = null;
+    return service;
+  }
+
+  /**
+   * Why this program is not ready for the next epoch, as a sentence for operators; null if it is ready. If
+   * the epoch before is open and the version changes, the conversion is tried on the present state. To be
+   * called between events. The call may be repeated.
+   */
+  readiness(next: Genesis): string | null {
+    const place = this.#versionIndexOf(next);
+    if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
+    const running = (this.#runningEpoch?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#runningEpoch : null;
+    if (running !== null && next.service === undefined && running.genesis.service !== undefined)
+      return "the next epoch names no service, although the cluster has one";
+    if (running !== null && place < running.place) return this.#downgradeReason(place, running);
+    const refusal = this.#refusalOfLevel(place, next);
+    if (refusal !== null || running === null || place === running.place) return refusal;
+    return this.#runTrial(running, place);
+  }
+
+  /**
+   * Converts the running service's data to the version of the next epoch, and returns whether that has
+   * succeeded. Passed to the core as `ReplicaOptions.convert`. Throws {@link ConfigurationError} if the
+   * program lacks that version, or the version is older than the running one.
+   */
+  readonly convert = ({ description }: Change): boolean => {
+    const running = present(this.#runningEpoch ?? undefined, "an open epoch");
+    const next = decodeDescription(description);
+    const place = this.#versionIndexOf(next);
+    if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
+    if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
+    this.#conversionFailure =
+      place === running.place ? null : runConversion(running.convertible, this.#versionAt(place));
+    if (this.#conversionFailure !== null)
+      this.#options.log("error", "the change is cancelled", { why: this.#conversionFailure });
+    return this.#conversionFailure === null;
+  };
+
+  #runTrial(running: OpenEpoch, place: number): string | null {
+    const start = performance.now();
+    if (this.#lastTrial?.place !== place || start >= this.#lastTrial.until) {
+      const failure = tryConversion(running.convertible, this.#versionAt(place));
+      const end = performance.now();
+      this.#lastTrial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
+    }
+    return this.#lastTrial.failure === null ? null : `in a trial, ${this.#lastTrial.failure}`;
+  }
+
+  /**
+   * Why the service refuses the next epoch's feature level; null if it accepts the level. The test sets the
+   * level on a new service. If the program is a single instance, the test uses the running state and then
+   * restores the level.
+   */
+  #refusalOfLevel(place: number, next: Genesis): string | null {
+    const before = this.#runningEpoch?.genesis;
+    const { featureLevel } = parametersOf(next);
+    const level = before && parametersOf(before).featureLevel;
+    if (place === this.#runningEpoch?.place && level === featureLevel) return null;
+    try {
+      (this.#sharedState ?? this.#createService(place).state).setFeatureLevel?.(
+        featureLevel,
+        next.founding,
+        true,
+      );
+      return null;
+    } catch (error) {
+      return error instanceof Error ? error.message : String(error);
+    } finally {
+      if (level !== undefined) this.#sharedState?.setFeatureLevel?.(level, next.founding, true);
+    }
+  }
+
+  #createService(place: number): Service {
+    const program = this.#program;
+    return isInstance(program) ? program : present(lineOf(program)[place], "a version").create();
+  }
+
+  /** The index of the version that runs in an epoch, or -1. */
+  #versionIndexOf({ service }: Genesis): number {
+    const id = service ?? this.#options.assumed;
+    return id === undefined ? 0 : this.#ids.findIndex((each) => isSameService(each, id));
+  }
+
+  #versionAt(place: number): string {
+    return present(this.versions[place], "a version").version;
+  }
+
+  #missingVersionError({ service }: Genesis, subject: string): ConfigurationError {
+    const needed = describeService(service ?? this.#options.assumed ?? null);
+    return new ConfigurationError(
+      `${subject} ${needed}, and this program has ${describeVersions(this.#ids)}: ` +
+        `start the replica with --program FILE, the module that has ${needed}`,
+    );
+  }
+
+  #downgradeReason(place: number, running: OpenEpoch): string {
+    return (
+      `version ${this.#versionAt(place)} precedes version ${this.#versionAt(running.place)}, which is in force: ` +
+      "to go back, make a further version with revertTo, and upgrade to that version"
+    );
+  }
+}
