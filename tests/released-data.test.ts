@@ -1,29 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { type Connection, connect, verifyProof } from "destiny";
 import { expect, test } from "vitest";
-import { LOAD_KEYS, samplesOf } from "./support/released-samples.ts";
+import { LOAD_KEYS, samplesOf, withCluster } from "./support/released-samples.ts";
 import { run } from "./support/shell.ts";
 
-// Clusters that released versions wrote are opened by this version.
-
-/** Starts all replicas of a sample, and stops them after `use`. No replica may end by itself. */
-async function withCluster(
-  directory: string,
-  service: string | undefined,
-  use: () => Promise<void>,
-): Promise<void> {
-  const lost: number[] = [];
-  const cluster = new LocalCluster(directory, { service, onLost: ({ id }) => lost.push(id) });
-  try {
-    await cluster.start();
-    await use();
-  } finally {
-    await cluster.stop();
-  }
-  expect(lost).toEqual([]);
-}
+// Clusters that versions 0.1.0 and 0.2.0 wrote are opened by this version.
 
 /** Checks the named keys, and that the store takes a write. Returns the values of the keys of the load. */
 async function readStore(
@@ -46,14 +28,14 @@ async function readStore(
 
 const IN_BOTH = { alpha: "second", empty: "", "schlüssel mit ä": "value of schlüssel mit ä" };
 
-test.for(["destiny-3", "dqpbft-4"])("the store %s of version 0.1.0 opens whole", async (name, context) => {
-  const directory = join(await samplesOf("8165f3d", context), name);
+test.for(["destiny-3", "dqpbft-4"])("the store %s of version 0.1.0 opens whole", async (name) => {
+  const directory = join(await samplesOf("0.1.0"), name);
   const values = await readStore(directory, { ...IN_BOTH, "a/b c%d": "value of a/b c%d" });
   expect(values.map((value) => value?.length)).toEqual(LOAD_KEYS.map(() => 64));
 });
 
-test("the store of version 0.2.0 opens whole, and its proof holds", async (context) => {
-  const samples = await samplesOf("ae591cd", context);
+test("the store of version 0.2.0 opens whole, and its proof holds", async () => {
+  const samples = await samplesOf("0.2.0");
   const directory = join(samples, "kv-destiny-3");
   const values = await readStore(directory, { ...IN_BOTH, counter: "209", gone: undefined });
   const texts = values.map((value) => new TextDecoder().decode(value));
@@ -78,8 +60,8 @@ test.for([
     query: "summary",
     expected: { pages: 477_556, size: 791 },
   },
-])("the service $name of version 0.2.0 opens whole", async ({ name, program, query, expected }, context) => {
-  const samples = await samplesOf("ae591cd", context);
+])("the service $name of version 0.2.0 opens whole", async ({ name, program, query, expected }) => {
+  const samples = await samplesOf("0.2.0");
   const client = `
     const [{ connect }, { default: service }] = await Promise.all([import("destiny"), import("./${program}")]);
     const db = await connect("${name}");

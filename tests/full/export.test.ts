@@ -1,7 +1,6 @@
 import { createHash } from "node:crypto";
 import {
   cpSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -20,13 +19,12 @@ import { type Connection, connect } from "destiny";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
 import notes, { NOTES_FILE } from "../support/notes-service.ts";
-import { run } from "../support/shell.ts";
+import { samplesOf } from "../support/released-samples.ts";
 import { until } from "../support/until.ts";
 
 // `destiny export` and `destiny init --from`, with real processes.
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const SAMPLES = process.env["DESTINY_RELEASED_DATA"] ?? join(ROOT, "../shared/released");
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-export-"));
 mkdirSync(join(folder, "node_modules"));
@@ -240,25 +238,20 @@ test("a killed survivor without a checkpoint gives what it has executed, and its
 });
 
 /** Exports a replica of a released sample, restores the export, and returns what `init` prints. */
-async function restoreSample(commit: string, name: string, ...program: string[]): Promise<string> {
-  if (!existsSync(at(commit))) {
-    mkdirSync(at(commit));
-    await run(at(commit), "tar", "-xf", join(SAMPLES, commit, "data.tar.xz"));
-  }
-  await done("export", "--config", at(commit, name, "replica-0"), "--out", at(`${name}.export`), ...program);
-  const from = ["--from", at(`${name}.export`), "--cluster", at(commit, name, "client.json")];
+async function restoreSample(version: string, name: string, ...program: string[]): Promise<string> {
+  const sample = join(await samplesOf(version), name);
+  await done("export", "--config", join(sample, "replica-0"), "--out", at(`${name}.export`), ...program);
+  const from = ["--from", at(`${name}.export`), "--cluster", join(sample, "client.json")];
   return done("init", ...from, "-n", "3", "--dir", at(name), ...program);
 }
 
-const withSamples = test.skipIf(!existsSync(join(SAMPLES, "ae591cd")));
-
-withSamples.for([
-  { commit: "8165f3d", name: "dqpbft-4", level: 1, more: { "a/b c%d": "value of a/b c%d" } },
-  { commit: "ae591cd", name: "kv-destiny-3", level: 2, more: { counter: "209", gone: undefined } },
+test.for([
+  { version: "0.1.0", name: "dqpbft-4", level: 1, more: { "a/b c%d": "value of a/b c%d" } },
+  { version: "0.2.0", name: "kv-destiny-3", level: 2, more: { counter: "209", gone: undefined } },
 ])(
   "the released store $name is restored at the newest feature level",
-  async ({ commit, name, level, more }) => {
-    expect(await restoreSample(commit, name)).toContain(`raised from ${level} to 3`);
+  async ({ version, name, level, more }) => {
+    expect(await restoreSample(version, name)).toContain(`raised from ${level} to 3`);
     const { db } = await started(at(name));
     for (const [key, value] of Object.entries({ alpha: "second", empty: "", ...more }))
       expect(await db.get(key)).toBe(value);
@@ -266,13 +259,10 @@ withSamples.for([
   },
 );
 
-withSamples(
-  "a released service is restored at its own feature level, with the commands after its checkpoint",
-  async () => {
-    const program = ["--program", at("ae591cd", "shelves.mjs")];
-    expect(await restoreSample("ae591cd", "shelves-dqpbft-4", ...program)).toContain("kept at 2");
-    await started(at("shelves-dqpbft-4"));
-    const printed = await done("call", "summary", "--dir", at("shelves-dqpbft-4"));
-    expect(JSON.parse(printed)).toEqual({ pages: 477_556, size: 791 });
-  },
-);
+test("a released service is restored at its own feature level, with the commands after its checkpoint", async () => {
+  const program = ["--program", join(await samplesOf("0.2.0"), "shelves.mjs")];
+  expect(await restoreSample("0.2.0", "shelves-dqpbft-4", ...program)).toContain("kept at 2");
+  await started(at("shelves-dqpbft-4"));
+  const printed = await done("call", "summary", "--dir", at("shelves-dqpbft-4"));
+  expect(JSON.parse(printed)).toEqual({ pages: 477_556, size: 791 });
+});

@@ -86,14 +86,14 @@ async function useNewCalls({ cluster, db }: Sample): Promise<void> {
 }
 
 test.for([
-  { commit: "8165f3d", name: "destiny-3" },
-  { commit: "8165f3d", name: "dqpbft-4" },
-  { commit: "ae591cd", name: "kv-destiny-3" },
+  { version: "0.1.0", name: "destiny-3" },
+  { version: "0.1.0", name: "dqpbft-4" },
+  { version: "0.2.0", name: "kv-destiny-3" },
 ])(
-  "the store $name of $commit is raised, keeps its data, and has a member replaced",
+  "the store $name of version $version is raised, keeps its data, and has a member replaced",
   { timeout: HANG_MILLIS },
-  async ({ commit, name }, context) => {
-    const samples = await samplesOf(commit, context);
+  async ({ version, name }) => {
+    const samples = await samplesOf(version);
     const directory = join(samples, name);
     const sample = await start(directory);
     const { db } = sample;
@@ -109,7 +109,7 @@ test.for([
     await audit();
     await replaceMember(sample);
     expect(await readAll()).toEqual(before);
-    if (commit !== "ae591cd") return;
+    if (version !== "0.2.0") return;
     const proof = JSON.parse(readFileSync(join(samples, "proof.json"), "utf8"));
     expect(await verifyProof(proof, directory)).toBe(true);
   },
@@ -136,8 +136,8 @@ test.for([
 ])(
   "the service $name is raised to a version that uses the context, keeps its data, and has a member replaced",
   { timeout: HANG_MILLIS },
-  async ({ name, file, version, query, expected }, context) => {
-    const samples = await samplesOf("ae591cd", context);
+  async ({ name, file, version, query, expected }) => {
+    const samples = await samplesOf("0.2.0");
     const [directory, program] = [join(samples, name), join(samples, `next-${file}`)];
     writeFileSync(program, withContext(readFileSync(join(samples, file), "utf8"), version));
     const sample = await start(directory, program);
@@ -159,7 +159,7 @@ test.for([
   },
 );
 
-test.for(RELEASES)(
+test.for(RELEASES.filter(({ version }) => version < "0.3.0"))(
   "dqpbft of version $version is raised only when no old engine answers, and serves the old library afterwards",
   { timeout: HANG_MILLIS },
   async ({ commit }) => {

@@ -11,6 +11,7 @@ export const CURRENT: string = fileURLToPath(new URL("../..", import.meta.url));
 export const RELEASES = [
   { version: "0.1.0", commit: "8165f3d" },
   { version: "0.2.0", commit: "ae591cd" },
+  { version: "0.3.0", commit: "b55b126" },
 ] as const;
 
 /**

@@ -6,7 +6,7 @@ import { run } from "./shell.ts";
 const FOLDER = join(CURRENT, "tests/released");
 
 /** One report for each released version. A release adds its own: `node tools/public-interface.mjs > tests/released/VERSION.txt`. */
-export const REPORTS: readonly string[] = readdirSync(FOLDER);
+export const REPORTS: readonly string[] = readdirSync(FOLDER).filter((name) => name.endsWith(".txt"));
 
 /** Types of 0.1.0 that 0.2.0 changed: `lag` may be null, and a defined service has a `version`. The report of 0.2.0 has their new lines. */
 const CHANGED_BY_RELEASES = new Set([

@@ -1,14 +1,12 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, type TestContext } from "vitest";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { afterAll, expect } from "vitest";
 import { CURRENT } from "./released-builds.ts";
 import { run } from "./shell.ts";
 
-// Clusters that released versions wrote. The archives are too large for the repository. The clusters listen on the ports in their genesis
-// files, from 21400 to 21811.
-
-const SAMPLES = process.env["DESTINY_RELEASED_DATA"] ?? join(CURRENT, "../shared/released");
+// What released versions wrote: tests/released/README.md.
 
 /** The keys that a load has written into each sample of the key-value store. */
 export const LOAD_KEYS: readonly string[] = Array.from({ length: 2_000 }, (_, i) => `load-${i}`);
@@ -18,15 +16,29 @@ mkdirSync(join(folder, "node_modules"));
 symlinkSync(join(CURRENT, "packages/destiny"), join(folder, "node_modules/destiny"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** The folder with the samples of a commit, in which `destiny` can be imported. Skips the test if the archive is absent. */
-export async function samplesOf(commit: string, { skip }: TestContext): Promise<string> {
-  const archive = join(SAMPLES, commit, "data.tar.xz");
-  if (!existsSync(archive))
-    skip(`${archive} is absent: set DESTINY_RELEASED_DATA to the folder of the samples`);
-  const samples = join(folder, commit);
+/** The folder with the samples of a version, in which `destiny` can be imported. */
+export async function samplesOf(version: string): Promise<string> {
+  const samples = join(folder, version);
   if (!existsSync(samples)) {
     mkdirSync(samples);
-    await run(samples, "tar", "-xf", archive);
+    await run(samples, "tar", "-xf", join(CURRENT, "tests/released", `${version}.tar.xz`));
   }
   return samples;
+}
+
+/** Starts all replicas of a sample, and stops them after `use`. No replica may end by itself. */
+export async function withCluster(
+  directory: string,
+  service: string | undefined,
+  use: () => Promise<void>,
+): Promise<void> {
+  const lost: number[] = [];
+  const cluster = new LocalCluster(directory, { service, onLost: ({ id }) => lost.push(id) });
+  try {
+    await cluster.start();
+    await use();
+  } finally {
+    await cluster.stop();
+  }
+  expect(lost).toEqual([]);
 }
