@@ -30,6 +30,24 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
   };
 }
 
+/** One row for each main result, for the README. */
+export function shortTable(results: readonly HeadlineResult[]): Table {
+  return {
+    headings: ["claim", "paper", "here (replicas)", "verdict"],
+    rows: results.map((result) => [
+      result.statement,
+      [...new Set(result.sizes.map(({ paper }) => (paper === null ? "no number" : times(paper))))].join(", "),
+      result.sizes
+        .map(
+          ({ value, replicas }) =>
+            `${value === null ? "not measured" : `${value.toFixed(2)}×`} (${replicas})`,
+        )
+        .join(", "),
+      verdictText(result),
+    ]),
+  };
+}
+
 /** What is divided by what, and what the verdict lacks. */
 export function detailText({ ratio, caveats }: HeadlineResult): string {
   return [`Ratio: ${ratio.of}, divided by ${ratio.to}`, ...caveats]
@@ -72,7 +90,6 @@ export function resultsPage(results: readonly HeadlineResult[], origin: Origin):
     "# Results: the paper beside the simulation",
     `${originText(origin)} Written by \`npm run results\`; not edited by hand.`,
     ...warningsOf(origin).map((warning) => `> **${warning}**`),
-    summaryOf(results),
     markdownTable(headlineTable(results)),
     READING,
     "## What each ratio is",

@@ -4,29 +4,33 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { ABLATIONS } from "../claims/ablation.ts";
 import { type Findings, findingsFrom } from "../claims/from-folder.ts";
 import { ablationsReport, claimsPage } from "../claims/page.ts";
-import { resultsPage, summaryOf } from "../claims/results-page.ts";
+import { resultsPage, shortTable } from "../claims/results-page.ts";
 import { FIGURES, SPECIFICATIONS } from "../experiments/catalogue.ts";
 import { readRecords } from "../records/record-store.ts";
 import { reportOf, writeReport } from "./figure-report.ts";
 import { type Origin, originOf } from "./origin.ts";
+import { markdownTable } from "./report.ts";
 import { writeWebPage } from "./web-page.ts";
 
-/** The README's paragraph of results, and the warning that may follow it. */
-const SUMMARY = /^The simulation .*\n(?:\*\*The records .*\n)?/m;
+/** The README's table of results, and the warning that may precede it. */
+const SUMMARY = /^(?:\*\*The records .*\n\n)?\| claim \|.*\n(?:\|.*\n)+/m;
 
 /** The texts of the manual that follow from the records, by their paths in the repository. */
 export function manualPages(findings: Findings, readme: string): Record<string, string> {
   const { origin, headlines, claims } = findings;
-  invariant(SUMMARY.test(readme), 'a line of the README that begins with "The simulation"');
+  invariant(SUMMARY.test(readme), 'a table in the README whose first heading is "claim"');
   return {
     "docs/experiments/results.md": resultsPage(headlines, origin),
     "docs/experiments/claims.md": claimsPage(claims, origin),
-    "README.md": readme.replace(SUMMARY, () => `${summaryOf(headlines)}\n${shortWarning(origin)}`),
+    "README.md": readme.replace(
+      SUMMARY,
+      () => `${shortWarning(origin)}${markdownTable(shortTable(headlines))}\n`,
+    ),
   };
 }
 
 function shortWarning({ outdated }: Origin): string {
-  return outdated.length === 0 ? "" : "**The records behind this are older than the code.**\n";
+  return outdated.length === 0 ? "" : "**The records behind this table are older than the code.**\n\n";
 }
 
 /**
