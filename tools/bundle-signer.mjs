@@ -16,7 +16,7 @@ const ALLOWED = new Set([
   ...["frame-parser", "hex", "pooled-bytes", "reader", "statement", "writer"].map(
     (name) => `@destiny/core/wire/${name}`,
   ),
-  ...["read-text", "writing"].map((name) => `@destiny/system/files/${name}`),
+  ...["read-text", "replace-file", "writing"].map((name) => `@destiny/system/files/${name}`),
   ...[
     "buffer",
     "child_process",

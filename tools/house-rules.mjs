@@ -30,6 +30,11 @@ const rules = [
     line: (text) => /hybster|pbft|sbft|hotstuff/i.test(text),
   },
   {
+    says: "a rename must be durable: use replaceFile or renameDurably of system/files/replace-file.ts",
+    files: /^packages\/(?!system\/src\/files\/replace-file\.ts)[^/]+\/src\/.*(?<!\.test)\.ts$/,
+    line: (text) => /\brenameSync\b|\brename\(|^import .*\brename\b/.test(text),
+  },
+  {
     says: "a path of one machine",
     files: /\.(ts|mjs|js|json|md|ya?ml|sh|c|h|gyp|svg|html)$|^\.ci\//,
     line: (text) => machinePath.test(text),

@@ -1,8 +1,9 @@
-import { accessSync, constants, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { accessSync, constants, realpathSync, statSync } from "node:fs";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { OnEpoch } from "@destiny/client/epochs/on-epoch";
 import { toHex } from "@destiny/core/wire/hex";
 import { toJsonText } from "@destiny/node/files/secret-file";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import { note } from "../output/print.ts";
 
 /** Returns the function that replaces a `client.json` by that of a later epoch. A file that cannot be written stays, with a note. */
@@ -20,14 +21,8 @@ export function keepClientFile(path: string): OnEpoch {
   };
 }
 
-/** Several commands may do this at once, so each has a temporary file of its own. */
+/** Keeps the file's mode, and does not replace a read-only file. */
 function replace(path: string, text: string): void {
   accessSync(path, constants.W_OK);
-  const temporary = `${path}.${process.pid}.new`;
-  try {
-    writeFileSync(temporary, text, { mode: statSync(path).mode, flush: true });
-    renameSync(temporary, path);
-  } finally {
-    rmSync(temporary, { force: true });
-  }
+  replaceFile(path, text, statSync(path).mode);
 }

@@ -1,6 +1,7 @@
-import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import type { RunResults } from "../experiments/execute.ts";
 import type { RunResult } from "../run/run-result.ts";
 import type { Scenario } from "../run/scenario.ts";
@@ -86,10 +87,8 @@ export class RecordStore implements RunResults {
   }
 
   #rewrite(): void {
-    const temporary = `${this.#file}.new`;
     const lines = [...this.#records.values()].map((record) => `${JSON.stringify(record)}\n`);
-    writeFileSync(temporary, lines.join(""));
-    renameSync(temporary, this.#file);
+    replaceFile(this.#file, lines.join(""));
   }
 }
 

@@ -1,11 +1,11 @@
 import { hkdfSync } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { generateMultisigKey, type MultisigMember } from "@destiny/crypto/certificates/keys";
 import { readText } from "@destiny/system/files/read-text";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { removeDraftsOf, renameDurably, replaceFile } from "@destiny/system/files/replace-file";
 import { checkSecretFile } from "../files/secret-file.ts";
 import { withAdvice } from "../store/file/opening-errors.ts";
 import { type ReplicaSecrets, readReplicaKey } from "./key-files.ts";
@@ -64,13 +64,12 @@ export function promoteNextKeys(directory: string): void {
     promoteNextSigner(directory, next, signer);
     for (const name of [FILES.tlsKey, FILES.key, CARD_FILE]) {
       const [path, mode] = [join(directory, name), name === CARD_FILE ? 0o644 : 0o600];
-      writeFileSync(`${path}.new`, readFileSync(join(next, name)), { mode, flush: true });
-      renameSync(`${path}.new`, path);
+      // A draft that an earlier attempt has left holds keys.
+      removeDraftsOf(path);
+      replaceFile(path, readFileSync(join(next, name)), mode);
     }
-    syncDirectory(directory);
     rmSync(draft, { recursive: true, force: true });
-    renameSync(next, draft);
-    syncDirectory(directory);
+    renameDurably(next, draft);
     rmSync(draft, { recursive: true });
   });
 }
@@ -97,9 +96,7 @@ export async function writeNextFolder<T>(
   });
   try {
     const written = await write(draft);
-    syncDirectory(draft);
-    renameSync(draft, join(directory, NEXT_FOLDER));
-    syncDirectory(directory);
+    renameDurably(draft, join(directory, NEXT_FOLDER));
     return written;
   } finally {
     rmSync(draft, { recursive: true, force: true });

@@ -1,9 +1,9 @@
-import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { SIGNER_CARD_FILE } from "@destiny/signer/card";
 import { readText } from "@destiny/system/files/read-text";
+import { renameDurably, replaceFile } from "@destiny/system/files/replace-file";
 import { syncDirectory } from "@destiny/system/files/writing";
-import { replaceFile } from "../files/replace-file.ts";
 import { APPROVALS_FILE } from "./approval-file.ts";
 import { FILES } from "./replica-files.ts";
 import { readSettings } from "./replica-settings.ts";
@@ -29,7 +29,7 @@ export function promoteNextSigner(directory: string, next: string, childFolder: 
   } else if (existsSync(join(next, FILES.signer))) {
     // The signer is moved and never copied, because two copies could sign twice at one counter value.
     rmSync(childFolder, { recursive: true, force: true });
-    renameSync(join(next, FILES.signer), childFolder);
+    renameDurably(join(next, FILES.signer), childFolder);
   }
   for (const folder of [dirname(childFolder), next]) if (existsSync(folder)) syncDirectory(folder);
 }

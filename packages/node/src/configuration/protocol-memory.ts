@@ -1,5 +1,6 @@
-import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { toJsonText } from "../files/secret-file.ts";
@@ -19,7 +20,5 @@ export function readProtocolMemory(directory: string): string | undefined {
 
 /** Makes a folder remember the absolute path of a user's protocol. */
 export function writeProtocolMemory(directory: string, file: string): void {
-  const path = join(directory, FILE_NAME);
-  writeFileSync(`${path}.new`, toJsonText({ format: FORMAT_VERSION, file }), { mode: 0o644 });
-  renameSync(`${path}.new`, path);
+  replaceFile(join(directory, FILE_NAME), toJsonText({ format: FORMAT_VERSION, file }));
 }

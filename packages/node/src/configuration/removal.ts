@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { replaceFile } from "../files/replace-file.ts";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import type { Genesis, GenesisReplica } from "../genesis/genesis.ts";
 import { NEXT_FOLDER } from "./machine-keys.ts";
 import { FILES } from "./replica-files.ts";

@@ -1,7 +1,8 @@
-import { existsSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ServiceId } from "@destiny/core/service/service";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { toJsonText } from "../files/secret-file.ts";
@@ -42,9 +43,7 @@ export function readServiceMemory(directory: string): ServiceMemory | undefined 
 
 /** Replaces `service.json` atomically. */
 export function writeServiceMemory(directory: string, { service, program }: ServiceMemory): void {
-  const path = join(directory, FILE_NAME);
-  writeFileSync(`${path}.new`, toJsonText({ format: FORMAT_VERSION, service, program }), { mode: 0o644 });
-  renameSync(`${path}.new`, path);
+  replaceFile(join(directory, FILE_NAME), toJsonText({ format: FORMAT_VERSION, service, program }));
 }
 
 /**

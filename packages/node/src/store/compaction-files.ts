@@ -1,5 +1,6 @@
-import { existsSync, renameSync, rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { renameDurably } from "@destiny/system/files/replace-file";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { dataPath, nodesPath } from "./file/layout.ts";
 import { withAdvice } from "./file/opening-errors.ts";
@@ -19,8 +20,7 @@ function completeDirectory(dir: string): string {
  * finishCompaction} then moves the files, also after a crash.
  */
 export function commitCompaction(dir: string): void {
-  syncDirectory(draftDirectory(dir));
-  renameSync(draftDirectory(dir), completeDirectory(dir));
+  renameDurably(draftDirectory(dir), completeDirectory(dir));
   finishCompaction(dir);
 }
 
@@ -36,7 +36,7 @@ export function finishCompaction(dir: string): void {
     // The rename of the draft folder, which is the commit point, must be durable before any file is replaced.
     syncDirectory(dir);
     for (const pathIn of [nodesPath, dataPath]) {
-      if (existsSync(pathIn(complete))) renameSync(pathIn(complete), pathIn(dir));
+      if (existsSync(pathIn(complete))) renameDurably(pathIn(complete), pathIn(dir));
     }
     syncDirectory(dir);
     rmSync(complete, { recursive: true });

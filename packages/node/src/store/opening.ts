@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { renameDurably } from "@destiny/system/files/replace-file";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
@@ -108,8 +109,7 @@ export async function initialise(dir: string, identity: Identity, progress?: Pro
   const path = `${dataPath(dir)}.new`;
   try {
     await writeStore(path, identity, progress);
-    renameSync(path, dataPath(dir));
-    syncDirectory(dir);
+    renameDurably(path, dataPath(dir));
   } catch (error) {
     rmSync(path, { force: true });
     throw openingError(path, error);

@@ -1,13 +1,16 @@
 // The folder of an attested signer has its card, its evidence and its binding. All three are public, and the signer trusts none of them: a
 // false binding only makes the signer useless.
+
 import { randomUUID } from "node:crypto";
-import { existsSync, linkSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, linkSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { COUNTER_MAX, DIGEST_BYTES, REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
 import { readText } from "@destiny/system/files/read-text";
+import { replaceFile } from "@destiny/system/files/replace-file";
+import { syncDirectory } from "@destiny/system/files/writing";
 import { SIGNER_CARD_FILE, type SignerCard } from "../card.ts";
 import { INSTANCES_MAX } from "../counters/binding.ts";
 import type { HostBinding } from "../external-keys.ts";
@@ -31,8 +34,8 @@ export function publish(directory: string, card: SignerCard, evidence: Evidence)
   // The card goes first and comes last, so that whoever finds a card also finds its evidence.
   const stale = [SIGNER_CARD_FILE, ...readdirSync(directory).filter((name) => BINDING_FILE.test(name))];
   for (const name of stale) rmSync(join(directory, name), { force: true });
-  writeWhole(join(directory, EVIDENCE_FILE), evidence, renameSync);
-  writeWhole(cardPath, card, renameSync);
+  replaceFile(join(directory, EVIDENCE_FILE), textOf(evidence));
+  replaceFile(cardPath, textOf(card));
 }
 
 /** Leaves a binding for the signer of the folder's card. Returns false if it was there already, and throws `ConfigurationError` if another is. */
@@ -40,7 +43,7 @@ export function bindAttestedFolder(directory: string, binding: HostBinding): boo
   const cardPath = join(directory, SIGNER_CARD_FILE);
   const bootEpoch = readFields(cardPath, (card) => card.integer("bootEpoch", 0, COUNTER_MAX));
   const earlier = readAttestedBinding(directory, bootEpoch);
-  if (earlier === null) writeWhole(bindingPath(directory, bootEpoch), binding, linkSync);
+  if (earlier === null) writeOnce(bindingPath(directory, bootEpoch), textOf(binding));
   else if (!isDeepStrictEqual(earlier, binding)) {
     throw new ConfigurationError(
       `the signer in ${directory} is already bound to cluster ${earlier.cluster} and to host certificate ${earlier.hostCertificate}. ` +
@@ -77,12 +80,17 @@ function readFields<T>(path: string, parse: (fields: Shape) => T): T {
   }
 }
 
-/** No reader sees a part of the file, and the write follows no link that somebody has put into the folder. */
-function writeWhole(path: string, value: object, place: (draft: string, path: string) => void): void {
+function textOf(value: object): string {
+  return `${JSON.stringify(value, undefined, 2)}\n`;
+}
+
+/** Creates a file, and never replaces one. No reader sees a part of the file. */
+function writeOnce(path: string, text: string): void {
   const draft = `${path}.${randomUUID()}`;
   try {
-    writeFileSync(draft, `${JSON.stringify(value, undefined, 2)}\n`, { flag: "wx", flush: true });
-    place(draft, path);
+    writeFileSync(draft, text, { flag: "wx", flush: true });
+    linkSync(draft, path);
+    syncDirectory(dirname(path));
   } finally {
     rmSync(draft, { force: true });
   }

@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
-import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { chmodSync, existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { COUNTER_MAX, DIGEST_BYTES, type Digest, REPLICAS_MAX, ROOT } from "@destiny/core/kernel/ids";
 import type { Shape } from "@destiny/core/kernel/json-shape";
 import { fromDigest, toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { renameDurably } from "@destiny/system/files/replace-file";
 import { type SchemeKind, type SignerCryptography, sha256 } from "../cryptography.ts";
 import { Journal } from "../journal/journal.ts";
 import { readKeyFile, writeKeyFile } from "./key-file.ts";
@@ -75,8 +75,7 @@ export function bearSigner(directory: string, birth: SignerBirth, cryptography: 
     ...drawSecrets(birth.scheme, cryptography),
   });
   if (existsSync(directory)) rmdirSync(directory);
-  renameSync(draft, directory);
-  syncDirectory(dirname(directory));
+  renameDurably(draft, directory);
   return true;
 }
 

@@ -1,7 +1,8 @@
-import { closeSync, fdatasyncSync, fsyncSync, openSync, readFileSync, renameSync } from "node:fs";
+import { closeSync, fdatasyncSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
+import { renameDurably } from "@destiny/system/files/replace-file";
 import { FILL_BYTES, syncDirectory, writeAll } from "@destiny/system/files/writing";
 import type { Binding } from "../counters/binding.ts";
 import type { CounterEntry } from "../counters/request.ts";
@@ -239,9 +240,7 @@ function replaceFile(directory: string, bytes: Uint8Array): number {
 
 /** Makes this open file the journal, and durable. */
 function putInPlace(directory: string, path: string, file: number): number {
-  fsyncSync(file);
-  renameSync(path, join(directory, JOURNAL_FILE));
-  syncDirectory(directory);
+  renameDurably(path, join(directory, JOURNAL_FILE), file);
   return file;
 }
 

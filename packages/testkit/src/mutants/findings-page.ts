@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import { PLANTED_BUGS } from "./catalogue.ts";
 import type { Finding } from "./detect.ts";
 import type { PlantedBug } from "./planted-bug.ts";
@@ -47,8 +48,7 @@ export class FindingsPage {
   #write(): void {
     const rows = PLANTED_BUGS.flatMap(({ id }) => this.#rows.get(id) ?? []);
     mkdirSync(dirname(this.#file), { recursive: true });
-    writeFileSync(`${this.#file}.draft`, `${[TITLE, ...rows].join("\n")}\n`);
-    renameSync(`${this.#file}.draft`, this.#file);
+    replaceFile(this.#file, `${[TITLE, ...rows].join("\n")}\n`);
   }
 }
 

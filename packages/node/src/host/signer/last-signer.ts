@@ -1,6 +1,6 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import { withAdvice } from "../../store/file/opening-errors.ts";
 
 const FILE_NAME = "signer-epoch";
@@ -23,9 +23,5 @@ export function readLastSigner(dataDirectory: string): number | null {
  */
 export function recordLastSigner(dataDirectory: string, bootEpoch: number): void {
   const path = join(dataDirectory, FILE_NAME);
-  withAdvice(path, () => {
-    writeFileSync(`${path}.new`, `${bootEpoch}\n`, { mode: 0o600, flush: true });
-    renameSync(`${path}.new`, path);
-    syncDirectory(dataDirectory);
-  });
+  withAdvice(path, () => replaceFile(path, `${bootEpoch}\n`, 0o600));
 }

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { closeSync, createReadStream, openSync, readSync, rmSync, statSync } from "node:fs";
-import { type FileHandle, open, rename, rm } from "node:fs/promises";
+import { type FileHandle, open, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { renameDurably } from "@destiny/system/files/replace-file";
 import { ExportError, FORMAT_NAME } from "../../host/export/format.ts";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
 
@@ -93,9 +93,10 @@ export async function saveExport(
   process.once("exit", removeAtExit);
   try {
     const facts = await readExport(writtenThrough(chunks, file, path), options);
-    await withWriteAdvice(path, file.sync());
-    await withWriteAdvice(path, rename(draft, path));
-    syncDirectory(folder);
+    await withWriteAdvice(
+      path,
+      file.sync().then(() => renameDurably(draft, path, file.fd)),
+    );
     return facts;
   } finally {
     await file.close();

@@ -1,9 +1,10 @@
-import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
 import { createSignerDirectory, readSignerKey } from "@destiny/signer/folder/signer-directory";
 import { isThere } from "@destiny/system/files/read-text";
+import { renameDurably } from "@destiny/system/files/replace-file";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { configurationIn } from "../../configuration/replica-configuration.ts";
 import { FILES } from "../../configuration/replica-files.ts";
@@ -128,7 +129,6 @@ async function commitToGenesis(directory: string, decision: Decision): Promise<v
     if (hasChildSigner) bindSigner(directory, draft, decision);
     writeNewFile(join(draft, FILES.settings), toJsonText({ ...settings, id }), 0o644);
     writeNewFile(join(draft, FILES.genesis), toJsonText(genesis), 0o644);
-    syncDirectory(draft);
     withAdvice(directory, () => renameOnce(draft, join(directory, FILES.accepted)));
   } finally {
     rmSync(draft, { recursive: true, force: true });
@@ -163,7 +163,7 @@ function bindSigner(directory: string, draft: string, { genesis, id }: Decision)
 
 function renameOnce(draft: string, accepted: string): void {
   try {
-    renameSync(draft, accepted);
+    renameDurably(draft, accepted);
   } catch (error) {
     if (!existsSync(accepted)) throw error;
   }
@@ -182,8 +182,7 @@ function moveAcceptedFiles(directory: string): void {
   if (existsSync(accepted) && !existsSync(join(directory, FILES.genesis))) {
     const names = readdirSync(accepted).filter((name) => name !== FILES.genesis);
     for (const name of [...names, FILES.genesis]) {
-      renameSync(join(accepted, name), join(directory, name));
-      for (const folder of [directory, accepted]) syncDirectory(folder);
+      renameDurably(join(accepted, name), join(directory, name));
     }
   }
   rmSync(accepted, { recursive: true, force: true });

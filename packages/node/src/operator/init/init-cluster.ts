@@ -1,5 +1,5 @@
-import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { mkdirSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { hasFeature } from "@destiny/core/kernel/features";
@@ -36,7 +36,7 @@ import { protocolFileOf } from "../../genesis/own-protocol.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { withAccessRules } from "./access-file.ts";
 import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
-import { checkEmpty, makeDraft, moveContent } from "./new-folder.ts";
+import { checkEmpty, writeNewFolder } from "./new-folder.ts";
 
 /** @public Released programs import the names of the files from here. */
 export { CLUSTER_FILES };
@@ -131,18 +131,11 @@ export async function initCluster(
   checkEmpty(directory);
   const dealt = await dealKeysAndAddresses(plan, log);
   const { genesis } = dealt.cluster;
-  const isNew = !existsSync(directory);
-  const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
-  try {
+  await writeNewFolder(directory, CLUSTER_FILES.genesis, async (draft) => {
     await writeCluster(draft, dealt, plan, signal);
     const stores = genesis.replicas.map(({ id }) => join(draft, replicaFolderName(id), FILES.data));
     await plan.start?.write(stores, genesis);
-    if (isNew) renameSync(draft, directory);
-    else moveContent(draft, directory, CLUSTER_FILES.genesis);
-  } catch (error) {
-    rmSync(draft, { recursive: true, force: true });
-    throw error;
-  }
+  });
   const replicaDirectories = genesis.replicas.map(({ id }) => join(directory, replicaFolderName(id)));
   return { directory, genesis, replicaDirectories };
 }

@@ -1,7 +1,7 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { renameDurably } from "@destiny/system/files/replace-file";
 
 /** Entries that operating systems create in an otherwise empty volume or folder. */
 const SYSTEM_ENTRIES: readonly string[] = ["lost+found", ".DS_Store"];
@@ -27,9 +27,9 @@ export function makeDraft(parent: string, name: string): string {
  * because `to` may be a mount point, which cannot be replaced. The file named `last` is moved last, so its
  * presence shows that the folder is complete.
  */
-export function moveContent(from: string, to: string, last: string): void {
+function moveContent(from: string, to: string, last: string): void {
   const names = readdirSync(from).filter((name) => name !== last);
-  for (const name of [...names, last]) renameSync(join(from, name), join(to, name));
+  for (const name of [...names, last]) renameDurably(join(from, name), join(to, name));
   rmSync(from, { recursive: true });
 }
 
@@ -48,10 +48,8 @@ export async function writeNewFolder<T>(
   const draft = makeDraft(isNew ? dirname(directory) : directory, basename(directory));
   try {
     const written = await write(draft);
-    syncDirectory(draft);
-    if (isNew) renameSync(draft, directory);
+    if (isNew) renameDurably(draft, directory);
     else moveContent(draft, directory, last);
-    syncDirectory(isNew ? dirname(directory) : directory);
     return written;
   } finally {
     rmSync(draft, { recursive: true, force: true });

@@ -1,10 +1,11 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, renameSync, statSync } from "node:fs";
+import { closeSync, openSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { renameDurably } from "@destiny/system/files/replace-file";
 import { Countdown } from "@destiny/system/time/running-time";
 import { lastLineOf } from "./last-line.ts";
 import { RUNTIME_OPTIONS } from "./runtime-options.ts";
@@ -219,7 +220,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
 
 function rotateLog(logPath: string): void {
   const size = statSync(logPath, { throwIfNoEntry: false })?.size ?? 0;
-  if (size > LOG_BYTES_MAX) renameSync(logPath, `${logPath}.1`);
+  if (size > LOG_BYTES_MAX) renameDurably(logPath, `${logPath}.1`);
 }
 
 /**
