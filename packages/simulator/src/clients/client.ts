@@ -12,15 +12,15 @@ import type { Party, World } from "../cluster/world.ts";
 import { type Engine, Occurrence } from "../engine/engine.ts";
 import type { Address } from "../network/latency.ts";
 
-/** A request that was answered, or is not yet. */
+/** A request of a simulated client, with its answer once there is one. */
 export interface Submission {
   readonly timestamp: number;
   readonly operations: readonly Uint8Array[];
   readonly submittedAt: Micros;
   answeredAt: Micros | null;
-  /** The outcomes, as the reply has them. */
+  /** The outcomes of the operations, as the reply encodes them. */
   results: readonly Uint8Array[] | null;
-  /** Believed because of one proof; else because enough replicas said so. */
+  /** Whether the client accepted the answer on one proof. Otherwise f + 1 replicas sent equal replies. */
   proven: boolean;
 }
 
@@ -28,9 +28,9 @@ export interface ClientOptions {
   readonly world: World;
   readonly faults: FaultModel;
   readonly key: Digest;
-  /** How long the client waits for an answer before it does more; doubles. Never, if null. */
+  /** How long the client waits for an answer before it retries; doubles with each retry. Null: no retries. */
   readonly retryMicros: Micros | null;
-  /** Who is asked first, if not the coordinator that the key says. */
+  /** The replica that the client asks first, instead of its default coordinator. */
   readonly coordinator?: ReplicaId;
 }
 
@@ -51,8 +51,9 @@ const DOUBLINGS_MAX = 4;
 const HOPS_MAX = 3;
 
 /**
- * A client of the simulated cluster: one request under way, the others wait. It asks its coordinator, then everybody, then
- * for another coordinator (DQBFT 3.2.6), and believes one proof or enough equal replies (linear-hybster.md 5).
+ * A client of the simulated cluster. It has one request in flight and queues the others. It asks its
+ * coordinator, then all replicas, then requests another coordinator (DQBFT 3.2.6). It accepts one proof or f
+ * + 1 equal replies (linear-hybster.md 5).
  */
 export class SimulatedClient implements Party {
   readonly key: Digest;
@@ -68,9 +69,9 @@ export class SimulatedClient implements Party {
   #answered = 0;
   #request: Request | null = null;
   #attempts = 0;
-  /** Hints followed for this request. */
+  /** How many redirections to another coordinator the client has followed for the present request. */
   #hops = 0;
-  /** Whom each replica says to serve nobody. */
+  /** By replica: the coordinators that the replica has reported as away, which means serving no client. */
   readonly #away = new Map<ReplicaId, readonly ReplicaId[]>();
   #retry: Retry | null = null;
 
@@ -84,7 +85,7 @@ export class SimulatedClient implements Party {
     this.#address = world.join(this);
   }
 
-  /** Requests not answered yet. */
+  /** The number of requests that are not answered yet. */
   get outstanding(): number {
     return this.submissions.length - this.#answered;
   }
@@ -102,20 +103,20 @@ export class SimulatedClient implements Party {
     return submission;
   }
 
-  /** Asks for another coordinator, and asks it from now on. */
+  /** Sends a reassignment request to all replicas, and uses the new coordinator from now on. */
   reassign(coordinator: ReplicaId): void {
     this.#nonce += 1;
     this.#coordinator = coordinator;
     const nonce = this.#nonce;
     const statement = assignStatement(this.#options.world.trust.preamble, coordinator, nonce);
     const fields = { client: this.key, coordinator, nonce, signature: this.#sign(statement) };
-    // A replica notes what it finds in the object, so each gets its own.
+    // A replica stores its verdict in the request object, so each replica gets an object of its own.
     for (let to = 0; to < this.#options.faults.n; to += 1) {
       this.#send(to, { type: "assign", assign: new AssignRequest(fields) });
     }
   }
 
-  /** Sends what is under way to a replica, whether that coordinates this client or not. */
+  /** Sends the request in flight to a replica, which need not be the client's coordinator. */
   ask(replica: ReplicaId): void {
     if (this.#request !== null) this.#send(replica, { type: "submit", request: this.#request });
   }
@@ -162,7 +163,7 @@ export class SimulatedClient implements Party {
     this.#engine.schedule(this.#engine.now + delay, this.#retry);
   }
 
-  /** To all; from the third time on with a reassignment request for the next coordinator. */
+  /** Resends the request to all replicas. From the third retry on, also asks for the next coordinator. */
   #climb(): void {
     const { n } = this.#options.faults;
     this.#attempts += 1;
@@ -171,7 +172,9 @@ export class SimulatedClient implements Party {
     this.#startRetry();
   }
 
-  /** Who was taken for the coordinator says who is: believed a few times. */
+  /**
+   * Follows a refusal in which the presumed coordinator names the real one, at most {@link HOPS_MAX} times.
+   */
   #onRefusal(from: ReplicaId, refusal: Refusal): void {
     const { code, coordinator, timestamp } = refusal;
     this.refusals.push(refusal);
@@ -184,7 +187,7 @@ export class SimulatedClient implements Party {
     this.ask(coordinator);
   }
 
-  /** A coordinator that enough replicas say is away is left for the next one that is not (dqbft.md H25). */
+  /** Once f + 1 replicas report the coordinator as away, moves to the next one that is not (dqbft.md H25). */
   #onNoHome(from: ReplicaId, away: readonly ReplicaId[]): void {
     const { n } = this.#options.faults;
     this.#away.set(from, away);
@@ -226,7 +229,7 @@ export class SimulatedClient implements Party {
   }
 }
 
-/** The number of a client, from `first` up, that this replica coordinates unless it is assigned elsewhere. */
+/** The lowest client number from `first` on whose key has the given default coordinator. */
 export function clientOf(world: World, defaultCoordinator: ReplicaId, first: number): number {
   const n = world.hosts.length;
   let client = first;

@@ -22,7 +22,7 @@ const SIZES = { share: 48, aggregate: 48, resultShare: 48, resultAggregate: 48, 
 /** What one replica executed, in order: which command, and when. */
 type Executed = [number, Micros][];
 
-/** Commands come to all replicas in turn; some crash in the middle. */
+/** Submits commands to all surviving replicas in turn, and crashes f replicas halfway. */
 function play(name: string, n: number, aggregated: boolean): { log: Executed[]; delivered: number } {
   const protocol = present(findProtocol(name), "a protocol of the catalogue");
   const faults = protocol.faults(n);

@@ -6,7 +6,10 @@ import { expect, test } from "vitest";
 import { uniformLatency } from "../network/latency.ts";
 import { Simulation } from "./simulation.ts";
 
-/** Of seed 42. It changes with every change of what replicas send, or when: look why, then put the new one here. */
+/**
+ * The trace hash of seed 42. It changes whenever replicas send other messages or at other times. Find out why
+ * before you update it.
+ */
 const GOLDEN = "18e57f63c57117bd";
 
 /** Twenty seconds of a cluster with jitter, loss and a crash. */

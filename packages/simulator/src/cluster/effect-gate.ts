@@ -1,13 +1,13 @@
 import type { Effect } from "@destiny/core/effects/effects";
 
-/** How far the disk is. */
+/** How many of a disk's writes are durable. */
 export interface Durability {
   /** The position of everything written so far. */
   barrier(): number;
   readonly durablePosition: number;
 }
 
-/** Holds back, in order, what must not leave before an earlier `persist` is durable (the contract of every driver). */
+/** Holds effects back, in order, until every earlier `persist` is durable. Every driver must do so. */
 export class EffectGate {
   readonly #durability: Durability;
   readonly #leave: (effect: Effect) => void;
@@ -19,7 +19,7 @@ export class EffectGate {
     this.#leave = leave;
   }
 
-  /** A record was written that all which follows waits for. */
+  /** Makes all later effects wait until the records written so far are durable. */
   close(): void {
     this.#position = this.#durability.barrier();
   }
@@ -29,7 +29,7 @@ export class EffectGate {
     else this.#held.push({ effect, position: this.#position });
   }
 
-  /** More is durable. */
+  /** Releases the held effects whose records have become durable. */
   open(): void {
     const { durablePosition } = this.#durability;
     const first = this.#held.findIndex(({ position }) => position > durablePosition);
@@ -37,7 +37,10 @@ export class EffectGate {
     for (const { effect } of leaving) this.#leave(effect);
   }
 
-  /** Forgets what waits: the process is gone. Returns what would have left once the disk had come up to this position. */
+  /**
+   * Drops the held effects after a crash. Returns the effects that needed the disk only up to position
+   * `reached`.
+   */
   clear(reached: number): Effect[] {
     const ready = this.#held.filter(({ position }) => position <= reached).map(({ effect }) => effect);
     this.#held = [];

@@ -5,17 +5,17 @@ import { type Engine, Occurrence } from "../engine/engine.ts";
 import type { Instant } from "../machine/machine.ts";
 import type { Shipment } from "../network/shipment.ts";
 
-/** What becomes of errands, if the machine is still that of then. */
+/** Handles the errands that end, unless the machine has crashed since they began. */
 export interface ErrandRunner {
-  /** What a worker had to look at first is ready for the loop. */
+  /** A worker has checked a message, which may now enter the event loop. */
   ready(shipment: Shipment, from: ReplicaId): void;
-  /** A job is done. */
+  /** A job has ended with this result. */
   done(job: Job, result: JobResult): void;
-  /** The loop has come to what a worker is asked for. */
+  /** The event loop has reached an effect that starts a job for a worker. */
   due(effect: Effect): void;
 }
 
-/** Something of one machine that takes its time. Used again afterwards: there are millions. */
+/** A delayed piece of work of one machine. The objects are reused, because a run has millions of errands. */
 class Errand extends Occurrence {
   readonly #errands: Errands;
   shipment: Shipment | null = null;
@@ -35,7 +35,7 @@ class Errand extends Occurrence {
   }
 }
 
-/** What is under way at one machine. What was begun before a crash does not end after it. */
+/** The pending errands of one machine. An errand that began before a crash never ends. */
 export class Errands {
   readonly #engine: Engine;
   readonly #runner: ErrandRunner;
@@ -67,7 +67,7 @@ export class Errands {
     this.#engine.schedule(Math.floor(at), errand);
   }
 
-  /** Nothing that is under way ends: the machine has crashed. */
+  /** Cancels all pending errands, because the machine has crashed. */
   drop(): void {
     this.#life += 1;
   }

@@ -16,7 +16,7 @@ import type { ClusterTrust } from "../trust/trust.ts";
 import type { HostProbe } from "./probe.ts";
 import type { TimerName } from "./timers.ts";
 
-/** What one machine of a simulated cluster is given: who it is, what it runs, and the world around it. */
+/** What one host of a simulated cluster is given: its id, what it runs, and the shared parts of the world. */
 export interface HostSurroundings {
   readonly self: ReplicaId;
   readonly n: number;
@@ -26,29 +26,32 @@ export interface HostSurroundings {
   readonly guestNetwork: Network;
   readonly trace: Trace;
   readonly trust: ClusterTrust;
-  /** Its trusted subsystem, if it has one already; a new one of the genesis if absent. */
+  /** The host's existing trusted subsystem. If absent, a new one is made with the keys of the genesis. */
   readonly subsystem?: ThreshSign;
-  /** Its disk, if it has one already. */
+  /** The host's existing disk. If absent, a new one is made. */
   readonly disk?: SimulatedDisk | undefined;
   readonly sizes: Sizes;
   readonly machine: Machine;
   readonly probe?: HostProbe | undefined;
-  /** How long its disk takes. */
+  /** How long a write takes to become durable. */
   readonly diskMicros: Micros;
-  /** The disk's queue, if others share it ({@link DiskOptions}). */
+  /** The disk's queue, if several replicas share the disk ({@link DiskOptions}). */
   readonly sharedDisk: Server | undefined;
   /**
-   * Whether what a replica persists has to be durable before it goes on. If not, its disk is no more than memory for checkpoints:
-   * it costs nothing, and the replica cannot come back after a crash.
+   * Whether a replica's effects wait until its records are durable. If not, the disk keeps only checkpoints,
+   * costs no time, and the replica cannot restart after a crash.
    */
   readonly durable: boolean;
-  /** Makes the replica that this host runs, anew after every crash. */
+  /** Creates the replica that this host runs. Called again after every crash. */
   readonly create: CreateDriven;
   readonly isBackground: (timer: TimerName) => boolean;
-  /** Sends a reply that is ready to leave at an instant. */
+  /** Sends a reply to its client, starting at the instant `at`. */
   readonly reply: (from: ReplicaId, reply: Reply, at: Instant) => void;
   readonly report: (by: ReplicaId, peer: ReplicaId, reason: Misbehaviour) => void;
 }
 
-/** Makes a replica, given who the replicas are and what its own trusted subsystem is now, where that can change. */
+/**
+ * Creates a replica. `identities` says who the replicas and its own trusted subsystem are, in clusters where
+ * that can change.
+ */
 export type CreateDriven = (self: ReplicaId, outbox: Outbox, identities: Identities | undefined) => Driven;

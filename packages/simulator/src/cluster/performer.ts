@@ -14,17 +14,19 @@ import type { Timers } from "./timers.ts";
 export interface PerformerOptions extends HostSurroundings {
   readonly disk: SimulatedDisk;
   readonly timers: Timers;
-  /** An effect is about to be carried out: false if the machine is gone. */
+  /** Called just before an effect is carried out. Returns false if the machine has crashed. */
   readonly leaving: (effect: Effect) => boolean;
   readonly certify: (effect: Effect & { type: "certify" }) => JobResult;
   readonly errands: Errands;
 }
 
-/** Carries out what one replica asks for, in order, from the instant on at which its loop is done with the event behind it. */
+/**
+ * Carries out one replica's effects in order, each once the event loop has finished the event that caused it.
+ */
 export class Performer {
   readonly #options: PerformerOptions;
   readonly #gate: EffectGate;
-  /** When what is passed on now may leave. */
+  /** The earliest instant at which the present effect may leave the machine. */
   #at: Instant = 0;
 
   constructor(options: PerformerOptions) {
@@ -63,19 +65,19 @@ export class Performer {
     }
   }
 
-  /** More is durable: it leaves now. */
+  /** Carries out the held effects whose records have become durable. */
   open(): void {
     this.#at = this.#options.engine.now;
     this.#options.probe?.durable(this.#options.disk);
     this.#gate.open();
   }
 
-  /** Forgets what waits: the process is gone. See {@link EffectGate.clear}. */
+  /** Drops the held effects after a crash. See {@link EffectGate.clear}. */
   clear(reached: number): Effect[] {
     return this.#gate.clear(reached);
   }
 
-  /** Performs what had to wait until it was durable. */
+  /** Carries out an effect that may leave only after the earlier records are durable. */
   #leave(effect: Effect): void {
     if (!this.#options.leaving(effect)) return;
     this.#options.probe?.leave(effect);
@@ -93,7 +95,7 @@ export class Performer {
       case "serve-state":
         return this.#serveState(effect.request);
       case "epoch":
-        return; // The tap of the host has seen the news.
+        return; // Only the host's tap reads this effect.
       default:
         invariant(false, `an effect that never waits: ${effect.type}`);
     }
@@ -119,7 +121,10 @@ export class Performer {
     else errands.due(at, effect);
   }
 
-  /** Has something signed or combined, now. That is always done by an event of its own, however soon. */
+  /**
+   * Starts a `certify` or `combine` job now. The result always comes as a separate event, even without a
+   * delay.
+   */
   ask(effect: Effect): void {
     const { machine, engine, certify, trust, errands, probe } = this.#options;
     if (effect.type === "certify") {

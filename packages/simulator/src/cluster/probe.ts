@@ -7,31 +7,31 @@ import type { Address } from "../network/latency.ts";
 import type { NetworkProbe } from "../network/network-probe.ts";
 import type { Durability } from "./effect-gate.ts";
 
-/** Is told what happens in a world, and changes nothing: a run has the same events with and without a probe. */
+/** Observes a world and changes nothing: a run has the same events with and without a probe. */
 export interface Probe {
   readonly network: NetworkProbe;
-  /** Called first. */
+  /** Called before any other method. */
   attach(engine: Engine): void;
   host(self: ReplicaId): HostProbe;
   joined(client: Address, key: Digest): void;
-  /** A client accepts the reply that it got last. The command was submitted at `from`, and is done at `to`. */
+  /** A client has accepted the reply that it received last. `span` runs from the submission to the answer. */
   answered(client: Address, timestamp: number, span: { readonly from: Micros; readonly to: Micros }): void;
 }
 
-/** Is told what happens on one machine. */
+/** Observes one machine. */
 export interface HostProbe {
-  /** The same machine, watched. */
+  /** Wraps the machine, so that the probe sees its calls. */
   machine(machine: Machine): Machine;
-  /** The same replica, watched. Called at each start. */
+  /** Wraps the replica, so that the probe sees its events. Called at each start. */
   driven(driven: Driven): Driven;
-  /** The loop is done with the step behind the effect. */
+  /** The event loop finishes the step that caused the effect at the instant `at`. */
   perform(effect: Effect, at: Instant): void;
-  /** Everything before the effect is durable, and the effect is carried out. */
+  /** The effect is carried out now: all earlier records are durable. */
   leave(effect: Effect): void;
   /** A job was given to the machine, and ends at `end`. */
   ask(effect: Effect, end: Instant): void;
   /** A record that later effects wait for was appended. */
   persist(record: LogRecord, disk: Durability): void;
-  /** More of the disk is durable. */
+  /** More of the disk's writes have become durable. */
   durable(disk: Durability): void;
 }

@@ -15,7 +15,7 @@ const LOOP = 10.5;
 const WORKER = 50;
 const SIGNING = 30;
 
-/** A loop that takes its time, a worker that looks at even Pulls first, and a list of when it was asked for what. */
+/** A machine with a slow loop, whose worker first checks each Pull with an even number. It logs its calls. */
 class SlowMachine implements Machine {
   readonly calls: [string, Micros][] = [];
   #free = 0;
@@ -43,7 +43,7 @@ class SlowMachine implements Machine {
   }
 
   execute(): void {
-    // Nothing is.
+    // Execution takes no time on this machine.
   }
 
   certify(_claim: object, now: Micros): number {
@@ -68,12 +68,15 @@ class SlowMachine implements Machine {
 interface Scene {
   readonly world: World;
   readonly machine: SlowMachine;
-  /** Pulls that replica 0 got back, and when. */
+  /** The Pulls that replica 0 got back, with their times. */
   readonly answers: [number, Micros][];
   ask(first: number): void;
 }
 
-/** Replica 0 asks; replica 1, on the slow machine, answers each Pull with it, and has something signed for the first. */
+/**
+ * Replica 0 sends Pulls. Replica 1, on the slow machine, sends each one back, and has a claim signed for Pull
+ * 1.
+ */
 function open(): Scene {
   const machine = new SlowMachine();
   const answers: [number, Micros][] = [];

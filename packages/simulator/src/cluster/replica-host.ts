@@ -26,20 +26,28 @@ export interface ReplicaHostOptions extends HostSurroundings {
   readonly tap?: HostTap;
 }
 
-/** Sees what a machine does, and may change it: for oracles, for crashes between two effects, for Byzantine replicas. */
+/**
+ * Sees the effects of a host and may change them. Used for oracles, for crashes between two effects, and for
+ * Byzantine replicas.
+ */
 export interface HostTap {
-  /** What is performed in an effect's place. Nothing of what follows is, if the machine crashes meanwhile. */
+  /**
+   * Returns the effects to perform instead of `effect`. If the machine crashes meanwhile, the rest is
+   * dropped.
+   */
   perform(host: ReplicaHost, effect: Effect): readonly Effect[];
-  /** Everything before the effect is durable, and it is carried out now. */
+  /** Called when an effect is carried out, after all earlier records have become durable. */
   leave(host: ReplicaHost, effect: Effect): void;
-  /** The process crashed before this left, although the disk has kept all that it waited for. */
+  /**
+   * Called for an effect that a crash dropped, although the disk kept all records that the effect waited for.
+   */
   unsaid?(effect: Effect): void;
 }
 
 /**
- * One simulated machine: drives a replica by the contract of every driver, with a disk and a trusted subsystem that outlive
- * its crashes. What the replica asks for is carried out when the machine's loop is done with the event behind it; the replica
- * itself has its events as they come, one after the other.
+ * One simulated machine. It is the driver of a replica, and has a disk and a trusted subsystem that survive
+ * its crashes. The replica handles each event at once, in the order of arrival. The effects are carried out
+ * when the machine's modelled event loop has finished that event.
  */
 export class ReplicaHost {
   readonly self: ReplicaId;
@@ -48,15 +56,18 @@ export class ReplicaHost {
   readonly #performer: Performer;
   readonly #timers: Timers;
   readonly #errands: Errands;
-  /** Whether effects can be passed on before they are due: nothing looks at them, and nothing holds them back. */
+  /**
+   * Whether effects may go to the performer before they are due, because no tap sees them and no disk delays
+   * them.
+   */
   readonly #early: boolean;
   #subsystem: ThreshSign;
   #driven: Driven | null = null;
-  /** What was begun before a crash does not end after it. */
+  /** The number of crashes so far. Work that began before a crash is dropped when this number has changed. */
   #life = 0;
   #effects: Effect[] = [];
   #stepping = false;
-  /** Events that wait until the machine goes on; null while it does. */
+  /** The events that wait while the machine is paused; null while it is not paused. */
   #paused: (() => void)[] | null = null;
 
   constructor(options: ReplicaHostOptions) {
@@ -89,8 +100,8 @@ export class ReplicaHost {
   }
 
   /**
-   * Its trusted subsystem has lost its memory, and another one takes its place under an identity of its own. The old one is
-   * returned: a host that is faulty may go on using it.
+   * Replaces the trusted subsystem by one with a new identity, as after a loss of its memory. Returns the old
+   * subsystem, which a faulty host may go on using.
    */
   renewSubsystem(): ThreshSign {
     invariant(this.#driven === null, "a replica that is down: it learns at its start who it is");
@@ -99,7 +110,7 @@ export class ReplicaHost {
     return former;
   }
 
-  /** The host's machine brings the trusted subsystem that it had in an earlier epoch. */
+  /** Uses the trusted subsystem that this machine had in an earlier epoch. */
   bring(subsystem: ThreshSign): void {
     this.#subsystem = subsystem;
   }
@@ -108,12 +119,12 @@ export class ReplicaHost {
     return this.#driven !== null;
   }
 
-  /** Timers that are set, those that never rest left out. */
+  /** The number of timers that are set, not counting background timers. */
   get timersRunning(): number {
     return this.#timers.running;
   }
 
-  /** Takes back what the disk holds, then takes part. */
+  /** Creates the replica, restores its checkpoint and log from the disk, and starts it. */
   start(): void {
     invariant(this.#driven === null, "a replica that does not run yet");
     const effects: Effect[] = [];
@@ -138,7 +149,10 @@ export class ReplicaHost {
     );
   }
 
-  /** Loses everything but what is durable and what the trusted subsystem remembers; `kept` as {@link SimulatedDisk.crash}. */
+  /**
+   * Loses everything except the durable writes and the trusted subsystem's memory. For `kept`, see {@link
+   * SimulatedDisk.crash}.
+   */
   crash(kept = 0): void {
     invariant(this.#driven !== null, "a replica that runs");
     const { trace, engine, machine, network } = this.#options;
@@ -155,7 +169,7 @@ export class ReplicaHost {
     network.crash(this.self);
   }
 
-  /** Nothing happens to the replica from now on, until {@link resume}: what comes waits. */
+  /** Queues all events of the replica until {@link resume}. */
   pause(): void {
     this.#paused ??= [];
   }
@@ -167,7 +181,7 @@ export class ReplicaHost {
     for (const event of waiting) if (life === this.#life) event();
   }
 
-  /** Something arrives. Nobody is there to take it if the replica is down. */
+  /** Receives a message from a replica or a client. The message is lost if this replica is down. */
   onShipment(shipment: Shipment, from: Address): void {
     if (this.#driven === null) return;
     if (from < this.#options.n) this.onPeer(shipment, from);
@@ -190,7 +204,7 @@ export class ReplicaHost {
     else this.#errands.ready(ready, shipment, from);
   }
 
-  /** So many votes like this one have arrived and were counted: they only take the machine's time. */
+  /** Charges the machine for `count` counted votes like `vote`. The replica does not see them. */
   onCounted(vote: Shipment, count: number): void {
     if (this.#driven === null) return;
     const { trace, engine, machine } = this.#options;
@@ -198,7 +212,7 @@ export class ReplicaHost {
     machine.handleCounted?.(vote, count, engine.now);
   }
 
-  /** Lets something happen to the replica, as one event. */
+  /** Runs `event` on the replica as one step. `spend` returns when the event loop has finished that step. */
   act(event: (driven: Driven) => void, spend: (now: Micros) => Instant = (now) => this.#spend(now)): void {
     const driven = this.#driven;
     if (driven === null) return;
@@ -255,7 +269,10 @@ export class ReplicaHost {
     );
   }
 
-  /** An own draft was never certified; everything else in the log is as authentic as when it came. */
+  /**
+   * Verifies a log record like a received message, except that the replica's own draft has no certificate to
+   * check.
+   */
   #trusts(driven: Driven, { instance, message }: LogRecord): boolean {
     const checks = (driven.checks(instance, message) ?? []).filter(({ type }) => type !== "later");
     const isDraft = message instanceof Proposal && message.certificate.length === 0;
@@ -299,7 +316,7 @@ export class ReplicaHost {
     return this.#options.machine.handleOwn("expiry", this.#effects, now);
   }
 
-  /** One event in, its effects out, in order. */
+  /** Runs one event, then carries out its effects in order. */
   #step(event: () => void, spend: (now: Micros) => Instant): void {
     invariant(!this.#stepping, "one event at a time");
     this.#stepping = true;
@@ -308,14 +325,14 @@ export class ReplicaHost {
     this.#stepping = false;
   }
 
-  /** Carries out what the event led to, once the loop is done with it. */
+  /** Carries out the effects of the last event at `done`, when the event loop has finished that event. */
   #perform(done: Instant): void {
     const effects = this.#effects;
     if (effects.length === 0) return;
     if (this.#early) {
       for (let place = 0; place < effects.length; place += 1)
         this.#performer.perform(effects[place] as Effect, done);
-      // Setting the length would free the array's memory, and the next effect allocate it again.
+      // Setting the length to 0 would free the array's memory, and the next effect would allocate it again.
       while (effects.length > 0) effects.pop();
       return;
     }
@@ -340,7 +357,7 @@ export class ReplicaHost {
 
   #isLeaving(effect: Effect): boolean {
     this.#options.tap?.leave(this, effect);
-    return this.#driven !== null; // Else it crashed just before.
+    return this.#driven !== null; // The tap may have crashed the machine.
   }
 
   #at(instant: Instant, call: () => void): void {
@@ -357,10 +374,10 @@ export class ReplicaHost {
   }
 }
 
-/** Where clients' messages are addressed. */
+/** The instance to which clients address their messages. */
 export const CLIENT_INSTANCE: InstanceId = ROOT;
 
-/** A record as it comes from a disk: nothing is known of the signatures in it. */
+/** Copies a record as if it were read from a disk, so that none of its signatures is marked as verified. */
 function readAgain({ instance, seq, message }: LogRecord): LogRecord {
   return { instance, seq, message: decodeFrame(encodeFrame(instance, message), digestOf).message };
 }

@@ -1,7 +1,10 @@
-// How fast a large cluster is simulated: the protocol code of production on ten Azure regions, links with rates, machines that
-// take no time, requests of 200 commands that come evenly to all coordinators. Prints virtual seconds, and protocol messages
-// delivered, per second of processor time, which is the honest unit where others compute beside.
-// Run: npm run --silent build && npm run bench:sim [protocol] [replicas] [batches per second] [virtual seconds] [aggregated]
+// Measures how fast a large cluster is simulated. The cluster runs the real protocol code in ten Azure
+// regions, over links with limited rates, on machines that take no time. Requests of 200 commands arrive
+// evenly at all coordinators. Prints, for each virtual second, the protocol messages delivered per second of
+// processor time, which does not depend on the computer's other load.
+//
+// Run: npm run --silent build && npm run bench:sim [protocol] [replicas] [batches per second] [virtual
+// seconds] [aggregated]
 import { findProtocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
@@ -34,7 +37,7 @@ const SIZES: Sizes = {
   reply: () => 5_000,
 };
 
-/** Batches of 200 commands, references with their evidence, and votes. */
+/** The bytes of a message: a batch of 200 commands, references with their evidence, or a vote. */
 function sizeOf(message: Message): number {
   if (!(message instanceof Proposal) || message.value === null) return 250;
   return message.evidence.length === 0 ? 106_000 : 250 * message.evidence.length;
@@ -46,7 +49,7 @@ const NULL_SERVICE: Service = {
   state: { pageCount: 0, takeDirty: () => [], page: () => DONE, load: () => undefined },
 };
 
-/** The parameters of the authors' experiments, and time enough for a round trip around the world. */
+/** The parameters of the paper's experiments, with timeouts that allow for a round trip around the world. */
 function parametersFor(n: number): Parameters {
   return defaultParameters(n, {
     disseminationWindow: 64,
@@ -61,7 +64,7 @@ function parametersFor(n: number): Parameters {
   });
 }
 
-/** Requests that come to one coordinator at even intervals. */
+/** Submits requests to one coordinator at even intervals. */
 class Arrivals extends Occurrence {
   readonly #world: World;
   readonly #coordinator: ReplicaId;

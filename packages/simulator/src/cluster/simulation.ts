@@ -28,24 +28,24 @@ export interface SimulationOptions<S extends Service> {
   readonly clientPolicy?: ClientPolicy;
   /** Whether a trusted subsystem that has lost its memory can be admitted again under a new identity. */
   readonly readmission?: boolean;
-  /** What a replica is told of its memory when it starts; absent if disks are never exchanged. */
+  /** Tells a starting replica where its stored data comes from. Absent if disks are never exchanged. */
   readonly memory?: (self: ReplicaId) => MemoryOrigin;
   /** Makes the observer of what a replica executes, at each of its starts. */
   readonly history?: (self: ReplicaId) => HistoryObserver;
-  /** Makes the cluster accept changes. */
+  /** Creates the replicas' epoch, so that the cluster accepts changes of members, keys and versions. */
   readonly epoch?: (world: World) => Epoch;
   readonly tap?: HostTap;
-  /** Makes the service of one replica, empty. */
+  /** Creates the service of one replica, in its initial state. */
   readonly service: (self: ReplicaId) => S;
-  /** How long clients wait before they do more; they never do if null, the default. */
+  /** How long clients wait for an answer before they retry. With null, the default, they never retry. */
   readonly retryMicros?: Micros | null;
 }
 
-/** A cluster of replicas that run a protocol of the catalogue, and clients. */
+/** A simulated cluster with clients. Its replicas run a protocol of the catalogue. */
 export class Simulation<S extends Service> extends ReplicaCluster<S> {
   readonly clients: SimulatedClient[] = [];
   readonly #options: SimulationOptions<S>;
-  /** Of replicas whose operators have changed theirs. */
+  /** The parameters of the replicas for which {@link configure} was called. */
   readonly #changed = new Map<ReplicaId, Parameters>();
 
   constructor(options: SimulationOptions<S>) {
@@ -71,7 +71,9 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
     });
   }
 
-  /** A new client whose key makes `coordinator` its default; it asks another one first if told so. */
+  /**
+   * Adds a client whose default coordinator is `coordinator`. The client first sends its requests to `asks`.
+   */
   addClient(coordinator: ReplicaId, asks: ReplicaId = coordinator): SimulatedClient {
     const { world, faults } = this;
     const key = this.nextClientKey(coordinator);
@@ -81,12 +83,15 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
     return client;
   }
 
-  /** The trusted subsystem of a replica that is down loses its memory; a faulty host may have kept it, as it is returned. */
+  /**
+   * Makes the trusted subsystem of a crashed replica lose its memory. Returns the old subsystem, which a
+   * faulty host may go on using.
+   */
   renew(replica: ReplicaId): ThreshSign {
     return this.world.host(replica).renewSubsystem();
   }
 
-  /** An operator changes the parameters of one replica, which has them from its next start on. */
+  /** Changes the parameters of one replica. They apply from the replica's next start on. */
   configure(replica: ReplicaId, parameters: Partial<Parameters>): void {
     this.#changed.set(replica, { ...this.parameters, ...parameters });
   }

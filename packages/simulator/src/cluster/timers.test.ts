@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Engine } from "../engine/engine.ts";
 import { Timers } from "./timers.ts";
 
-/** The timer that never rests. */
+/** A background timer. */
 const HEARTBEAT = 3;
 
 function open(): { engine: Engine; timers: Timers; fired: [number, number][] } {

@@ -1,13 +1,16 @@
 import type { InstanceId, Micros, TimerId } from "@destiny/core/kernel/ids";
 import { type Engine, Occurrence } from "../engine/engine.ts";
 
-/** Which timer. */
+/** Identifies a timer of a replica. */
 export interface TimerName {
   readonly instance: InstanceId;
   readonly timer: TimerId;
 }
 
-/** One timer, for good: it is set and cancelled far more often than it expires. */
+/**
+ * The expiry of one timer. The object is reused, because a timer is set and cancelled far more often than it
+ * expires.
+ */
 class Expiry extends Occurrence {
   readonly #name: TimerName;
   readonly #expire: (name: TimerName) => void;
@@ -23,7 +26,7 @@ class Expiry extends Occurrence {
   }
 }
 
-/** One replica's timers. Setting one replaces it; a cancelled one never fires. */
+/** One replica's timers. Setting a timer again replaces its deadline; a cancelled timer never fires. */
 export class Timers {
   readonly #engine: Engine;
   readonly #expire: (name: TimerName) => void;
@@ -36,7 +39,7 @@ export class Timers {
     this.#isBackground = isBackground;
   }
 
-  /** Timers that are set, those that never rest left out. */
+  /** The number of timers that are set, not counting background timers. */
   get running(): number {
     let count = 0;
     for (const { state, background } of this.#expiries.values()) {

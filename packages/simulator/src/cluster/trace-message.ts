@@ -2,7 +2,7 @@ import type { Digest, InstanceId } from "@destiny/core/kernel/ids";
 import { Certificate, type Message, Proposal, Vote } from "@destiny/core/wire/messages";
 import type { Trace } from "../engine/trace.ts";
 
-/** First word of what the trace is told. */
+/** The kinds of event in the trace. The kind is the first number that is hashed for an event. */
 export const TraceKind = {
   Start: 1,
   Crash: 2,
@@ -13,7 +13,7 @@ export const TraceKind = {
   Reply: 7,
 } as const;
 
-/** What tells one message from another, of whatever kind. */
+/** The fields that distinguish messages, over all kinds of message. */
 interface Traits extends Message {
   readonly view?: number;
   readonly seq?: number;
@@ -26,7 +26,7 @@ interface Traits extends Message {
   readonly root?: Digest;
 }
 
-/** Tells the trace which message it was. */
+/** Adds the distinguishing fields of a message to the trace hash. */
 export function traceMessage(trace: Trace, message: Message): void {
   const traits: Traits = message;
   trace.note(message.kind, traits.view ?? 0, traits.seq ?? 0, traits.entry ?? 0);
@@ -35,8 +35,8 @@ export function traceMessage(trace: Trace, message: Message): void {
 }
 
 /**
- * A message in 32 bits, made once for all its receivers: what tells it from others of its instance in a run in which nobody
- * makes up any.
+ * A 32-bit fingerprint of a message, computed once for all receivers. It distinguishes the messages of an
+ * instance in a run in which no replica forges any.
  */
 export function printOf(instance: InstanceId, content: object): number {
   const message = content as Message;

@@ -26,36 +26,39 @@ import { printOf, TraceKind } from "./trace-message.ts";
 export interface WorldOptions {
   readonly faults: FaultModel;
   readonly seed: number;
-  /** Instances that trusted subsystems certify for. */
+  /** The number of instances for which trusted subsystems certify. */
   readonly instances: number;
   readonly latency?: (random: Random) => LatencyModel;
   readonly delays?: Partial<Delays>;
   readonly create: CreateDriven;
-  /** Whether a timer runs even at rest. */
+  /** Whether a timer is a background timer, which runs even while the cluster is at rest. */
   readonly isBackground?: (timer: TimerName) => boolean;
   readonly tap?: HostTap;
-  /** Watches a world without {@link aggregated} and {@link sliced}. */
+  /** Observes the world. Works only without {@link aggregated} and {@link sliced}. */
   readonly probe?: Probe | undefined;
   /** The cluster's keys; model cryptography if absent. */
   readonly trust?: ClusterTrust;
   /** Whether the signers of the model cryptography are external. */
   readonly hasExternalSigners?: boolean;
-  /** What carries between parties in place of {@link latency}: distances, rates and queues. */
+  /** Creates a network model with distances, rates and queues, which replaces {@link latency}. */
   readonly links?: (random: Random) => Links;
-  /** What everything weighs on links; nothing if absent. */
+  /** The sizes of messages on links. If absent, all sizes are 0. */
   readonly sizes?: Sizes;
-  /** The machines of replicas, in place of {@link delays}; the disk's counts all the same. */
+  /** Creates the replicas' machines. They replace {@link delays}, except for the disk's delay. */
   readonly machine?: MachineFactory;
-  /** Whether replicas wait for their disks; they do if absent. */
+  /** Whether replicas wait for their disks. Default: true. */
   readonly durable?: boolean;
-  /** Whether all replicas have one disk, which serves one of them at a time; each has its own if absent. */
+  /** Whether all replicas share one disk, which serves one replica at a time. Default: false. */
   readonly oneDisk?: boolean;
   /**
-   * Whether votes that go from all to all are counted in place of their receivers ({@link Ballots}): faster by far in large
-   * clusters, for runs over {@link links} without {@link durable} in which replicas do no worse than to crash.
+   * Whether the simulator counts all-to-all votes on behalf of their receivers ({@link Ballots}), which is
+   * much faster in large clusters. Needs {@link links}, no {@link durable}, and no faults other than crashes.
    */
   readonly aggregated?: boolean;
-  /** Whether replicas run in time slices (`time-slices.ts`): over {@link links}, on machines that share nothing. Such a world never comes to rest. */
+  /**
+   * Whether replicas run in time slices (`time-slices.ts`). Needs {@link links}, and machines that share no
+   * processors. Such a world never comes to rest.
+   */
   readonly sliced?: boolean;
   /** In time slices: the replicas that will lag or be cut off. All others receive counted votes together with their regions. */
   readonly apart?: ReadonlySet<ReplicaId>;
@@ -65,23 +68,23 @@ export interface WorldOptions {
   readonly disks?: readonly SimulatedDisk[];
 }
 
-/** What may differ from one host to another. */
+/** The options that may differ between hosts. */
 export interface HostTraits {
   readonly create: CreateDriven;
   readonly tap?: HostTap;
-  /** That it has already; a new one of the genesis if absent. */
+  /** The host's existing trusted subsystem. If absent, a new one is made with the keys of the genesis. */
   readonly subsystem?: ThreshSign;
   readonly disk?: SimulatedDisk | undefined;
 }
 
-/** What a replica refused, and whose it was. */
+/** A replica's report that a peer has misbehaved. */
 export interface Report {
   readonly by: ReplicaId;
   readonly peer: ReplicaId;
   readonly reason: Misbehaviour;
 }
 
-/** A party that is no replica. */
+/** A client, as the world sees it. */
 export interface Party {
   readonly key: Digest;
   onReply(from: ReplicaId, reply: Reply): void;
@@ -89,10 +92,13 @@ export interface Party {
 
 const DELAYS: Delays = { diskMicros: 100, verifyMicros: 0, certifyMicros: 50, combineMicros: 100 };
 const LATENCY: Micros = 10_000;
-/** What a right clock shows when a simulation begins: 1 January 2030, in milliseconds since 1970. */
+/** What a correct clock shows when a simulation begins: 1 January 2030, in milliseconds since 1970. */
 const FIRST_MILLIS = 1_893_456_000_000;
 
-/** Machines on a network in virtual time. Everything that happens follows from the options, the seed and what is asked. */
+/**
+ * Machines on a network in virtual time. The options, the seed and the calls determine everything that
+ * happens.
+ */
 export class World {
   readonly engine: Engine;
   readonly trace: Trace;
@@ -161,7 +167,8 @@ export class World {
     const delays = { ...DELAYS, ...options.delays };
     const probe = this.probe?.host(self);
     const machine = options.machine?.(self) ?? new FixedDelays(delays);
-    // Spreads last: else every host has options of a shape of its own, and each access to them costs a search.
+    // The spreads come last. Otherwise V8 gives each host's options their own hidden class, and every access
+    // is slow.
     return new ReplicaHost({
       self,
       engine: network.engineOf(self),
@@ -187,8 +194,8 @@ export class World {
   }
 
   /**
-   * Another machine that speaks in a replica's name, with a trusted subsystem that this replica had before: what a Byzantine host
-   * may go on with. The network brings it nothing: whoever made it hands over what it is to get.
+   * Creates a second host under a replica's id, with a former trusted subsystem of that replica, as a
+   * Byzantine host could run. The network delivers nothing to the twin: the caller must hand it its messages.
    */
   twin(replica: ReplicaId, traits: HostTraits): ReplicaHost {
     return this.#createHost(replica, traits);
@@ -204,7 +211,7 @@ export class World {
     return present(this.hosts[replica] ?? this.#guests.get(replica), "a replica of this cluster");
   }
 
-  /** What a right clock shows now, in milliseconds since 1970. */
+  /** What a correct clock shows now, in milliseconds since 1970. */
   get wallTime(): number {
     return millisAt(this.engine.now);
   }
@@ -214,12 +221,15 @@ export class World {
     return millisAt(this.network.engineOf(replica).now) + (this.#clockOffsets.get(replica) ?? 0);
   }
 
-  /** Sets a replica's clock so many milliseconds ahead of the right time, or behind it. The offset survives restarts. */
+  /**
+   * Sets a replica's clock `millis` ahead of the correct time, or behind if negative. The offset survives
+   * restarts.
+   */
   setClockOffset(replica: ReplicaId, millis: number): void {
     this.#clockOffsets.set(replica, millis);
   }
 
-  /** Gives a party its address. */
+  /** Adds a client to the world, and returns its network address. */
   join(party: Party): Address {
     const address = this.#n + this.#parties.length;
     this.#parties.push(party);
@@ -232,7 +242,9 @@ export class World {
     for (const host of this.hosts) host.start();
   }
 
-  /** Runs until nothing is under way but what never rests; at most for so long. Whether it came to rest. */
+  /**
+   * Runs until only background events remain, for at most `limit`. Returns whether the world came to rest.
+   */
   settle(limit: Micros): boolean {
     if (!this.engine.atRest) this.engine.run(this.engine.now + limit, () => this.engine.atRest);
     return this.engine.atRest;

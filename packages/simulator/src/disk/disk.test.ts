@@ -108,7 +108,7 @@ test("earlier checkpoints can be read beside the newest as long as they are kept
   const pieces = (seq: number): number[] | undefined =>
     disk.pieces(seq, [whole(0), whole(1)])?.map(([byte]) => byte ?? 0);
   disk.saveCheckpoint({ seq: 4, pages: [page(0, 1), page(1, 2)], pageCount: 2, kept: [] });
-  expect(pieces(4)).toBeUndefined(); // Not durable yet.
+  expect(pieces(4)).toBeUndefined(); // The checkpoint is not durable yet.
   disk.saveCheckpoint({ seq: 8, pages: [page(1, 9)], pageCount: 2, kept: [4] });
   engine.run(1_000);
   expect([pieces(4), pieces(8)]).toEqual([

@@ -22,7 +22,7 @@ export interface DiskImage {
   readonly records: ReadonlyMap<InstanceId, Slots>;
   readonly watermarks: ReadonlyMap<InstanceId, SequenceNumber>;
   readonly checkpoints: readonly RestoredCheckpoint[];
-  /** Of the state's tree. */
+  /** The nodes of the state tree. */
   readonly nodes: SimulatedNodes;
 }
 
@@ -30,22 +30,24 @@ function isKept({ message }: LogRecord): boolean {
   return MESSAGES[message.kind]?.log === "state";
 }
 
-/** How long a disk takes, and who is told. */
+/** The options of a {@link SimulatedDisk}. */
 export interface DiskOptions {
-  /** Until a write is durable. */
+  /** How long a write takes to become durable. */
   readonly delay: Micros;
   /**
-   * The queue of a disk that several replicas share, as they do on one machine. It makes the writes of one of them durable at a
-   * time; what a replica asks for meanwhile has to wait for the next time. A disk of one's own takes every write at once.
+   * The queue of a disk that several replicas share, as they do on one machine. The disk syncs the writes of
+   * one replica at a time, and writes that come during a sync wait for the next sync. Without this queue,
+   * every write starts at once.
    */
   readonly shared?: Server | undefined;
-  /** Called whenever more is durable. */
+  /** Called whenever more writes have become durable. */
   readonly durable: () => void;
 }
 
 /**
- * One replica's log store. Writes become durable in the order in which they were asked for, each after a delay; a crash
- * loses those that were not. History below the watermarks stays, for peers that come late, unless a test limits it.
+ * One replica's log store. Writes become durable in order, each after a delay, and a crash loses the writes
+ * that are not durable yet. Records below the watermarks are kept for lagging peers, unless a test limits
+ * them.
  */
 export class SimulatedDisk {
   readonly #engine: Engine;
@@ -53,20 +55,23 @@ export class SimulatedDisk {
   #onDurable: () => void;
   #epoch = 0;
   #pending: Write[] = [];
-  /** Writes asked for so far, those that crashes lost included; and how many of them are settled. */
+  /**
+   * The number of writes so far, including those lost in crashes. The next field counts the durable or lost
+   * ones.
+   */
   #position = 0;
   #durablePosition = 0;
   #crashes = 0;
-  /** Retired slots of each instance that stay for peers that come late; the older ones are deleted. */
+  /** How many retired slots of each instance are kept for lagging peers. Older slots are deleted. */
   historySlotsMax: number = Number.POSITIVE_INFINITY;
   /** Writes become durable only while this is false. */
   #stalled = false;
   #due = 0;
-  /** Whether we wait for our turn at a shared disk, or have it. */
+  /** Whether this replica's writes are queued at a shared disk or are being synced there. */
   #syncing = false;
   #records = new Map<InstanceId, Slots>();
   #watermarks = new Map<InstanceId, SequenceNumber>();
-  /** The newest, and those that stay readable beside it, the oldest first. */
+  /** The checkpoints that are still readable, oldest first. */
   #checkpoints: readonly RestoredCheckpoint[] = [];
   #nodes = new SimulatedNodes();
 
@@ -76,7 +81,9 @@ export class SimulatedDisk {
     this.#onDurable = options.durable;
   }
 
-  /** Calls this listener instead of the previous one whenever more is durable. A machine's disk serves one host after the other. */
+  /**
+   * Replaces the listener that is called when more writes are durable. A disk serves one host after another.
+   */
   attach(onDurable: () => void): void {
     this.#onDurable = onDurable;
   }
@@ -100,12 +107,12 @@ export class SimulatedDisk {
     return this.#position;
   }
 
-  /** Everything up to this position is durable, or lost for good. */
+  /** Every write up to this position is durable, or was lost in a crash. */
   get durablePosition(): number {
     return this.#durablePosition;
   }
 
-  /** Where a replica that starts now has the nodes of its state. */
+  /** The store for the nodes of the state tree, for a replica that starts now. */
   get nodes(): NodeStore {
     return this.#nodes;
   }
@@ -132,7 +139,10 @@ export class SimulatedDisk {
     this.#commit();
   }
 
-  /** Loses what is not durable; but for the oldest `kept` writes, which had come so far although nobody was told. */
+  /**
+   * Loses the writes that are not durable, except the oldest `kept`, which reached the disk without being
+   * reported.
+   */
   crash(kept = 0): void {
     this.#crashes += 1;
     for (const write of this.#pending.slice(0, kept)) this.#apply(write);
@@ -143,7 +153,7 @@ export class SimulatedDisk {
     this.#durablePosition = this.#position;
   }
 
-  /** Loses everything. */
+  /** Erases the disk. */
   wipe(): void {
     this.crash();
     this.#epoch = 0;
@@ -164,7 +174,7 @@ export class SimulatedDisk {
     });
   }
 
-  /** Loses everything, and holds again what an image says: an old backup, say. */
+  /** Replaces the disk's contents by an image, such as an old backup. */
   putBack(image: DiskImage): void {
     this.crash();
     const { records, watermarks, checkpoints, nodes } = copyOf(image);
@@ -175,7 +185,7 @@ export class SimulatedDisk {
     this.#nodes = nodes;
   }
 
-  /** Lets durable records and pages come back as something else from now on, and nobody notices. */
+  /** Silently replaces the durable records, pages and nodes by what `rot` returns for them. */
   corrupt(rot: { record(record: LogRecord): LogRecord; page(bytes: Uint8Array): Uint8Array }): void {
     for (const slots of this.#records.values()) {
       for (const kinds of slots.values()) {
@@ -189,7 +199,7 @@ export class SimulatedDisk {
     this.#nodes.corrupt((bytes) => rot.page(bytes));
   }
 
-  /** Durable records of an instance above its watermark. */
+  /** The number of an instance's durable records above its watermark. */
   recordsAbove(instance: InstanceId): number {
     const low = this.#watermarks.get(instance) ?? 0;
     let count = 0;
@@ -197,13 +207,16 @@ export class SimulatedDisk {
     return count;
   }
 
-  /** The newest durable checkpoint, and those kept beside it. */
+  /** The newest durable checkpoint, with the older ones that are still kept. */
   loadCheckpoint(): RestoredCheckpoint | null {
     const newest = this.#checkpoints.at(-1);
     return newest === undefined ? null : { ...newest, older: this.#checkpoints.slice(0, -1) };
   }
 
-  /** Pieces of a durable checkpoint; null if that is not kept, or has no such pages. */
+  /**
+   * Reads pieces of a durable checkpoint. Returns null if the checkpoint is not kept or lacks one of the
+   * pieces.
+   */
   pieces(seq: SequenceNumber, pieces: readonly Piece[]): Uint8Array[] | null {
     const checkpoint = this.#checkpoints.find((kept) => kept.seq === seq);
     if (checkpoint === undefined) return null;

@@ -3,15 +3,18 @@ import { NodeGarbage, type NodeRange } from "@destiny/core/state-tree/garbage";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 
 /**
- * The nodes of a state's tree on a simulated disk. They are durable with the next checkpoint that is saved, and deleted as soon as the
- * contract allows it: who reads one after that finds nothing.
+ * The nodes of the state tree on a simulated disk. A node becomes durable with the next saved checkpoint. It
+ * is deleted as early as the contract of {@link NodeStore} allows, so that a late read finds nothing.
  */
 export class SimulatedNodes implements NodeStore {
   readonly isBehind: boolean = false;
   readonly left: readonly number[] = [];
   readonly #nodes: Map<number, Uint8Array>;
   #end = 1;
-  /** Numbers of nodes that a crash would lose: since the last checkpoint, and before. */
+  /**
+   * The ids of the nodes written since the last checkpoint. A crash loses them, and also the nodes in
+   * `#waiting`, whose checkpoints are not durable yet.
+   */
   #fresh: number[] = [];
   readonly #waiting = new Set<readonly number[]>();
   readonly #garbage: NodeGarbage;
@@ -36,7 +39,9 @@ export class SimulatedNodes implements NodeStore {
     this.#fresh.push(id);
   }
 
-  /** A checkpoint is on its way. Returns what is to be called once it is durable. */
+  /**
+   * Notes that a checkpoint is being written. Returns the function to call once the checkpoint is durable.
+   */
   begin(): () => void {
     const fresh = this.#fresh;
     this.#fresh = [];
@@ -44,7 +49,7 @@ export class SimulatedNodes implements NodeStore {
     return () => void this.#waiting.delete(fresh);
   }
 
-  /** A checkpoint is durable: deletes what neither it nor those that are kept beside it have. */
+  /** Called when a checkpoint is durable. Deletes the nodes that belong to no kept checkpoint. */
   save({ seq, nodes, kept }: SavedCheckpoint): void {
     if (nodes === undefined) return;
     const tables = this.#tables.filter((table) => table.seq < seq && kept.includes(table.seq));
@@ -60,14 +65,14 @@ export class SimulatedNodes implements NodeStore {
     this.#tables = this.#tables.slice(-1).map(({ end }) => ({ seq: 0, end }));
   }
 
-  /** Loses what is not durable. */
+  /** Loses the nodes that are not durable. */
   crash(): void {
     for (const ids of [...this.#waiting, this.#fresh]) for (const id of ids) this.#nodes.delete(id);
     this.#waiting.clear();
     this.#fresh = [];
   }
 
-  /** Everything durable. */
+  /** A copy with only the durable nodes. */
   copy(): SimulatedNodes {
     const copy = new SimulatedNodes(this.#nodes, NodeGarbage.decode(this.#garbage.encode()));
     copy.#end = this.#end;
@@ -77,7 +82,7 @@ export class SimulatedNodes implements NodeStore {
     return copy;
   }
 
-  /** Lets nodes come back as something else from now on. */
+  /** Replaces every node by what `rot` returns for it. */
   corrupt(rot: (bytes: Uint8Array) => Uint8Array): void {
     for (const [id, bytes] of this.#nodes) this.#nodes.set(id, rot(bytes));
   }

@@ -1,6 +1,8 @@
-// The engine in the traffic of all-to-all votes: broadcasts to 300 receivers at up to 120 ms, handed over one by one. Three
-// ways: an event for each message in the heap, one in the wheel, and one cursor for each broadcast in the wheel. Nothing is
-// done with a message: this bounds what a simulation can reach. Processor time, medians of five.
+// Measures the engine under the traffic of all-to-all votes: broadcasts to 300 receivers with delays of up to
+// 120 ms, delivered one by one. Compares three methods: an event for each message in the heap, an event for
+// each message in the time wheel, and one cursor for each broadcast in the wheel. Messages are not processed,
+// so the result is an upper bound for a simulation's speed. Prints medians of five runs, by processor time.
+//
 // Run: npm run --silent build && npm run bench:engine
 import { Random } from "@destiny/core/kernel/random";
 import { Engine, Occurrence } from "./engine.ts";

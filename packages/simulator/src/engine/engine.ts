@@ -4,14 +4,14 @@ import { EventHeap } from "./event-heap.ts";
 import { HORIZON, TimeWheel } from "./time-wheel.ts";
 
 /**
- * Where an occurrence stands in its engine, and nobody else's business. Of one shape whatever the occurrence is, since the engine
- * looks at millions of them.
+ * The engine's private record of an occurrence. All tickets have one shape, whatever the occurrence's class,
+ * because the engine reads millions of them.
  */
 class Ticket {
   readonly occurrence: Occurrence;
   readonly background: boolean;
   state: "idle" | "scheduled" | "cancelled" = "idle";
-  /** When it leaves the queue that it waits in, and when it is to happen: not before that. */
+  /** The time under which the ticket is queued. `due`, when the occurrence happens, is never earlier. */
   queuedAt: Micros = 0;
   due: Micros = 0;
 
@@ -22,14 +22,17 @@ class Ticket {
 }
 
 /**
- * Something that will happen. While it happens, or once it has, it may be scheduled again: what recurs, like a message on its way
- * from receiver to receiver, needs no second object.
+ * An event in virtual time. An occurrence may be scheduled again while or after it happens, so a recurring
+ * event needs only one object.
  */
 export abstract class Occurrence {
-  /** The engine's own. */
+  /** Only the engine uses this field. */
   readonly ticket: Ticket;
 
-  /** In the background goes on for ever, like a heartbeat: the world is at rest although this is to come. */
+  /**
+   * A `background` occurrence recurs for ever, like a heartbeat, and does not keep the world from being at
+   * rest.
+   */
   constructor(background = false) {
     this.ticket = new Ticket(this, background);
   }
@@ -38,7 +41,7 @@ export abstract class Occurrence {
     return this.ticket.background;
   }
 
-  /** Whether it waits, and if so, whether it still is to happen. */
+  /** Whether the occurrence is outside the queue, queued, or queued but cancelled. */
   get state(): "idle" | "scheduled" | "cancelled" {
     return this.ticket.state;
   }
@@ -59,37 +62,52 @@ class Call extends Occurrence {
   }
 }
 
-/** Many things under way, told apart by number: what there are so many of that an object for each would be too many. */
+/**
+ * A set of pending events, its members, that are identified by numbers because an object for each would cost
+ * too much.
+ */
 export interface Fleet {
-  /** It is time for one of them. It may be scheduled again. */
+  /** Called when a member is due. The member may be scheduled again. */
   happen(member: number): void;
-  /** It will soon be time for one of them. */
+  /** Called shortly before a member is due, so that its data can be loaded into the processor's cache. */
   approach(member: number): void;
 }
 
-/** So many are announced at once: their cache misses then overlap, and together take little more than one. */
+/**
+ * How many members get {@link Fleet.approach} together. Their cache misses then overlap, and cost little more
+ * than one.
+ */
 const ANNOUNCED = 16;
 
 /**
- * Virtual time: what is scheduled happens in its order, one at a time, exact to the microsecond; at one microsecond in the order
- * in which it was scheduled.
+ * Runs scheduled events one at a time, in the order of their virtual times, which are whole microseconds.
+ * Events of one microsecond run in the order in which they were scheduled.
  */
 export class Engine {
-  /** The near future; and what was further away when it was scheduled, so that at one time it comes before the wheel's. */
+  /**
+   * The wheel holds the near future, and the heap the events that were further away when they were scheduled.
+   * At equal times, the heap's events therefore come first.
+   */
   readonly #wheel: TimeWheel | null;
   readonly #heap = new EventHeap<number>();
-  /** What queues are numbers: even ones of tickets, by their place here; odd ones of members of the fleet. */
+  /**
+   * The queues hold numbers: `2 * i` for the ticket at index i of this array, `2 * m + 1` for member m of the
+   * fleet.
+   */
   readonly #tickets: (Ticket | null)[] = [];
   readonly #free: number[] = [];
   #fleet: Fleet | null = null;
-  /** What comes next at this time, and how many of them are still to come. */
+  /** The next queue entries of the present microsecond. `#announcedCount` of them have not happened yet. */
   readonly #announced = new Int32Array(ANNOUNCED);
   #announcedCount = 0;
   #now: Micros = 0;
   #pressing = 0;
   #happened = 0;
 
-  /** `small`: without the time wheel, which takes half a megabyte, for an engine that is one of hundreds. */
+  /**
+   * A `small` engine has no time wheel, which takes half a megabyte. Use it when there are hundreds of
+   * engines.
+   */
   constructor({ small }: { readonly small: boolean } = { small: false }) {
     this.#wheel = small ? null : new TimeWheel();
   }
@@ -98,17 +116,20 @@ export class Engine {
     return this.#now;
   }
 
-  /** Whether all that is to come goes on for ever. */
+  /** Whether only background occurrences are scheduled. */
   get atRest(): boolean {
     return this.#pressing === 0;
   }
 
-  /** What has happened so far, counted. */
+  /** The number of events that have happened. */
   get happened(): number {
     return this.#happened;
   }
 
-  /** Lets it happen at a time, not before now; later than everything already scheduled for that time. */
+  /**
+   * Schedules an occurrence for a time that is not in the past, after all events already scheduled for that
+   * time.
+   */
   schedule(at: Micros, occurrence: Occurrence): void {
     const { ticket } = occurrence;
     invariant(Number.isInteger(at) && at >= this.#now, "a whole microsecond, not in the past");
@@ -120,9 +141,9 @@ export class Engine {
   }
 
   /**
-   * Lets it happen at another time than it was to, or after all although it was cancelled. False, and nothing is changed, if it
-   * has happened or waits where it cannot be moved from: another one is needed. Cheap for what is put off again and again:
-   * it stays where it is, and moves when its first time comes.
+   * Moves a queued occurrence to the time `at`, and revives it if it was cancelled. Returns false and changes
+   * nothing if the occurrence is not queued, or is queued for a later time. Repeated calls are cheap, because
+   * the queue entry moves only when its original time comes.
    */
   postpone(at: Micros, { ticket }: Occurrence): boolean {
     if (ticket.state === "idle" || at < ticket.queuedAt) return false;
@@ -132,24 +153,27 @@ export class Engine {
     return true;
   }
 
-  /** Whose members {@link scheduleMember} is for: there is one fleet in an engine. */
+  /** Sets the fleet to which {@link scheduleMember} refers. An engine has at most one fleet. */
   launch(fleet: Fleet): void {
     invariant(this.#fleet === null, "one fleet");
     this.#fleet = fleet;
   }
 
-  /** The same as {@link schedule} for a member of the fleet that is not scheduled: small numbers, that are used again. */
+  /**
+   * Like {@link schedule}, for a member of the fleet that is not scheduled. Members are small, reused
+   * numbers.
+   */
   scheduleMember(at: Micros, member: number): void {
     this.#pressing += 1;
     this.#queue(at, 2 * member + 1);
   }
 
-  /** Calls after a delay. */
+  /** Calls a function after a delay. */
   after(delay: Micros, call: () => void): void {
     this.schedule(this.#now + delay, new Call(call));
   }
 
-  /** It will not happen; nothing, if it was not to. */
+  /** Cancels an occurrence. Does nothing if the occurrence is not scheduled. */
   cancel({ ticket }: Occurrence): void {
     if (ticket.state !== "scheduled") return;
     ticket.state = "cancelled";
@@ -165,7 +189,7 @@ export class Engine {
     return this.#wheel === null ? Number.POSITIVE_INFINITY : this.#wheel.firstTime(this.#now);
   }
 
-  /** Runs until `end`, and stops there, or before if `enough` says so after an event. */
+  /** Runs until the time `end`. Stops earlier if `enough` returns true after an event. */
   run(end: Micros, enough?: () => boolean): void {
     const wheel = this.#wheel;
     for (;;) {

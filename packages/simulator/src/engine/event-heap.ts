@@ -4,15 +4,18 @@ const ARITY = 4;
 const FIRST_CAPACITY = 1024;
 
 /**
- * A priority queue of what is to happen, by time and, at one time, by the order in which it was put in: a 4-ary heap over
- * typed arrays, so that comparing touches no object.
+ * A priority queue of events, ordered by time and then by insertion. It is a 4-ary heap in typed arrays, so
+ * that a comparison reads no object.
  */
 export class EventHeap<Item> {
-  /** By place in the heap: when, the how-manieth put in, and where the item is. */
+  /**
+   * Three arrays by place in the heap: the item's time, its insertion number, and its index (cell) in
+   * `#items`.
+   */
   #times: Float64Array = new Float64Array(FIRST_CAPACITY);
   #orders: Float64Array = new Float64Array(FIRST_CAPACITY);
   #cells: Uint32Array = new Uint32Array(FIRST_CAPACITY);
-  /** Items by cell; cells that are free again. */
+  /** The items by cell. `#free` lists the cells that can be reused. */
   readonly #items: (Item | undefined)[] = [];
   readonly #free: number[] = [];
   #size = 0;
@@ -44,7 +47,7 @@ export class EventHeap<Item> {
     this.#put(place, time, order, cell);
   }
 
-  /** Takes the first item out. */
+  /** Removes and returns the first item. */
   pop(): Item {
     invariant(this.#size > 0, "an item in the heap");
     const cell = this.#cells[0] as number;
@@ -56,7 +59,7 @@ export class EventHeap<Item> {
     return item;
   }
 
-  /** Finds the place, from the top down, for what stood at `last`. */
+  /** Moves the entry at place `last` to the root, and sifts it down. */
   #sink(last: number): void {
     const time = this.#times[last] as number;
     const order = this.#orders[last] as number;

@@ -18,7 +18,10 @@ class Named extends Occurrence {
   }
 }
 
-/** Delays of all sizes: none, within a word of bits, within the wheel, about its end, far beyond it. */
+/**
+ * A random delay of one of five ranges: 0, one word of the bitmap, within the wheel, up to its end, far
+ * beyond it.
+ */
 function delayFrom(random: Random): number {
   const most = [1, 40, 5_000, HORIZON + 2, 4 * HORIZON][random.below(5)] ?? 1;
   return random.below(most);

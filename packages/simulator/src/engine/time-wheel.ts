@@ -1,7 +1,7 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 
-/** Microseconds that a wheel looks ahead: a power of 2. */
+/** How many microseconds a time wheel looks ahead. Must be a power of 2. */
 export const HORIZON: Micros = 65_536;
 const MASK = HORIZON - 1;
 const WORDS = HORIZON / 32;
@@ -11,19 +11,25 @@ const NOBODY = -1;
 const FIRST_CAPACITY = 1024;
 
 /**
- * What happens within the next {@link HORIZON}: one slot for each microsecond, first in, first out, and two levels of bits
- * that say which slots hold anything. Holds numbers, each at most once; small ones, for they are places in an array.
+ * A queue for the events of the next {@link HORIZON} microseconds. It has one first-in, first-out slot for
+ * each microsecond, and a bitmap of two levels that marks the slots in use. Items are small numbers, because
+ * they index an array, and each may be queued only once at a time.
  */
 export class TimeWheel {
-  /** By slot: the first and the last. By number: what comes after it. Lists of objects would be a cache miss for each. */
+  /**
+   * The first and last item of each slot; `#next` has each item's successor. Linked objects would cost a
+   * cache miss each.
+   */
   readonly #ends: Int32Array = new Int32Array(2 * HORIZON).fill(NOBODY);
   #next: Int32Array = new Int32Array(FIRST_CAPACITY);
-  /** Which slots hold anything, 32 to a word; and which words are not 0. */
+  /** One bit for each slot in use, 32 to a word. `#groups` has one bit for each word that is not 0. */
   readonly #bits: Int32Array = new Int32Array(WORDS);
   readonly #groups: Int32Array = new Int32Array(WORDS / 32);
   #size = 0;
 
-  /** The time must be less than {@link HORIZON} after the earliest that is taken from now on. */
+  /**
+   * Adds an item. `time` must be less than {@link HORIZON} after the earliest time that will still be popped.
+   */
   push(time: Micros, item: number): void {
     if (item >= this.#next.length) this.#grow(item);
     const slot = time & MASK;
@@ -42,7 +48,7 @@ export class TimeWheel {
     this.#groups[group] = (this.#groups[group] as number) | (1 << (word & 31));
   }
 
-  /** When its first item is due, of those due from `now` on, which are all; infinity if there is none. */
+  /** When the first item is due; infinity if there is none. No item may be due before `now`. */
   firstTime(now: Micros): Micros {
     const slot = now & MASK;
     if (this.#ends[2 * slot] !== NOBODY) return now;
@@ -50,7 +56,7 @@ export class TimeWheel {
     return now + ((this.#nextSlot(slot) - slot) & MASK);
   }
 
-  /** Takes the first item that is due at this time out. */
+  /** Removes and returns the first item that is due at this time. */
   pop(time: Micros): number {
     const slot = time & MASK;
     const item = this.#ends[2 * slot] as number;
@@ -62,7 +68,7 @@ export class TimeWheel {
     return item;
   }
 
-  /** What {@link pop} will take next at this time, as many as `items` has room for: how many there are. */
+  /** Copies the next items that are due at this time into `items`, as many as fit. Returns their number. */
   peek(time: Micros, items: Int32Array): number {
     let item = this.#ends[2 * (time & MASK)] as number;
     let count = 0;
@@ -90,7 +96,7 @@ export class TimeWheel {
     this.#groups[group] = (this.#groups[group] as number) & ~(1 << (word & 31));
   }
 
-  /** The first slot with an item, from this one on and round the wheel. There is one. */
+  /** The first slot in use from `from` on, wrapping around. The wheel must not be empty. */
   #nextSlot(from: number): number {
     const word = from >>> 5;
     const rest = (this.#bits[word] as number) & (-1 << (from & 31));
@@ -110,7 +116,7 @@ export class TimeWheel {
   }
 }
 
-/** The place of the lowest bit that is set. */
+/** The index of the lowest bit that is set. */
 function lowest(bits: number): number {
   return 31 - Math.clz32(bits & -bits);
 }

@@ -1,8 +1,8 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 
 /**
- * A running hash over all that happens: two runs with the same hash did the same, on whatever machine. 64 bits, two lanes
- * of FNV-1a over 32-bit words with different primes: made to tell runs apart, not to withstand anybody.
+ * A running hash over all events: two runs with equal hashes had the same events, on any computer. It has 64
+ * bits, from two FNV-1a hashes over 32-bit words with different primes. It is not secure against an attacker.
  */
 export class Trace {
   #low = 0x811c_9dc5 | 0;
@@ -13,7 +13,7 @@ export class Trace {
     return hex(this.#high) + hex(this.#low);
   }
 
-  /** Whole numbers of up to 53 bits. */
+  /** Adds integers of up to 53 bits to the hash. */
   note(...numbers: number[]): void {
     for (const number of numbers) {
       this.#word(number | 0);
@@ -21,7 +21,7 @@ export class Trace {
     }
   }
 
-  /** The same of three words, cheaply: for what happens millions of times. */
+  /** Like {@link note}, but faster and for exactly three 32-bit words. Used for the most frequent events. */
   mix(a: number, b: number, c: number): void {
     this.#word(a | 0);
     this.#word(b | 0);

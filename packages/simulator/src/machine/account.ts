@@ -1,7 +1,7 @@
 import { MESSAGES } from "@destiny/core/frames";
 import type { Occupancy } from "./processors.ts";
 
-/** What processors are busy with. */
+/** The kinds of work to which processor time is booked. */
 export const Activity = {
   Receive: 0,
   Send: 1,
@@ -13,17 +13,20 @@ export const Activity = {
 } as const;
 export type Activity = (typeof Activity)[keyof typeof Activity];
 
-/** What one machine has done so far. Times in micros; counts by `MessageKind`, times by {@link Activity}. */
+/**
+ * The work that one machine has done: microseconds by {@link Activity}, and bytes and messages by
+ * `MessageKind`.
+ */
 export class Account {
   readonly cpu: Float64Array = new Float64Array(Object.keys(Activity).length);
   readonly sentBytes: Float64Array = new Float64Array(MESSAGES.length);
   readonly sentMessages: Float64Array = new Float64Array(MESSAGES.length);
   loop: Occupancy = { busy: 0, waited: 0, jobs: 0 };
   workers: Occupancy = { busy: 0, waited: 0, jobs: 0 };
-  /** The busiest of them. */
+  /** The occupancy of the busiest lane. */
   lane: Occupancy = { busy: 0, waited: 0, jobs: 0 };
 
-  /** What was done since an earlier account. */
+  /** The difference between this account and an earlier one. */
   since(earlier: Account): Account {
     const difference = new Account();
     for (const name of ["cpu", "sentBytes", "sentMessages"] as const) {

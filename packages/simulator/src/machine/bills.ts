@@ -9,14 +9,20 @@ import type { ModelledSizes } from "./modelled-sizes.ts";
 import type { PriceList, Quantity, Tariff } from "./tariff.ts";
 import { VerifiedClaims } from "./verified-claims.ts";
 
-/** Micros of the loop, of a worker before the loop goes on, and of a worker for which nobody waits. */
+/**
+ * Microseconds of the event loop (`loop`), of a worker that the loop waits for (`before`), and of a worker
+ * that nothing waits for (`beside`).
+ */
 interface Amounts {
   loop: number;
   before: number;
   beside: number;
 }
 
-/** What one message costs each receiver, and its sender once and for each receiver. */
+/**
+ * What one message costs each receiver (`receive`), and its sender once (`prepare`) and for each receiver
+ * (`send`).
+ */
 export interface Bill {
   readonly receive: Amounts;
   readonly prepare: Amounts;
@@ -25,7 +31,10 @@ export interface Bill {
   readonly isCacheable: boolean;
 }
 
-/** A signature or certificate in a message: the micros of a worker to verify it, and the replicas that have done so. */
+/**
+ * A signature or certificate in a message: the microseconds to verify it, and the replicas that have verified
+ * it.
+ */
 interface Verification {
   readonly micros: number;
   readonly verifiers: ReplicaSet;
@@ -37,25 +46,28 @@ export type ChecksOf = (instance: InstanceId, message: Message) => readonly Chec
 export interface BillsOptions {
   readonly prices: PriceList;
   readonly sizes: Pick<ModelledSizes, "message" | "carried" | "messagesIn" | "smallest">;
-  /** Commands in one request. */
+  /** The number of commands in one request. */
   readonly bundle: number;
   /** Whether every message of the protocol has a MAC, also a signed one. */
   readonly macs: boolean;
   /** Whether a trusted subsystem's MAC covers the value of a proposal, and not only its digest. */
   readonly payloadInside: boolean;
-  /** The signers of each kind of certificate, for profiles that price a certificate by its shares. */
+  /**
+   * The number of signers of each kind of certificate, for profiles that price a certificate by its shares.
+   */
   readonly faults?: Pick<FaultModel, "quorum" | "fastQuorum" | "oneCorrect">;
 }
 
 const NOTHING: Quantity = { bytes: 0, requests: 0, commands: 0, shares: 0, receivers: 0 };
 
 /**
- * Prices messages by what they carry and by the checks that their protocol lists, so that all protocols pay alike, a user's too.
- * All machines of a cluster share one object: a message is priced once.
+ * Prices messages by their contents and by the checks that their protocol lists, so that the same prices
+ * apply to all protocols, including a user's. All machines of a cluster share one object, so a message is
+ * priced once.
  */
 export class Bills {
   readonly #options: BillsOptions;
-  /** By kind, where all messages of a kind have one size. */
+  /** The bills of the kinds whose messages have a fixed size. */
   readonly #fixed: (Bill | undefined)[] = MESSAGES.map(() => undefined);
   readonly #others = new WeakMap<Message, Bill>();
   readonly #verified = new VerifiedClaims();
@@ -94,7 +106,10 @@ export class Bills {
     this.#verifications.set(message, verifications);
   }
 
-  /** Records that a replica verifies a message. Returns the micros that a worker saves, because the replica has verified parts before. */
+  /**
+   * Records that a replica verifies a message. Returns the microseconds saved on parts that the replica has
+   * verified before.
+   */
   verify(message: Message, receiver: ReplicaId): number {
     let saved = 0;
     for (const { micros, verifiers } of this.#verifications.get(message) ?? []) {
@@ -109,7 +124,7 @@ export class Bills {
     const { requests } = sizes.carried(message);
     const each = { ...NOTHING, bytes: sizes.message(message) / count, requests, commands: requests * bundle };
     const checks = prices.contents === null ? [] : ownChecks(instance, message, checksOf);
-    // Counted votes of different senders arrive as one object, which must not be taken for a copy.
+    // Counted votes of different senders arrive as one object, which must not count as already verified.
     const isCacheable = !(message instanceof Vote) && checks.some(isCached);
     const bill = { receive: amounts(), prepare: amounts(), send: amounts(), isCacheable };
     for (const group of GROUPS) add(bill[group], prices[group][message.kind] as Tariff, each, count);
@@ -140,7 +155,7 @@ export class Bills {
       const checked = { ...(payloadInside ? value : NOTHING), shares: sharesIn(check, faults) };
       if (name !== null) add(bill.receive, price(name), checked, 1);
     }
-    // A quorum's certificate proves a message that has nothing else. It does not say who sent a value.
+    // A quorum's certificate authenticates a message without a value. It does not prove who sent a value.
     const isProven = checks.some(
       ({ type }) => type === "identity" || (type === "certificate" && bytes === 0),
     );
@@ -153,7 +168,10 @@ export class Bills {
 const GROUPS = ["receive", "prepare", "send"] as const;
 const PAYERS = ["loop", "before", "beside"] as const;
 
-/** Leaves out what a proposal's evidence or value quotes: a receiver has verified that when it came alone, and remembers the result. */
+/**
+ * The checks of a message, without those of the messages that a proposal quotes. A receiver verified the
+ * quoted messages when they arrived separately, and remembers the result.
+ */
 function ownChecks(instance: InstanceId, message: Message, checksOf: ChecksOf): readonly Check[] {
   return checksOf(instance, message instanceof Proposal ? message.header() : message) ?? [];
 }
@@ -163,7 +181,10 @@ function isCached(check: Check): check is IdentityCheck | CertificateCheck {
   return check.type === "certificate" || (check.type === "identity" && check.claim.type !== "unique");
 }
 
-/** Null for clients' signatures, which are counted by requests: the simulator's clients mark theirs as verified. */
+/**
+ * The name of a check's price. Null for a client's signature, which is charged for each request instead,
+ * because simulated clients mark their signatures as verified.
+ */
 function priceNameOf(check: Check): string | null {
   if (check.type === "certificate" || check.type === "share") return "certificate";
   if (check.type !== "identity") return null;

@@ -1,38 +1,40 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
-/** What something costs on one processor: a sum of products. Micros and nanos are of time. */
+/** The processor time that a piece of work takes: the sum of each price times its quantity. */
 export interface Cost {
   readonly micros?: number;
   readonly nanosPerByte?: number;
   readonly microsPerCommand?: number;
   readonly microsPerRequest?: number;
-  /** Per share combined, and per pair of shares. */
+  /** For each share that is combined. The next price is multiplied by the square of the number of shares. */
   readonly microsPerShare?: number;
   readonly microsPerShareSquared?: number;
-  /** Of what is done anew for every receiver of a message. */
+  /** For work that is repeated for every receiver of a message. */
   readonly microsPerReceiver?: number;
   readonly nanosPerReceiverByte?: number;
 }
 
-/** Who pays for what. */
+/** The cost of one piece of work, divided between the event loop and the workers. */
 export interface Charge {
-  /** In the serial loop. */
+  /** Paid by the event loop. */
   readonly loop?: Cost;
-  /** By a worker, before the loop goes on with it. */
+  /** Paid by a worker, before the event loop can continue with the message or job. */
   readonly before?: Cost;
-  /** By a worker, while nobody waits for it. */
+  /** Paid by a worker that nothing waits for. */
   readonly beside?: Cost;
   /** Where the numbers are from. */
   readonly source: string;
 }
 
-/** Charges by kind of message or job; `default` for all that are not named. */
+/** Charges by kind of message or job. The entry `default` applies to all kinds that are not named. */
 export type Charges = Readonly<Record<string, Charge>>;
 
-/** What a group of constants is a price of. Systems differ in how much of each they need. */
+/**
+ * The resources that a group of constants can price. Protocols differ in how much of each resource they need.
+ */
 export const RESOURCES = ["signatures", "bytes", "messages"] as const;
 
-/** How far a group of constants may be from the truth, by their sources. */
+/** How far a group of constants may be from the true values, judged by their sources. */
 export interface Uncertainty {
   /** Parts of the profile, such as `combine` or `send.default.beside.micros`. */
   readonly paths: readonly string[];
@@ -43,36 +45,47 @@ export interface Uncertainty {
   readonly source: string;
 }
 
-/** One kind of machine, with the software that costs so much on it. Nothing in it is about one protocol, unless its code does so. */
+/**
+ * The costs of one kind of machine and its software. A number is specific to a protocol only where that
+ * protocol's code is.
+ */
 export interface CostProfile {
   readonly name: string;
   readonly about: string;
   readonly processors: {
-    /** Of the whole machine. */
+    /** The number of processors of the whole machine. */
     readonly count: number;
-    /** Those that workers may use; the loop has one of its own. */
+    /** The number of processors that workers may use. The event loop has a processor of its own. */
     readonly workers: number;
     /** Whether all replicas run on the same processors. */
     readonly shared: boolean;
     readonly source: string;
   };
-  /** Every charge times this: collection of garbage, scheduling. */
+  /** A factor on every charge, for garbage collection and scheduling. */
   readonly overhead: { readonly factor: number; readonly source: string };
-  /** What signs in order: one lane per trusted counter, or one per replica. */
+  /**
+   * A lane is a queue in which the trusted subsystem signs in order. There is one per trusted counter or per
+   * replica.
+   */
   readonly lanes: {
     readonly per: "counter" | "replica";
-    /** Whether what a certificate without a share binds goes into the trusted subsystem as a whole, its batch too. */
+    /**
+     * Whether a message that is certified without a share enters the trusted subsystem whole, including its
+     * batch.
+     */
     readonly payloadInside: boolean;
-    /** What a signature takes besides processors: the way to the trusted subsystem and back, its disk. */
+    /**
+     * The delay of a signature besides processor time: the round trip to the trusted subsystem, and its disk.
+     */
     readonly delayMicros: number;
     readonly source: string;
   };
   readonly network: {
-    /** Each way. */
+    /** The rate of the network interface in each direction. */
     readonly interfaceGbitPerSecond: number;
-    /** What the transport adds to a message. */
+    /** The bytes that the transport adds to a message. */
     readonly overheadBytes: number;
-    /** A smaller message is as long as this. */
+    /** Smaller messages are padded to this size. */
     readonly messageBytesMin: number;
     /** Whether each vote in a bundle costs the bytes and the time of a message. Otherwise a bundle is one message. */
     readonly votesTravelAlone?: boolean;
@@ -84,39 +97,53 @@ export interface CostProfile {
     readonly resultShare: number;
     readonly resultAggregate: number;
     readonly certificate: number;
-    /** What surrounds the payload of one command in a request. */
+    /** The bytes that a request has for each command besides the command's payload. */
     readonly commandOverhead: number;
     readonly resultPerCommand: number;
     readonly source: string;
   };
-  /** By kind of message. Bytes are those on the wire; commands and requests those of a proposal. */
+  /**
+   * The cost of receiving, by kind of message. Bytes are counted on the wire; commands and requests in a
+   * proposal.
+   */
   readonly receive: Charges;
-  /** By kind of message, per receiver. */
+  /** The cost of sending, by kind of message, for each receiver. */
   readonly send: Charges;
-  /** By kind of message, once however many receivers. */
+  /** The cost of sending, by kind of message, that is paid once for all receivers. */
   readonly prepare: Charges;
   /**
-   * What a message of any kind costs besides, by its contents (`bills.ts`). To receive: `valueBytes` or `otherBytes`, per byte
-   * beyond the smallest message; `digest` of its value, which the sender pays too; `signature`, `certificate` and `trustedMac`,
-   * for each that is checked. A message without these has a MAC: `macChecked`, and `macMade` for each receiver.
+   * Further costs of any message, by its contents (`bills.ts`):
+   * - `valueBytes` or `otherBytes`: receiving each byte beyond the smallest message.
+   * - `digest`: hashing the value, at the receiver and at the sender.
+   * - `signature`, `certificate`, `trustedMac`: each one that the receiver checks.
+   * - `macChecked`, and `macMade` for each receiver: the MAC of a message that nothing else authenticates.
    */
   readonly contents?: Charges;
   /** Factors on all that a kind of message costs, by paths such as `receive.Commit` or `receive.Commit.before`. */
   readonly factors?: Readonly<Record<string, number>>;
-  /** By kind of claim. Bytes are those of the claim, or of the whole message where they go into the trusted subsystem. */
+  /**
+   * The cost of certifying, by kind of claim. The bytes are the claim's, or the whole message's with
+   * `lanes.payloadInside`.
+   */
   readonly certify: Charges;
-  /** By scheme. */
+  /** The cost of combining shares, by scheme. */
   readonly combine: Charges;
-  /** How long until a write is durable; nothing waits for that if absent. */
+  /** How long a write takes to become durable. If absent, nothing waits for the disk. */
   readonly disk?: { readonly micros: number; readonly source: string };
   /**
-   * Request, reply, execution, records for the disk, events of timers and jobs: `request`, `reply`, `execute`, `record`, `own`. Of clients, where they share
-   * processors with replicas: `sign`, `verify`, per request. Of the loop's rounds, `loop.micros` alone, 0 if not named: `wake`, a message finds
-   * the loop with nothing to do; `read` and `flush`, once per round and connection that is read from and written to; `sync`, once per round that makes
-   * records durable (`rounds.ts`).
+   * All other costs:
+   * - `request`, `reply`, `execute`: receiving a request, sending a reply, executing commands.
+   * - `record`: a record for the disk.
+   * - `own`: the event of a timer or job.
+   * - `sign`, `verify`: a client's work for each request, where clients share processors with replicas.
+   *
+   * The costs of the event loop's rounds (`rounds.ts`) use only `loop.micros`, and are 0 if not named:
+   * - `wake`: a message arrives while the loop is idle.
+   * - `read`, `flush`: once in a round for each connection that is read from, or written to.
+   * - `sync`: once in each round that makes records durable.
    */
   readonly other: Charges;
-  /** By the name of a group of constants. */
+  /** The uncertainty of each named group of constants. */
   readonly uncertainty?: Readonly<Record<string, Uncertainty>>;
 }
 
@@ -142,7 +169,7 @@ const COSTS = [
   "nanosPerReceiverByte",
 ];
 
-/** Reads a profile. Throws {@link ConfigurationError} that names what is wrong. */
+/** Validates a profile. Throws a {@link ConfigurationError} that names what is wrong. */
 export function parseProfile(json: unknown): CostProfile {
   const profile = objectOf(json, "the profile");
   for (const name of ["name", "about"]) demand(typeof profile[name] === "string", `${name}: a text`);

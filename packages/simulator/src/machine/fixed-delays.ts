@@ -1,18 +1,18 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Instant, Machine } from "./machine.ts";
 
-/** How long a replica's machine takes for things. */
+/** The fixed delays of a replica's machine. */
 export interface Delays {
-  /** Until a write is durable. */
+  /** How long a write takes to become durable. */
   readonly diskMicros: Micros;
-  /** To check a message. */
+  /** How long checking a message takes. */
   readonly verifyMicros: Micros;
-  /** Until the trusted subsystem, or the host's own key, has signed. */
+  /** How long signing takes, by the trusted subsystem or with the host key. */
   readonly certifyMicros: Micros;
   readonly combineMicros: Micros;
 }
 
-/** A machine on which everything takes its time and nothing waits for anything else: no processors to be shared. */
+/** A machine on which each operation takes a fixed time and never queues for a processor. */
 export class FixedDelays implements Machine {
   readonly #delays: Omit<Delays, "diskMicros">;
 
@@ -41,7 +41,7 @@ export class FixedDelays implements Machine {
   }
 
   execute(): void {
-    // Nothing is counted.
+    // Execution takes no time on this machine.
   }
 
   certify(_claim: object, now: Micros): Instant {
@@ -53,6 +53,6 @@ export class FixedDelays implements Machine {
   }
 
   crash(): void {
-    // Nothing is under way.
+    // This machine has no queues to clear.
   }
 }

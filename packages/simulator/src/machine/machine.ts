@@ -5,12 +5,12 @@ import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { MessageKind } from "@destiny/core/wire/messages";
 
 /**
- * A point of virtual time in microseconds, fractions allowed: what a machine and its network interface add up. Events happen at
- * the whole microsecond that it lies in.
+ * A point of virtual time in microseconds, with fractions, as machines and network interfaces compute it. An
+ * event happens at its instant rounded down.
  */
 export type Instant = number;
 
-/** A peer's message, as it comes off the wire. */
+/** A peer's message as the network delivers it. */
 export interface Incoming {
   readonly instance: InstanceId;
   readonly kind: MessageKind;
@@ -18,49 +18,59 @@ export interface Incoming {
   readonly bytes: number;
 }
 
-/** What a machine tells itself. */
+/** An event that arises inside a machine: its start, the expiry of a timer, or the completion of a job. */
 export type OwnEvent = "start" | "expiry" | "completion";
 
 /**
- * How long the machine of one replica takes for things: processors, a serial loop, workers, in-order lanes. It computes when
- * things are done and schedules nothing.
+ * The timing model of one replica's machine: a serial event loop, workers, and lanes that sign in order. It
+ * computes when work ends, and schedules nothing.
  *
- * The host promises: every call is made when it happens, so that `now` never decreases over all calls of one machine, and each
- * resource sees its jobs in the order in which they come. One event of the loop is one call of {@link Machine.handle} or its
- * sisters, in the order in which they enter it. The handler has run just before, at once, so what it did is known; all that the
- * world sees of it, its effects, waits until the loop is done with it, and effects of one replica leave in the loop's order. So a
- * message costs one event, unless a worker has to look at it first.
+ * The host makes every call at the time of its event. So `now` never decreases, and each resource sees its
+ * jobs in their order of arrival. Each event of the loop is one call of {@link Machine.handle},
+ * `handleFromClient` or `handleOwn`. The replica's handler has run just before that call, so its effects are
+ * known. The effects wait until the loop has finished the event, and leave in the loop's order. A message
+ * therefore costs the engine one event, or two if a worker must check the message first.
  */
 export interface Machine {
-  /** Of the last message or job that the machine was given: how long it is worked on, without its wait. Absent if nothing queues. */
+  /**
+   * The service time of the last message or job, without its time in a queue. Absent on a machine without
+   * queues.
+   */
   readonly lastWork?: number;
   /**
-   * A peer's message is off the wire. When it may enter the loop: `now` if no worker has to look at it before; never before `now`.
+   * A peer's message has arrived. Returns when the message may enter the event loop: `now`, or later if a
+   * worker must check it first.
    */
   arrive(message: Incoming, now: Micros): Instant;
-  /** The same of a client's message. */
+  /** Like {@link arrive}, for a message from a client. */
   arriveFromClient(message: ClientMessage, bytes: number, now: Micros): Instant;
   /**
-   * The loop takes a message that came to it now, once it is done with what came before. When it is done with this one too: not
-   * before `now`, nor before the last answer of this method and its sisters. `effects` are what its handler asked for, sends
-   * among them: whatever the loop spends on these is part of it. They are lent for the call.
+   * Queues a message in the event loop, and returns when the loop has finished it. The result is never before
+   * `now`, nor before an earlier result of a `handle…` method. The time includes the loop's work on
+   * `effects`, which the message's handler has produced. The array is valid only during the call.
    */
   handle(message: Incoming, from: ReplicaId, effects: readonly Effect[], now: Micros): Instant;
-  /** The same of a client's message. */
+  /** Like {@link handle}, for a message from a client. */
   handleFromClient(message: ClientMessage, bytes: number, effects: readonly Effect[], now: Micros): Instant;
-  /** The same of what the machine tells itself: it has started, a timer has expired, a job is done. */
+  /** Like {@link handle}, for the machine's start, the expiry of a timer, or the completion of a job. */
   handleOwn(event: OwnEvent, effects: readonly Effect[], now: Micros): Instant;
-  /** {@link Machine.arrive} and {@link Machine.handle} for so many messages that lead to nothing. Absent if they delay nothing else. */
+  /**
+   * Charges {@link arrive} and {@link handle} for `count` messages without effects. Absent if such messages
+   * delay nothing.
+   */
   handleCounted?(message: Incoming, count: number, now: Micros): void;
-  /** During a handler, before the call of {@link Machine.handle} that is for it: so many commands were executed, of so many bytes. */
+  /**
+   * Records the commands and bytes that a handler has executed. Called before the {@link handle} of that
+   * handler.
+   */
   execute(commands: number, bytes: number): void;
-  /** A claim goes to whom it is signed by: the trusted subsystem's lane, or a worker. When it is signed. */
+  /** Queues a claim at a lane of the trusted subsystem, or at a worker. Returns when the claim is signed. */
   certify(claim: Claim, now: Micros): Instant;
-  /** So many shares go to a worker, to become one certificate. When they are. */
+  /** Queues the combining of `shares` shares at a worker. Returns when the certificate is ready. */
   combine(claim: Claim, shares: number, now: Micros): Instant;
-  /** The process is gone: what was under way is too. */
+  /** Drops all queued work, because the process has crashed. */
   crash(now: Micros): void;
 }
 
-/** Makes the machine of one replica. */
+/** Creates the machine of one replica. */
 export type MachineFactory = (self: ReplicaId) => Machine;

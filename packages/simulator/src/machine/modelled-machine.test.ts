@@ -14,7 +14,7 @@ import { ModelledMachine } from "./modelled-machine.ts";
 import { Pool } from "./processors.ts";
 import { priceList } from "./tariff.ts";
 
-/** The same, with a price on being lone. */
+/** {@link PROFILE} with prices for waking, reading and flushing, which a lone message pays in full. */
 const LONE = parseProfile({
   ...PROFILE,
   other: {

@@ -16,7 +16,10 @@ import type { PriceList, Quantity } from "./tariff.ts";
 
 const NOTHING: Quantity = { bytes: 0, requests: 0, commands: 0, shares: 0, receivers: 0 };
 
-/** Own proposals of one instance whose sizes are kept: as many as the largest window has slots. */
+/**
+ * For how many of its own proposals in one instance a replica keeps the size: the slots of the largest
+ * window.
+ */
 const DRAFTS_MAX = 512;
 
 export interface ModelledMachineOptions {
@@ -27,18 +30,22 @@ export interface ModelledMachineOptions {
   readonly lanes: Pick<CostProfile["lanes"], "per" | "payloadInside" | "delayMicros">;
   readonly n: number;
   readonly sizes: Pick<ModelledSizes, "message" | "reply" | "carried">;
-  /** Commands in one request, and bytes of one request with its payload. */
+  /** The number of commands in one request. `requestBytes` is the size of one request with its payload. */
   readonly bundle: number;
   readonly requestBytes: number;
-  /** Where workers run. */
+  /** The processors on which workers run. */
   readonly workers: Pool;
-  /** Whether everything runs there, and that of other replicas too; else loop and lanes have processors of their own. */
+  /**
+   * Whether the event loop, the lanes and the other replicas also run on `workers`. Otherwise the loop and
+   * the lanes have their own processors.
+   */
   readonly shared: boolean;
 }
 
 /**
- * A machine with a serial loop, workers, and lanes in which its trusted subsystem signs in order. Each is first come, first
- * served, and exact: what a job takes and what it waits for is added up, nothing is drawn or averaged.
+ * A machine with a serial event loop, workers, and lanes in which its trusted subsystem signs in order. Each
+ * is a first-come, first-served queue. Service and waiting times are added up exactly, without sampling or
+ * averaging.
  */
 export class ModelledMachine implements Machine {
   lastWork = 0;
@@ -46,17 +53,20 @@ export class ModelledMachine implements Machine {
   readonly #account = new Account();
   readonly #loop = new Server();
   readonly #lanes = new Map<InstanceId, Server>();
-  /** By instance: the slot of our latest proposal, and the bytes of the values of our recent ones by slot. */
+  /** By instance: the slot of this replica's latest proposal, and the sizes of its recent values by slot. */
   readonly #drafts = new Map<
     InstanceId,
     { seq: SequenceNumber; readonly bytes: Map<SequenceNumber, number> }
   >();
-  /** When our latest proposal is certified. Our proposals are certified in the order of the requests, whatever their lanes. */
+  /**
+   * When this replica's latest proposal is certified. Its proposals are certified in order, even across
+   * lanes.
+   */
   #proposalCertified: Instant = 0;
   readonly #workers: Pool;
-  /** Null if they cost nothing: then nobody has to know them. */
+  /** Null if the profile charges nothing for rounds, so that they need not be tracked. */
   readonly #rounds: Rounds | null;
-  /** Commands and bytes that the handler under way has executed. */
+  /** The commands that the running handler has executed. The next field has their bytes. */
   #executed = 0;
   #executedBytes = 0;
 
@@ -67,7 +77,7 @@ export class ModelledMachine implements Machine {
     this.#rounds = Object.values(rounds).some((micros) => micros > 0) ? new Rounds(options.n, rounds) : null;
   }
 
-  /** What this machine has done so far: a copy. */
+  /** A copy of the account of this machine's work so far. */
   account(): Account {
     const account = new Account().since(this.#account);
     for (const name of ["cpu", "sentBytes", "sentMessages"] as const) account[name].set(this.#account[name]);
@@ -171,7 +181,9 @@ export class ModelledMachine implements Machine {
     for (const lane of this.#lanes.values()) lane.reset(now);
   }
 
-  /** The loop's turn: what came, and what it led to. */
+  /**
+   * Queues one event in the event loop: receiving, execution and effects. Returns when the loop has finished.
+   */
   #turn(received: number, effects: readonly Effect[], now: Micros): Instant {
     let duration = received + this.#execution(now);
     for (const effect of effects) duration += this.#effect(effect, now);
@@ -201,7 +213,7 @@ export class ModelledMachine implements Machine {
     return duration;
   }
 
-  /** What an effect costs the loop; workers get theirs. */
+  /** Returns what an effect costs the event loop, and charges the workers for their part. */
   #effect(effect: Effect, now: Micros): number {
     switch (effect.type) {
       case "send":
@@ -251,7 +263,7 @@ export class ModelledMachine implements Machine {
     return duration === 0 ? 0 : this.#spend(Activity.Send, duration);
   }
 
-  /** To one peer, or to all. */
+  /** The cost of flushing the connection to one peer, or to all peers if `to` is null. */
   #flush(to: ReplicaId | null): number {
     const rounds = this.#rounds;
     if (rounds === null) return 0;
@@ -273,14 +285,18 @@ export class ModelledMachine implements Machine {
     return { bytes, requests, commands: requests * this.#options.bundle, shares: 0, receivers };
   }
 
-  /** Bytes that go to whoever signs: those of the claim; of our whole proposal where the trusted subsystem wants to see it. */
+  /**
+   * The bytes that are passed for signing: the claim's, plus the proposal's value with `lanes.payloadInside`.
+   */
   #boundBy(claim: Claim): number {
     const bytes = claimBytes(claim);
     if (claim.type !== "unique" || !this.#options.lanes.payloadInside) return bytes;
     return bytes + (this.#drafts.get(claim.instance)?.bytes.get(claim.value.seq) ?? 0);
   }
 
-  /** Remembers the size of a proposal that we are about to have certified. Under load the loop makes many before the first is. */
+  /**
+   * Remembers the size of a proposal that is about to be certified. Under load, many proposals wait at once.
+   */
   #onDraft({ instance, message }: LogRecord): void {
     if (!(message instanceof Proposal) || message.certificate.length > 0) return;
     const drafts = this.#drafts.get(instance) ?? { seq: 0, bytes: new Map<SequenceNumber, number>() };
@@ -291,7 +307,7 @@ export class ModelledMachine implements Machine {
     if (drafts.bytes.size > DRAFTS_MAX) drafts.bytes.delete(oldest);
   }
 
-  /** Of a record for the disk; small ones are not looked at. */
+  /** What writing a record costs the event loop. Only records with a value are charged for their bytes. */
   #write({ instance, seq, message }: LogRecord): number {
     const { prices, sizes } = this.#options;
     const { loop } = prices.record;

@@ -13,7 +13,7 @@ import type { Sizes } from "../network/shipment.ts";
 import { fastDigest } from "../trust/fast-digest.ts";
 import type { CostProfile } from "./cost-profile.ts";
 
-/** What carries batches, of whatever protocol: as its value, or in blocks that do. */
+/** A message of any protocol that may carry batches, as its value or in its blocks. */
 type Carrier = Message & { readonly value?: unknown; readonly blocks?: readonly Message[] };
 
 /** The values in a message: their bytes with the modelled payloads, and the clients' requests in them. */
@@ -27,19 +27,19 @@ const EMPTY: Carried = { bytes: 0, requests: 0 };
 export interface ModelledSizesOptions {
   readonly network: Pick<CostProfile["network"], "overheadBytes" | "messageBytesMin" | "votesTravelAlone">;
   readonly sizes: Pick<CostProfile["sizes"], "commandOverhead" | "resultPerCommand">;
-  /** Commands that one request stands for, each of so many bytes. */
+  /** The number of commands that one request stands for. Each command has `payloadBytes` bytes. */
   readonly bundle: number;
   readonly payloadBytes: number;
 }
 
 /**
- * Sizes as our codec has them, with payloads that nobody ever makes: a request in the simulation holds one small operation, and
- * weighs as if it held a bundle of commands.
+ * The sizes of messages in the real codec, plus modelled payloads. A simulated request holds one small
+ * operation, but has the size of a whole bundle of commands.
  */
 export class ModelledSizes implements Sizes {
-  /** What a request weighs more than its bytes. */
+  /** The modelled bytes that are added to the encoded size of a request. */
   readonly payloadOfRequest: number;
-  /** Of the smallest message on the wire. */
+  /** The size of the smallest message on the wire. */
   readonly smallest: number;
   readonly #options: ModelledSizesOptions;
   readonly #fixed: number[] = [];
@@ -107,7 +107,7 @@ export class ModelledSizes implements Sizes {
       .reduce((a, b) => ({ bytes: a.bytes + b.bytes, requests: a.requests + b.requests }), EMPTY);
   }
 
-  /** A value of another meaning holds none. */
+  /** The number of requests in a value; 0 if the value is no batch. Keeps the value's cached meaning. */
   #requestsIn(value: Value): number {
     const { meaning } = value;
     const requests = requestsOf(value, fastDigest).length;

@@ -1,23 +1,23 @@
 import type { Instant } from "./machine.ts";
 
-/** How busy something was, and how long jobs waited for it. Micros. */
+/** The microseconds for which a resource was busy and for which jobs waited, and the number of jobs. */
 export interface Occupancy {
   busy: number;
   waited: number;
   jobs: number;
 }
 
-/** One thing at a time, first come, first served: a loop, a lane. */
+/** A first-come, first-served queue that does one job at a time, such as an event loop or a lane. */
 export class Server {
   readonly occupancy: Occupancy = { busy: 0, waited: 0, jobs: 0 };
   #free: Instant = 0;
 
-  /** When it is done with all that came so far. */
+  /** When all jobs queued so far are done. */
   get end(): Instant {
     return this.#free;
   }
 
-  /** When a job that comes now and takes so long is done. */
+  /** Queues a job that arrives at `now`. Returns when the job is done. */
   serve(now: Instant, duration: number): Instant {
     const start = Math.max(now, this.#free);
     this.#free = start + duration;
@@ -27,7 +27,10 @@ export class Server {
     return this.#free;
   }
 
-  /** The same for a job that a processor of a pool does, and that would be done at `end` if nothing came before it here. */
+  /**
+   * Like {@link serve}, for a job that also needs a processor of a {@link Pool}, which would finish the job
+   * at `end`.
+   */
   follow(now: Instant, duration: number, end: Instant): Instant {
     const done = Math.max(end, this.#free + duration);
     this.#free = done;
@@ -42,7 +45,7 @@ export class Server {
   }
 }
 
-/** Some processors, one queue: the first that is free takes the job that came first. */
+/** Several processors with one queue. The first free processor takes the oldest job. */
 export class Pool {
   readonly occupancy: Occupancy = { busy: 0, waited: 0, jobs: 0 };
   readonly #free: Float64Array;
@@ -51,7 +54,7 @@ export class Pool {
     this.#free = new Float64Array(count);
   }
 
-  /** When a job that comes now and takes so long is done. */
+  /** Queues a job that arrives at `now`. Returns when the job is done. */
   serve(now: Instant, duration: number): Instant {
     const free = this.#free;
     let first = 0;
@@ -64,7 +67,7 @@ export class Pool {
     return start + duration;
   }
 
-  /** Many jobs at once that nobody waits for: all processors share them evenly. */
+  /** Divides work that nothing waits for evenly among all processors. */
   spread(now: Instant, duration: number): void {
     const free = this.#free;
     const each = duration / free.length;

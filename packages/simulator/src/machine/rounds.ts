@@ -1,43 +1,49 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Instant } from "./machine.ts";
 
-/** What a loop pays for a round's input and output, beside what each frame costs. Micros. */
+/**
+ * The microseconds that an event loop pays for a round's input and output, besides the cost of each frame.
+ */
 export interface RoundPrices {
-  /** To be woken: something came while the loop had nothing to do. */
+  /** Waking up, when a frame arrives while the loop is idle. */
   readonly wake: number;
-  /** To read from one connection, however many frames have come over it. */
+  /** Reading from one connection, whatever the number of frames. */
   readonly read: number;
-  /** To write to one connection, however many frames go over it. */
+  /** Writing to one connection, whatever the number of frames. */
   readonly flush: number;
-  /** To make records durable, however many they are. */
+  /** Making records durable, whatever their number. */
   readonly sync: number;
 }
 
-/** All clients together: a program has one connection for all of its clients. */
+/** Stands for all clients together, because a program uses one connection for all of its clients. */
 const CLIENTS = -1;
 
 /**
- * The rounds of an event loop. What came while a round was under way is the next one; within a round all frames of one connection
- * are read at once, and all frames for one connection are written at once. So a lone frame costs a read and a write of its own, and
- * the longer the rounds are, the more frames share one. Constant time and no allocation per call.
+ * Groups the events of an event loop into rounds. The events that arrive during one round form the next
+ * round. A round reads all frames of a connection at once, and writes all frames for a connection at once. So
+ * a lone frame pays for a whole read and write, and longer rounds share that cost among more frames. Each
+ * call takes constant time and allocates nothing.
  */
 export class Rounds {
   readonly #prices: RoundPrices;
-  /** Peers. */
+  /** The number of peers. */
   readonly #others: number;
-  /** By replica, clients last: the last round in which it was read from, and written to. */
+  /**
+   * By replica, with the clients last: the last round that read from the connection. `#written` is for
+   * writes.
+   */
   readonly #read: Float64Array;
   readonly #written: Float64Array;
   #round = 0;
   /** The last round that had a record to make durable. */
   #synced = 0;
-  /** When the round began: what comes later is not part of it. */
+  /** When the present round began. Events that arrive later belong to the next round. */
   #start: Instant = Number.NEGATIVE_INFINITY;
   #begun = true;
-  /** Peers that were written to in this round. */
+  /** The number of peers that were written to in this round. */
   #peersWritten = 0;
 
-  /** Of one of `n` replicas. */
+  /** `n` is the number of replicas in the cluster. */
   constructor(n: number, prices: RoundPrices) {
     this.#prices = prices;
     this.#others = n - 1;
@@ -45,31 +51,37 @@ export class Rounds {
     this.#written = new Float64Array(n + 1);
   }
 
-  /** A turn of the loop comes now: it belongs to the round that has begun by now, or begins the next one. */
+  /**
+   * Assigns an event that arrives at `now` to the present round, or opens a new round if the present one has
+   * begun.
+   */
   enter(now: Micros): void {
     if (now <= this.#start) return;
-    // Until the round's first turn begins, whatever comes joins it.
+    // Until the loop starts on the round's first event, every event that arrives joins the round.
     this.#start = Number.POSITIVE_INFINITY;
     this.#begun = false;
     this.#round += 1;
     this.#peersWritten = 0;
   }
 
-  /** The turn that has entered begins. */
+  /** The loop starts on the event that entered last. The first such call fixes the start of the round. */
   begin(start: Instant): void {
     if (this.#begun) return;
     this.#begun = true;
-    // Events happen at whole micros: those of the very instant belong to it, however sums are rounded.
+    // Events happen at whole microseconds. Rounding keeps floating-point errors from excluding an event at
+    // the start.
     this.#start = Math.round(start);
   }
 
-  /** The process is gone: what comes next begins a round. */
+  /** Called after a crash, so that the next event opens a new round. */
   reset(): void {
     this.#start = Number.NEGATIVE_INFINITY;
     this.#begun = true;
   }
 
-  /** What reading costs a turn that has entered and is for a frame; `idle` if the loop had nothing to do. */
+  /**
+   * The cost of reading the frame of the event that entered last. `idle` says whether the loop must wake up.
+   */
   read(from: ReplicaId, idle: boolean): number {
     const wake = idle ? this.#prices.wake : 0;
     return this.#isFirst(this.#read, from) ? wake + this.#prices.read : wake;
@@ -79,26 +91,26 @@ export class Rounds {
     return this.read(CLIENTS, idle);
   }
 
-  /** What writing a frame to one peer costs beside it. */
+  /** The cost of flushing the connection to one peer; 0 if this round has already paid it. */
   send(to: ReplicaId): number {
     if (this.#peersWritten === this.#others || !this.#isFirst(this.#written, to)) return 0;
     this.#peersWritten += 1;
     return this.#prices.flush;
   }
 
-  /** The same to all peers. */
+  /** Like {@link send}, for all peers. */
   broadcast(): number {
     const fresh = this.#others - this.#peersWritten;
     this.#peersWritten = this.#others;
     return fresh * this.#prices.flush;
   }
 
-  /** The same to a client. */
+  /** Like {@link send}, for the clients' connection. */
   reply(): number {
     return this.#isFirst(this.#written, CLIENTS) ? this.#prices.flush : 0;
   }
 
-  /** What making a record durable costs beside writing it. */
+  /** The cost of making a record durable; 0 if this round has already paid it. */
   persist(): number {
     if (this.#synced === this.#round) return 0;
     this.#synced = this.#round;

@@ -4,7 +4,7 @@ import type { MessageEntry } from "@destiny/core/wire/message-table";
 import type { Charges, Cost, CostProfile } from "./cost-profile.ts";
 import type { RoundPrices } from "./rounds.ts";
 
-/** How much of what a charge is for. */
+/** The quantities by which a price is multiplied. */
 export interface Quantity {
   readonly bytes: number;
   readonly requests: number;
@@ -13,7 +13,7 @@ export interface Quantity {
   readonly receivers: number;
 }
 
-/** A cost with every number in place, times the profile's overhead. */
+/** A {@link Cost} with 0 for each missing number, multiplied by the profile's overhead factor. */
 export class Price {
   readonly #micros: number;
   readonly #perByte: number;
@@ -23,7 +23,7 @@ export class Price {
   readonly #perShareSquared: number;
   readonly #perReceiver: number;
   readonly #perReceiverByte: number;
-  /** Whether it costs nothing, whatever it is for. */
+  /** Whether the price is 0 for every quantity. */
   readonly free: boolean;
 
   constructor(cost: Cost | undefined, factor: number) {
@@ -38,7 +38,7 @@ export class Price {
     this.free = Object.values(cost ?? {}).every((value) => value * factor === 0);
   }
 
-  /** For a message of so many bytes, in micros. */
+  /** The microseconds for a message of this size. */
   ofBytes(bytes: number): number {
     return this.#micros + this.#perByte * bytes;
   }
@@ -50,17 +50,17 @@ export class Price {
   }
 }
 
-/** What one kind of thing costs, and who pays. */
+/** The prices of one kind of work, for the event loop and for the workers. */
 export interface Tariff {
   readonly loop: Price;
   readonly before: Price;
   readonly beside: Price;
 }
 
-/** Tariffs by kind of message: an array, for it is asked for every message. */
+/** Tariffs by kind of message. An array is used because every message needs a lookup. */
 export type MessageTariffs = readonly Tariff[];
 
-/** All that a machine charges. */
+/** All prices of a machine. */
 export interface PriceList {
   readonly receive: MessageTariffs;
   readonly send: MessageTariffs;
@@ -77,12 +77,12 @@ export interface PriceList {
   readonly record: Tariff;
   readonly own: Tariff;
   readonly rounds: RoundPrices;
-  /** Of clients. */
+  /** `sign` and `verify` are paid by clients. */
   readonly sign: Tariff;
   readonly verify: Tariff;
 }
 
-/** A profile's prices; all are 0 where processors are left out. */
+/** The prices of a profile. With `cpu` false, all prices are 0. */
 export function priceList(profile: CostProfile, cpu: boolean): PriceList {
   const factor = cpu ? profile.overhead.factor : 0;
   const others = named(profile.other, factor);
@@ -113,7 +113,10 @@ export function priceList(profile: CostProfile, cpu: boolean): PriceList {
   };
 }
 
-/** Of a charge that no default stands in for: 0 if the profile does not name it. */
+/**
+ * The event loop's microseconds for a charge in `other`; 0, and not the default, if the profile does not name
+ * it.
+ */
 function loopMicros({ other }: CostProfile, name: string, factor: number): number {
   return new Price(other[name]?.loop, factor).ofBytes(0);
 }
@@ -127,7 +130,10 @@ function byKind(charges: Charges, factor: number): MessageTariffs {
   });
 }
 
-/** A user's message that carries a batch pays for its bytes, as those of the built-in protocols do. */
+/**
+ * The kind whose price a message pays by default. A user's message that carries a batch pays like a
+ * PrePrepare.
+ */
 function usualLike({ name, roles, log }: MessageEntry, kind: number): string {
   const carriesBatch = log === "value" || roles?.includes("proposal") === true;
   return kind >= OWN_MESSAGE_KINDS.first && carriesBatch ? "PrePrepare" : name;

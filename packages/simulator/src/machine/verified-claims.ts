@@ -6,7 +6,7 @@ import { statementOf } from "@destiny/core/wire/claim";
 import type { Preamble } from "@destiny/core/wire/statement";
 import { fastDigest } from "../trust/fast-digest.ts";
 
-/** As many as the cache of a real replica holds (`host/verifier.ts` of the node). */
+/** The capacity of a real replica's cache (`verifier.ts` of the node). */
 const CLAIMS_MAX = 4_096;
 const PREAMBLE: Preamble = { cluster: "\0".repeat(DIGEST_BYTES), configuration: 0 };
 
@@ -17,7 +17,10 @@ const PREAMBLE: Preamble = { cluster: "\0".repeat(DIGEST_BYTES), configuration: 
 export class VerifiedClaims {
   readonly #verifiers = new BoundedMap<string, ReplicaSet>(CLAIMS_MAX);
 
-  /** The replicas that have verified what a check asks for. Certificates of one claim count as equal, as threshold signatures are. */
+  /**
+   * The replicas that have already passed this check. All certificates of one claim count as equal, like
+   * threshold signatures.
+   */
   verifiersOf(check: IdentityCheck | CertificateCheck): ReplicaSet {
     const signer = check.type === "identity" ? check.signer : "";
     const key = `${fastDigest(statementOf(check.claim, PREAMBLE, fastDigest))}${signer}`;

@@ -33,7 +33,9 @@ export interface Counting {
   readonly isCountedInGroups: boolean;
 }
 
-/** The votes that replicas cast for one digest at one slot in one view, and how many of them each receiver or group has got. */
+/**
+ * The votes for one digest in one slot and view, and how many of them each receiver or group has received.
+ */
 export class Ballot implements VoteCounter {
   readonly view: View;
   readonly digest: Digest;
@@ -45,7 +47,7 @@ export class Ballot implements VoteCounter {
   readonly #votes: Vote[] = [];
   readonly #voters: ReplicaId[] = [];
   readonly #voted = new ReplicaSet();
-  /** By receiver, or in time slices by group. */
+  /** The number of votes that have arrived, by receiver, or by group in time slices. */
   readonly #arrived: Uint16Array;
   readonly #isCountedInGroups: boolean;
   /** The first `#threshold` votes in one object, if the protocol can count them in one step. */
@@ -79,8 +81,9 @@ export class Ballot implements VoteCounter {
   }
 
   /**
-   * A replica gets all votes so far when its own vote may complete them, and then the next vote, which completes them without its own.
-   * A group has counted its members' votes too, so a member gets all votes at once.
+   * Called when a vote arrives. One vote short of the threshold, the receiver gets all votes so far, because
+   * its own vote may complete the quorum. It also gets the next vote, which completes the quorum without its
+   * own. A group counts its members' votes too, so a member gets all votes at once.
    */
   arrive(to: ReplicaId, driven: Driven, instance: InstanceId): void {
     const receiver = { to, driven, instance };
@@ -120,20 +123,24 @@ interface Receiver {
   readonly instance: InstanceId;
 }
 
-/** Slots of which votes are under way, for each instance and kind: more than the window of an instance with one primary. */
+/**
+ * How many slots of each instance and kind keep their ballots. Exceeds the window of an instance with one
+ * primary.
+ */
 const SLOTS_MAX = 1_024;
-/** More for each replica in the first instance, which all may lead together. */
+/** Further slots for each replica in instance 0, in which all replicas may be leaders at once. */
 const SLOTS_OF_LEADER = 64;
 
 /**
- * Counts votes that go from all to all, in place of the replicas that get them: a replica is handed what it has got when that may
- * be enough, and nothing of what comes after. When each vote arrives, what it costs, and when there are enough is exact; that
- * there are any is known later. Meant for runs in which replicas do no worse than to crash: whose votes they are is made up.
+ * Counts all-to-all votes on behalf of their receivers. A replica gets the votes only when they may form a
+ * quorum, and gets no later ones. Arrival times, costs and the moment of the quorum are exact, but a replica
+ * learns later that voting has begun, and the voters' names may be wrong. Use it only in runs whose only
+ * faults are crashes.
  */
 export class Ballots {
   readonly #counting: Counting;
   readonly #thresholds: ReadonlyMap<number, number>;
-  /** By kind and instance, then by slot. */
+  /** The ballots by kind and instance, then by slot. */
   readonly #open = new Map<number, Map<SequenceNumber, Ballot>>();
 
   constructor(counting: Counting, thresholds: ReadonlyMap<number, number>) {
@@ -141,7 +148,10 @@ export class Ballots {
     this.#thresholds = thresholds;
   }
 
-  /** The ballot in which a broadcast is a vote; null if it is none, or has to be handed over by itself. */
+  /**
+   * Adds a broadcast vote to its ballot, and returns the ballot. Returns null for a message that must be
+   * delivered singly.
+   */
   cast(from: ReplicaId, instance: InstanceId, content: object): Ballot | null {
     if (!(content instanceof Vote)) return null;
     const threshold = this.#thresholds.get(content.kind);
@@ -169,7 +179,7 @@ export class Ballots {
   }
 }
 
-/** Votes that go from all to all, by kind, and how many of them a replica waits for, its own counted. */
+/** For each kind of all-to-all vote: how many votes a replica waits for, including its own. */
 export function voteThresholds(faults: FaultModel): ReadonlyMap<number, number> {
   const thresholds = new Map<number, number>();
   for (const [kind, entry] of MESSAGES.entries()) {

@@ -7,17 +7,19 @@ import type { Address } from "./latency.ts";
 import { type Links, NEVER } from "./links.ts";
 import type { Deliver, Shipment, Way } from "./shipment.ts";
 
-/** From here on copies of one message leave, and so arrive, in an order of their own. */
+/**
+ * From this size on, the time to send each copy changes the order in which a broadcast reaches its receivers.
+ */
 const LARGE_BYTES = 4_096;
 
-/** Through the interface at a time. */
+/** A message that will have passed the receiver's network interface at the time `at`. */
 interface Waiting {
   readonly at: Micros;
   readonly shipment: Shipment;
   readonly from: Address;
 }
 
-/** What queues in front of one replica's network interface. */
+/** The queue of incoming messages at one replica's network interface. */
 class Queue extends Occurrence {
   readonly #deliver: Deliver;
   readonly #engine: Engine;
@@ -59,13 +61,15 @@ class Queue extends Occurrence {
   }
 }
 
-/** One message on its way to one receiver; used again once it has arrived. */
+/** One message in flight to one receiver. The object is reused after the message has arrived. */
 class Single extends Occurrence {
   readonly #flights: Flights;
   shipment: Shipment | null = null;
   from: Address = 0;
   to: Address = 0;
-  /** The sender's life, and when the last bit leaves its interface. */
+  /**
+   * The sender's restart count at the time of sending. `departure` is when the last bit leaves its interface.
+   */
   life = 0;
   departure: Instant = 0;
 
@@ -79,10 +83,13 @@ class Single extends Occurrence {
   }
 }
 
-/** First capacity, in broadcasts that are under way at once. */
+/** The initial capacity, in pending broadcasts. */
 const FLIGHTS = 64;
 
-/** By broadcast that is under way: at which receiver it is next, how many there are, the sender, and in which life of its it began. */
+/**
+ * Four numbers for each pending broadcast: next receiver, number of receivers, sender, and the sender's
+ * restart count.
+ */
 const HEAD = 4;
 const PLACE = 0;
 const COUNT = 1;
@@ -90,27 +97,34 @@ const FROM = 2;
 const LIFE = 3;
 
 /**
- * Carries over {@link Links}: one event in the engine for each broadcast that is under way, whatever the number of receivers, and
- * one for each replica at whose interface something queues.
+ * Delivers messages over {@link Links}. The engine holds one event for each pending broadcast, whatever the
+ * number of receivers, and one for each replica whose network interface has a queue.
  */
 export class Flights implements Fleet {
   readonly #engine: Engine;
   readonly #links: Links;
   readonly #deliver: Deliver;
   readonly #queues: readonly Queue[];
-  /** Of broadcasts that are under way, by number: what is sent, and when the last copy leaves the sender; and numbers that are free. */
+  /**
+   * Each pending broadcast has a number, which indexes its shipment here and the time at which its last copy
+   * leaves the sender in `#departures`. `#hangar` lists the free numbers.
+   */
   readonly #shipments: (Shipment | null)[] = [];
   readonly #departures: Instant[] = [];
   readonly #hangar: number[] = [];
   /**
-   * In one array for all: a landing is a cache miss or two, whose cost is most of that of the landing. By broadcast, {@link HEAD};
-   * by broadcast and place, receiver and time since the receiver before, the first since it began.
+   * All broadcasts share two arrays, because cache misses are most of the cost of a delivery. `#heads` has
+   * {@link HEAD} numbers for each broadcast. `#legs` has two for each receiver: its id, and the time since
+   * the previous arrival, or since the sending for the first receiver.
    */
   #heads: Int32Array = new Int32Array(FLIGHTS * HEAD);
   #legs: Int32Array;
   readonly #stride: number;
   #touched = 0;
-  /** Of the broadcast that begins: by place, how long after now, and at whom. */
+  /**
+   * Scratch arrays for a new broadcast, in the order of arrival: the delays here, and the receivers in
+   * `#receivers`.
+   */
   readonly #offsets: Float64Array;
   readonly #receivers: Uint16Array;
   readonly #singles: Single[] = [];
@@ -131,7 +145,9 @@ export class Flights implements Fleet {
     engine.launch(this);
   }
 
-  /** To one, when it is ready to leave at an instant that is not in the past. */
+  /**
+   * Sends a message to one receiver. The message is ready to leave at `at`, which must not be in the past.
+   */
   send(shipment: Shipment, { from, to }: Way, at: Instant): void {
     const arrival = this.#links.unicast(from, to, shipment.bytes, at);
     if (arrival === NEVER) return;
@@ -144,7 +160,7 @@ export class Flights implements Fleet {
     this.#engine.schedule(arrival, single);
   }
 
-  /** To all other replicas. */
+  /** Sends a message to all other replicas. */
   broadcast(shipment: Shipment, from: ReplicaId, at: Instant): void {
     const { bytes } = shipment;
     this.#links.broadcast(from, bytes, at, this.#arrivals);
@@ -169,14 +185,14 @@ export class Flights implements Fleet {
     this.#engine.scheduleMember(this.#engine.now + (this.#offsets[0] as number), flight);
   }
 
-  /** Brings into the cache what {@link happen} needs. */
+  /** Loads the data that {@link happen} will read into the processor's cache. */
   approach(flight: number): void {
     const place = this.#heads[flight * HEAD + PLACE] as number;
     this.#touched ^= this.#legs[flight * this.#stride + 2 * place] as number;
     this.#touched ^= (this.#shipments[flight] as Shipment).bytes;
   }
 
-  /** A broadcast is at its next receiver. */
+  /** Delivers a broadcast to its next receiver. */
   happen(flight: number): void {
     const shipment = this.#shipments[flight] as Shipment;
     const head = flight * HEAD;
@@ -208,7 +224,10 @@ export class Flights implements Fleet {
     if (!this.#links.isTakenBack(from, life, departure)) this.arrive(shipment, from, to);
   }
 
-  /** The last bit has come: handed over once it is through the interface. */
+  /**
+   * Called when a message's last bit arrives. Delivers the message once it has passed the receiver's
+   * interface.
+   */
   arrive(shipment: Shipment, from: Address, to: Address): void {
     if (to >= this.#links.n) return this.#deliver(shipment, from, to);
     const { now } = this.#engine;
@@ -218,7 +237,10 @@ export class Flights implements Fleet {
     else this.#deliver(shipment, from, to);
   }
 
-  /** Sorts by insertion, in the order of the last time: it is almost the order of this time too. How many arrive. */
+  /**
+   * Sorts the receivers by arrival, and returns how many the broadcast reaches. Insertion sort is fast here,
+   * because `order` comes from the sender's last broadcast and is almost right.
+   */
   #sort(order: Uint16Array): number {
     const offsets = this.#offsets;
     const receivers = this.#receivers;

@@ -1,35 +1,41 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 
-/** The span of virtual time of which a replica takes its messages together. It divides a tenth of a second. */
+/** The length of a time slice, whose messages a replica handles together. It divides a tenth of a second. */
 export const SLICE: Micros = 4_000;
 
-/** An entry is one word: the time since the start of its slice, above the index of its item in that slice. */
+/**
+ * An entry is one word. The high bits are the time since the start of the slice, the low bits the item's
+ * index.
+ */
 const INDEX_BITS = 20;
 const INDEX_MASK = (1 << INDEX_BITS) - 1;
-/** Entries are sorted by two digits of their time. */
+/** Entries are sorted by a radix sort, over two digits of this many bits of their time. */
 const DIGIT_BITS = 6;
 const DIGIT_MASK = (1 << DIGIT_BITS) - 1;
-/** Words in a chunk of an inbox. The first says where the chunk before it ends, 0 if there is none. */
+/**
+ * The number of words in a chunk of an inbox. The first word says where the previous chunk ends; 0 if there
+ * is none.
+ */
 const CHUNK = 64;
 
-/** What arrives in one slice. */
+/** The items that arrive in one time slice. */
 interface Slice<Item> {
   readonly items: Item[];
-  /** By replica: where its last chunk ends; 0 if it has none. */
+  /** By replica: where the last chunk of its inbox ends; 0 if the inbox is empty. */
   readonly ends: Int32Array;
 }
 
-/** What will arrive at each replica, by slice of time. A copy of a broadcast takes four bytes. */
+/** The items that will arrive at each replica, by time slice. A copy of a broadcast takes four bytes. */
 export class Inboxes<Item> {
   readonly #n: number;
-  /** From the first that is not closed on. */
+  /** The slices that are not closed yet, earliest first. */
   readonly #open: (Slice<Item> | undefined)[] = [];
   #closed: Slice<Item> | undefined;
   #openFrom: Micros = 0;
   #chunks: Int32Array = new Int32Array(1_024 * CHUNK);
   #used = 0;
   readonly #free: number[] = [];
-  /** Entries of the inbox that is being read, and room to sort them. */
+  /** The entries of the inbox that is being read. `#spare` is scratch space for sorting them. */
   #entries: Int32Array = new Int32Array(CHUNK);
   #spare: Int32Array = new Int32Array(CHUNK);
   #last = 0;
@@ -39,7 +45,10 @@ export class Inboxes<Item> {
     this.#n = n;
   }
 
-  /** An item arrives at a time; at the start of the first open slice, if that is later. Beyond a million in a slice, items go to the next. */
+  /**
+   * Adds an item that arrives at `at`, or at the start of the first open slice if that is later. Once a slice
+   * has a million items, further items go to the next slice.
+   */
   add(to: ReplicaId, at: Micros, item: Item): void {
     const ahead = at > this.#openFrom ? at - this.#openFrom : 0;
     const place = (ahead / SLICE) | 0;
@@ -54,13 +63,18 @@ export class Inboxes<Item> {
     ends[to] = end + 1;
   }
 
-  /** Closes the next slice: nothing more is added to it, and each replica's part of it must be {@link read} once. */
+  /**
+   * Closes the next slice to further items. The caller must then {@link read} each replica's inbox exactly
+   * once.
+   */
   close(): void {
     this.#closed = this.#open.shift();
     this.#openFrom += SLICE;
   }
 
-  /** Takes what arrives at a replica in the closed slice, for {@link timeAt} and {@link itemAt}. How much it is. */
+  /**
+   * Loads a replica's items of the closed slice for {@link timeAt} and {@link itemAt}. Returns their number.
+   */
   read(to: ReplicaId): number {
     const count = this.#gather(this.#closed?.ends[to] ?? 0);
     if (count > 1) {
@@ -71,7 +85,10 @@ export class Inboxes<Item> {
     return count;
   }
 
-  /** Places are in the order of time, and at one time in the order in which items were added. */
+  /**
+   * When the item at a place arrives. Places are ordered by time, and then by the order in which items were
+   * added.
+   */
   timeAt(place: number): Micros {
     return this.#openFrom - SLICE + ((this.#entries[this.#last - place] as number) >>> INDEX_BITS);
   }
@@ -87,7 +104,9 @@ export class Inboxes<Item> {
     return slice;
   }
 
-  /** Where the first entry of a new chunk goes. */
+  /**
+   * Allocates a chunk after the one that ends at `end`. Returns the index for the new chunk's first entry.
+   */
   #chunkAfter(end: number): number {
     let chunk = this.#free.pop();
     if (chunk === undefined) {
@@ -99,7 +118,10 @@ export class Inboxes<Item> {
     return chunk + 1;
   }
 
-  /** Copies an inbox's entries, the last first, and frees its chunks. How many there are. */
+  /**
+   * Copies an inbox's entries into `#entries`, last first, and frees its chunks. Returns the number of
+   * entries.
+   */
   #gather(last: number): number {
     const chunks = this.#chunks;
     let count = 0;
@@ -120,7 +142,7 @@ export class Inboxes<Item> {
     return count;
   }
 
-  /** A stable counting sort by one digit, the highest first. */
+  /** A stable counting sort by one digit, in descending order. */
   #sort(from: Int32Array, to: Int32Array, count: number, shift: number): void {
     const counts = this.#counts.fill(0);
     for (let place = 0; place < count; place += 1) {
@@ -141,7 +163,7 @@ export class Inboxes<Item> {
   }
 }
 
-/** A copy with twice the room. */
+/** A copy of the array with twice the length. */
 export function doubled(words: Int32Array): Int32Array {
   const twice = new Int32Array(2 * words.length);
   twice.set(words);

@@ -7,7 +7,10 @@ import { Network } from "./network.ts";
 import { Traffic } from "./traffic.ts";
 import type { Wan } from "./wan.ts";
 
-/** Two regions, 10 ms apart one way and 20 ms the other; 80 Mb/s between them, 800 at home, which is what interfaces have. */
+/**
+ * Two regions, 10 ms apart one way and 20 ms the other. The rate is 80 Mb/s between them, and 800 Mb/s within
+ * a region and at an interface.
+ */
 const WAN: Wan = {
   name: "two",
   regions: ["a", "b"],
@@ -58,7 +61,7 @@ function line(links: Links): Line {
 test("copies leave one after the other, the neighbour's first, and cross at the rate of the slowest part of their way", () => {
   const arrivals = new Float64Array(4);
   open(4).broadcast(1, KILOBYTE, 0, arrivals);
-  // To 2 at 0, to 3 at 10, to 0 at 20: to regions a, b, a.
+  // The copies leave for replicas 2, 3 and 0, in regions a, b and a, at 0, 10 and 20 us.
   expect([...arrivals.subarray(2), arrivals[0]]).toEqual([20_100, 10 + 10 + 100, 20 + 100 + 20_000]);
 });
 
@@ -74,7 +77,7 @@ test("what leaves is counted when it leaves, not when it is handed over", () => 
   for (let copy = 0; copy < 4; copy += 1) links.unicast(0, 1, KILOBYTE, 0);
   links.unicast(2, 1, KILOBYTE, 30);
   traffic.reset();
-  // Half of the first, the second, half of the third.
+  // The span covers half of the first copy, the whole second copy and half of the third.
   expect([traffic.sentBytes[0], traffic.sentBytes[2]]).toEqual([2 * KILOBYTE, 0]);
 });
 
@@ -144,7 +147,7 @@ test.each([false, true])(
   (isWatched) => {
     const { engine, network, arrived } = line(open(5));
     if (isWatched) network.watch(() => undefined);
-    // Copies leave until 10, 20, 30 and 40 us; then a message to 3 until 50.
+    // The four copies have left at 10, 20, 30 and 40 us, and the message to replica 3 at 50 us.
     network.broadcast(0, { instance: 1, content: {}, bytes: KILOBYTE });
     network.send({ from: 0, to: 3, instance: 2, content: {} }, KILOBYTE);
     network.send({ from: 2, to: 3, instance: 3, content: {} }, KILOBYTE);
@@ -162,7 +165,7 @@ test.each([false, true])(
   },
 );
 
-/** A random play of sends and broadcasts of small and large messages, with laggards. */
+/** A random sequence of sends and broadcasts of small and large messages, with lagging replicas. */
 function play(options: Partial<LinksOptions>, isWatched: boolean): Arrival[] {
   const links = open(7, options);
   const { engine, network, arrived } = line(links);
@@ -193,7 +196,7 @@ test("whole broadcasts arrive as their copies would, one by one: nothing changes
     whole.map(({ to, message }) => [to, message]),
   );
   const off = copies.map(({ at }, index) => Math.abs(at - (whole[index]?.at ?? 0)));
-  // Two that come to one interface in the same microsecond may have changed places.
+  // Two messages that reach one interface in the same microsecond may have changed places.
   expect(Math.max(...off)).toBeLessThanOrEqual(201);
   expect(off.filter((micros) => micros > 0).length).toBeLessThan(whole.length / 50);
 });

@@ -7,11 +7,13 @@ import type { Way } from "./shipment.ts";
 import type { Traffic } from "./traffic.ts";
 import type { Wan } from "./wan.ts";
 
-/** By how much single delays differ from what the matrix says. */
+/** How far delays vary around the delays between regions. */
 export interface Jitter {
-  /** Each pair of replicas is by up to this share of its delay further apart than its regions, or nearer, for ever. */
+  /** The largest fraction by which a pair's fixed delay differs from that of its regions. */
   readonly pairShare: number;
-  /** Each message takes up to this share longer; none overtakes another one of its link. */
+  /**
+   * The largest fraction by which a single message is slower. A message never overtakes another on its link.
+   */
   readonly messageShare: number;
 }
 
@@ -19,7 +21,7 @@ export interface LinksOptions {
   readonly n: number;
   readonly wan: Wan;
   readonly random: Random;
-  /** Whether links and interfaces have rates; else everything is there as soon as the distance allows. */
+  /** Whether links and interfaces have limited rates. Otherwise only the distance delays a message. */
   readonly rates: boolean;
   readonly jitter: Jitter | null;
   /** Probability with which a message between replicas is lost. */
@@ -34,47 +36,61 @@ interface Broadcast {
   readonly at: Instant;
 }
 
-/** Of something that never arrives. */
+/** The arrival time of a message that is lost. */
 export const NEVER: Micros = Number.POSITIVE_INFINITY;
 const BITS = 8;
 
 /**
- * When what is sent arrives: distances, jitter, rates of links and of network interfaces with a queue in front of each, laggards,
- * partitions. Replicas go round the regions of the WAN: replica 0 is in the first one.
+ * Computes when messages arrive. Models distances, jitter, the rates and queues of links and network
+ * interfaces, lagging replicas and partitions. Replicas are placed in the WAN's regions in turn, with replica
+ * 0 in the first.
  *
- * A message leaves bit by bit, and is not stored on its way: it has left the interface when its last bit has, no link slows it
- * down that is no slower than what is before it, and its bits queue once at each bottleneck. An interface sends copies of one
- * broadcast one after the other, beginning with the sender's next neighbour by id: whose copies come first differs by sender, as
- * with connections that are served in turn.
+ * A message is a flow of bits, and is not stored and forwarded. It has left the interface when its last bit
+ * has. Its bits queue once at each bottleneck, so a link delays it only if the link is slower than the stage
+ * before. An interface sends the copies of a broadcast one after the other, beginning with the replica after
+ * the sender. So each sender serves the receivers in a different order, as with connections that are served
+ * in turn.
  */
 export class Links {
   readonly n: number;
-  /** Is told, of each message that is not lost, when its first bit leaves and when its last bit arrives. */
+  /**
+   * Called for each message that is not lost, with the times at which its first bit leaves and its last bit
+   * arrives.
+   */
   onCrossing: ((to: Address, left: Instant, arrival: Micros) => void) | null = null;
   readonly #wan: Wan;
   readonly #random: Random;
   readonly #loss: number;
   readonly #messageJitter: number;
   readonly #traffic: Traffic | null;
-  /** By replica: region; microseconds that it lags; when its interface is free again, out and in. */
+  /**
+   * The region of each replica. The arrays below have its lag in microseconds, and when its interface is next
+   * free for sending and for receiving.
+   */
   readonly #regions: Uint8Array;
   readonly #regionCount: number;
   readonly #lags: Float64Array;
   readonly #egressFree: Float64Array;
   readonly #ingressFree: Float64Array;
-  /** By replica: when it has crashed, once for each of its lives that has ended; and how often. */
+  /** By replica: the times of its crashes. `#lives` has their number. */
   readonly #crashes: readonly Micros[][];
   readonly #lives: Int32Array;
-  /** By pair of replicas, `from * n + to`: distance; when the link is free again; when the last message arrives. */
+  /**
+   * Three arrays by pair of replicas, `from * n + to`: the delay, when the link is next free, and the last
+   * arrival.
+   */
   readonly #delays: Int32Array;
   readonly #linkFree: Float64Array;
   readonly #lastArrival: Float64Array;
-  /** Microseconds for a byte: of links by region and region, and of interfaces. 0 without rates. */
+  /**
+   * The microseconds that a byte takes on a link, by pair of regions, and below on an interface. 0 without
+   * rates.
+   */
   readonly #linkCost: Float64Array;
   readonly #interfaceCost: number;
-  /** By client, from address n on: region. */
+  /** The region of each client, by its address minus n. */
   readonly #clientRegions: number[] = [];
-  /** By replica, the group in which it hears others; null if there is no partition. */
+  /** The group of each replica during a partition; null if there is no partition. */
   #groups: Uint8Array | null = null;
 
   constructor({ n, wan, random, rates, jitter, loss, traffic }: LinksOptions) {
@@ -105,7 +121,7 @@ export class Links {
     return this.#wan.regions;
   }
 
-  /** The region of a replica, or of a client that was {@link placeClient placed}; as an index. */
+  /** The index of the region of a replica, or of a client that was {@link placeClient placed}. */
   regionOf(address: Address): number {
     const region = address < this.n ? this.#regions[address] : this.#clientRegions[address - this.n];
     return present(region, "a party that has a place");
@@ -116,12 +132,15 @@ export class Links {
     this.#clientRegions[address - this.n] = region;
   }
 
-  /** Everything that a replica sends and receives from now on takes so much longer. */
+  /** Adds a delay to every message that a replica sends or receives from now on. */
   lag(replica: ReplicaId, delay: Micros): void {
     this.#lags[replica] = delay;
   }
 
-  /** What is sent from one group to another is lost from now on. Who is in none hears nobody; null ends it. */
+  /**
+   * Loses all messages between different groups from now on. The replicas that are not listed form one more
+   * group. Null ends the partition.
+   */
   partition(groups: readonly (readonly ReplicaId[])[] | null): void {
     if (groups === null) {
       this.#groups = null;
@@ -132,7 +151,7 @@ export class Links {
     for (const [index, group] of groups.entries()) for (const each of group) this.#groups[each] = index;
   }
 
-  /** A replica crashes: whatever has not left its network interface by now never does. */
+  /** Records a replica's crash. Messages that have not left its network interface by now are lost. */
   crash(replica: ReplicaId, now: Micros): void {
     const { n } = this;
     this.#lives[replica] = (this.#crashes[replica] as Micros[]).push(now);
@@ -140,28 +159,34 @@ export class Links {
     for (let to = 0; to < n; to += 1) {
       const pair = replica * n + to;
       this.#linkFree[pair] = Math.min(this.#linkFree[pair] as number, now);
-      // Connections are new after a restart: nothing waits for what was taken back.
+      // A restart opens new connections, so later messages do not wait behind the lost ones.
       this.#lastArrival[pair] = Math.min(this.#lastArrival[pair] as number, now + this.#longest(replica, to));
     }
   }
 
-  /** How often a replica has crashed: what it sends belongs to the life after that. Clients never do. */
+  /** How often a replica has crashed so far; always 0 for a client. */
   lifeOf(address: Address): number {
     return address < this.n ? (this.#lives[address] as number) : 0;
   }
 
-  /** When the last bit of all that somebody has sent so far leaves the interface. */
+  /** When the last bit of everything that a party has sent so far leaves its interface. */
   departure(address: Address): Instant {
     return address < this.n ? (this.#egressFree[address] as number) : 0;
   }
 
-  /** The same of the copy for one receiver of a broadcast, the last copy of which leaves at an instant. */
+  /**
+   * When one receiver's copy of a broadcast leaves the sender's interface, given that the last copy leaves at
+   * `last`.
+   */
   departureOfCopy({ from, to }: Way, bytes: number, last: Instant): Instant {
     const after = (from - to - 1 + this.n) % this.n;
     return last - after * bytes * this.#interfaceCost;
   }
 
-  /** Whether what was to leave a replica at an instant did not, as the life in which it was sent had ended by then. */
+  /**
+   * Whether a message is lost because its sender crashed before `departure`. `life` is {@link lifeOf} at the
+   * sending.
+   */
   isTakenBack(from: ReplicaId, life: number, departure: Instant): boolean {
     const end = this.#crashes[from]?.[life];
     return end !== undefined && departure > end;
@@ -178,7 +203,7 @@ export class Links {
     return this.#delays[from * this.n + to] as number;
   }
 
-  /** Mb/s of a link, for who wants to know how busy it is. */
+  /** The rate of a link in Mb/s, for computing its utilisation. */
   rate(from: ReplicaId, to: ReplicaId): number {
     return present(this.#wan.rates[this.regionOf(from)]?.[this.regionOf(to)], "a square matrix");
   }
@@ -187,7 +212,9 @@ export class Links {
     return this.#wan.interfaceRate;
   }
 
-  /** When one message that is ready to leave at an instant arrives; {@link NEVER} if it is lost. */
+  /**
+   * Sends a message that is ready to leave at `at`. Returns when it arrives, or {@link NEVER} if it is lost.
+   */
   unicast(from: Address, to: Address, bytes: number, at: Instant): Micros {
     const { n } = this;
     if (from >= n || to >= n) return this.#toOrFromClient(from, to, bytes, at);
@@ -199,7 +226,8 @@ export class Links {
   }
 
   /**
-   * The same of a message to all others, by receiver into `arrivals`; what stands there for the sender itself means nothing.
+   * Like {@link unicast}, to all other replicas. Fills `arrivals` by receiver; the sender's own entry is
+   * meaningless.
    */
   broadcast(from: ReplicaId, bytes: number, at: Instant, arrivals: Float64Array): void {
     const { n } = this;
@@ -239,7 +267,10 @@ export class Links {
     this.#traffic?.onEgress(from, copies * bytes, wait, { from: first, to: end });
   }
 
-  /** The last bit of `count` messages comes to a replica. When they are through its network interface: `now`, unless others are before it. */
+  /**
+   * Called when the last bit of `count` messages reaches a replica. Returns when they have passed its network
+   * interface: `now`, unless other messages are ahead of them.
+   */
   ingress(to: ReplicaId, bytes: number, now: Micros, count = 1): Instant {
     const done = Math.max(now, (this.#ingressFree[to] as number) + count * bytes * this.#interfaceCost);
     this.#ingressFree[to] = done;
@@ -247,7 +278,7 @@ export class Links {
     return done;
   }
 
-  /** From the interface of one replica to that of another. */
+  /** Sends a message over the link between two replicas. Returns when it arrives, or {@link NEVER}. */
   #cross(from: ReplicaId, to: ReplicaId, bytes: number, start: Instant): Micros {
     if (this.#isLost(from, to)) return NEVER;
     const pair = from * this.n + to;
@@ -271,7 +302,7 @@ export class Links {
     return this.#loss > 0 && this.#random.chance(this.#loss);
   }
 
-  /** Clients have as much bandwidth as they want; replicas have not. */
+  /** When a message to or from a client arrives. Only the replica's bandwidth is limited. */
   #toOrFromClient(from: Address, to: Address, bytes: number, at: Instant): Micros {
     const [row, column] = [this.regionOf(from), this.regionOf(to)];
     const distance = present(this.#wan.delays[row]?.[column], "a square matrix");

@@ -24,7 +24,7 @@ test("a parcel arrives after the latency of its link", () => {
   );
   network.send(parcel(0, 1, 1));
   network.send(parcel(1, 0, 2));
-  network.send(parcel(3, 0, 3)); // A client that sits at 1.
+  network.send(parcel(3, 0, 3)); // Address 3 wraps around to row 1 of the matrix.
   engine.run(100);
   expect(arrived).toEqual(["0->1 #1 at 5", "1->0 #2 at 7", "3->0 #3 at 7"]);
 });

@@ -11,32 +11,35 @@ import type { NetworkProbe } from "./network-probe.ts";
 import type { Deliver, Sending, Shipment, Way } from "./shipment.ts";
 import { type Slicing, TimeSlices } from "./time-slices.ts";
 
-/** Something on its way. */
+/** One message on its way from one party to another. */
 export interface Parcel {
   readonly from: Address;
   readonly to: Address;
-  /** The instance that it is for; clients' parcels are for the replica itself. */
+  /** The instance that the message is for. Messages of clients are for the root instance. */
   readonly instance: InstanceId;
   readonly content: object;
 }
 
-/** Says of a parcel, when it is sent, whether a rule applies to it. */
+/** Selects parcels. It is called when a parcel is sent. */
 export type ParcelRule = (parcel: Parcel) => boolean;
 
-/** What a rule does to the parcels it applies to. */
+/** A rule that drops or holds parcels, while it is in force. */
 export interface RuleHandle {
-  /** Applies no more. What a hold kept arrives after all. */
+  /** Ends the rule. The parcels that it has held are then delivered. */
   lift(): void;
 }
 
-/** What becomes of one parcel on its way: how much later than the latency says each copy arrives. No copy: it is lost. */
+/**
+ * What happens to one parcel. `delays` has an extra delay for each copy that arrives; if empty, the parcel is
+ * lost.
+ */
 export interface Fate {
   readonly delays: readonly Micros[];
-  /** Whether it may overtake parcels sent before it on its link. */
+  /** Whether the parcel may overtake parcels that were sent before it on its link. */
   readonly overtakes: boolean;
 }
 
-/** Says what becomes of a parcel; null for nothing out of the ordinary. */
+/** Decides the fate of a parcel. Null means normal delivery. */
 export type Meddler = (parcel: Parcel) => Fate | null;
 
 class Arrival extends Occurrence {
@@ -61,17 +64,22 @@ class Arrival extends Occurrence {
 export interface NetworkOptions {
   readonly engine: Engine;
   readonly deliver: Deliver;
-  /** Replicas; they have the first addresses. */
+  /** The number of replicas. They have the addresses 0 to n − 1. */
   readonly n: number;
-  /** How long everything takes that is not carried by {@link links}. */
+  /** The delays of messages, unless {@link links} is given. */
   readonly latency: LatencyModel;
-  /** What carries in place of the latency model, if anything does. */
+  /** A network model with distances, rates and queues, which replaces {@link latency}. */
   readonly links?: Links;
-  /** If given, links carry in {@link TimeSlices}. Nobody can see or change single parcels then. */
+  /**
+   * If given, messages are delivered in {@link TimeSlices}. Single parcels then cannot be watched or changed.
+   */
   readonly sliced?: Slicing;
-  /** Counts votes among all in place of their receivers, as long as nobody wants to see single parcels; nobody does if absent. */
+  /**
+   * If given, counts all-to-all votes on behalf of their receivers, while no rule or watcher needs single
+   * parcels.
+   */
   readonly ballots?: Ballots;
-  /** Makes the print of what one replica tells another; shipments have none if absent. */
+  /** Computes {@link Shipment.print} for a message between replicas. If absent, shipments have no print. */
   readonly printOf?: (instance: InstanceId, content: object) => number;
   readonly probe?: NetworkProbe | undefined;
 }
@@ -79,13 +87,14 @@ export interface NetworkOptions {
 const UNCHANGED = (parcel: Parcel): Parcel => parcel;
 
 /**
- * Links between all parties, each first in, first out unless a meddler says otherwise. Carries objects by reference. As long as
- * nobody wants to see or to change single parcels, links carry broadcasts whole.
+ * Connects all parties, and passes messages by reference. Each link is first in, first out unless a {@link
+ * Meddler} says otherwise. While no rule or watcher needs single parcels, {@link Links} carry a broadcast as
+ * one shipment.
  */
 export class Network {
   readonly #options: NetworkOptions;
   readonly #flights: Flights | TimeSlices | null;
-  /** When the last parcel of a link arrives. */
+  /** By link: when its last parcel arrives. */
   readonly #lastArrival = new Map<number, Micros>();
   readonly #drops = new Set<ParcelRule>();
   readonly #holds = new Map<ParcelRule, Sent[]>();
@@ -102,24 +111,27 @@ export class Network {
     else this.#flights = new TimeSlices(engine, links, deliver, sliced);
   }
 
-  /** The engine on whose time messages come to a replica. */
+  /** The engine on which a replica runs: its own in time slices, otherwise the shared one. */
   engineOf(replica: ReplicaId): Engine {
     const own = this.#flights instanceof TimeSlices ? this.#flights.engines[replica] : undefined;
     return own ?? this.#options.engine;
   }
 
-  /** Is shown every parcel that is sent, the held and the dropped too. */
+  /** Shows every parcel that is sent to `watcher`, including held and dropped parcels. */
   watch(watcher: (parcel: Parcel) => void): void {
     this.#watchers.push(watcher);
   }
 
-  /** Loses every parcel that the rule applies to, until lifted. */
+  /** Drops every parcel that the rule selects, until the rule is lifted. */
   drop(rule: ParcelRule): RuleHandle {
     this.#drops.add(rule);
     return { lift: () => void this.#drops.delete(rule) };
   }
 
-  /** Keeps every parcel that the rule applies to, until lifted. A held parcel lets later ones of its link pass. */
+  /**
+   * Holds every parcel that the rule selects, until the rule is lifted. Later parcels may overtake a held
+   * one.
+   */
   hold(rule: ParcelRule): RuleHandle {
     this.#holds.set(rule, []);
     const lift = (): void => {
@@ -130,24 +142,27 @@ export class Network {
     return { lift };
   }
 
-  /** Asks about every parcel that passes from now on; null leaves them alone again. */
+  /** Lets `meddler` decide the fate of every parcel from now on. Null restores normal delivery. */
   meddle(meddler: Meddler | null): void {
     this.#meddler = meddler;
   }
 
-  /** Lets every receiver have a parcel of its own, made by this, instead of the sender's object; null: it gets nothing. */
+  /**
+   * Gives each receiver the parcel that `transcribe` returns, instead of the sender's object. Null drops the
+   * parcel.
+   */
   transcribe(transcribe: (parcel: Parcel) => Parcel | null): void {
     this.#transcribe = transcribe;
   }
 
-  /** Lets a parcel arrive that was sent before: nobody is shown it again, and no rule applies. */
+  /** Delivers an earlier parcel again after `delay`. Watchers do not see it, and no rule applies. */
   replay(parcel: Parcel, delay: Micros): void {
     const { engine } = this.#options;
     const own = this.#transcribe(parcel);
     if (own !== null) this.#land(own, 0, engine.now + delay, parcel);
   }
 
-  /** Sends something of so many bytes that is ready to leave at an instant, not in the past: now, if none is given. */
+  /** Sends a parcel of `bytes` bytes. It is ready to leave at `at`, which must not be in the past. */
   send(parcel: Parcel, bytes = 0, at: Instant = this.#options.engine.now): void {
     if (this.#flights !== null && this.#isPlain) {
       const shipment = this.#shipment(parcel, bytes, parcel);
@@ -159,7 +174,7 @@ export class Network {
     this.#pass({ parcel, bytes, at });
   }
 
-  /** The same to all replicas but the sender, itself a replica. */
+  /** Like {@link send}, from a replica to all other replicas. */
   broadcast(from: ReplicaId, sending: Sending, at: Instant = this.#options.engine.now): void {
     if (this.#flights !== null && this.#isPlain) {
       const ballot = this.#options.ballots?.cast(from, sending.instance, sending.content) ?? null;
@@ -169,7 +184,7 @@ export class Network {
     }
     const { instance, content, bytes } = sending;
     const { n, links } = this.#options;
-    // In the order in which links send copies.
+    // Sends the copies in the order that {@link Links} uses.
     const first = links === undefined ? 0 : from + 1;
     for (let step = 0; step < n; step += 1) {
       const to = (first + step) % n;
@@ -177,7 +192,10 @@ export class Network {
     }
   }
 
-  /** A replica crashes: what queues in front of its network interface is gone too, where links have such queues. */
+  /**
+   * Drops the messages that queue at a crashed replica's network interface. Only {@link Links} have such
+   * queues.
+   */
   crash(replica: ReplicaId): void {
     const { links, n } = this.#options;
     if (links === undefined) return;
@@ -185,7 +203,7 @@ export class Network {
     for (let to = 0; to < n; to += 1) this.#lastArrival.delete(linkOf(replica, to));
   }
 
-  /** Whether nobody wants to see or change single parcels. */
+  /** Whether no rule, meddler or watcher needs to see single parcels. */
   get #isPlain(): boolean {
     if (this.#meddler !== null || this.#transcribe !== UNCHANGED || this.#watchers.length > 0) return false;
     return this.#drops.size === 0 && this.#holds.size === 0;
@@ -220,7 +238,7 @@ export class Network {
     this.#land(parcel, bytes, landing, sent);
   }
 
-  /** `parcel` is what the receiver gets in the place of `sent`. */
+  /** Schedules the arrival of `parcel`, which the receiver gets instead of `sent`. */
   #land(parcel: Parcel, bytes: number, at: Micros, sent: Parcel): void {
     const { links, deliver } = this.#options;
     const life = links?.lifeOf(parcel.from) ?? 0;
@@ -244,7 +262,7 @@ export class Network {
     return shipment;
   }
 
-  /** Only what replicas tell each other has a print. */
+  /** Builds a shipment. Only messages between replicas get a print. */
   #shipment(
     { instance, content }: Omit<Sending, "bytes">,
     bytes: number,
@@ -258,7 +276,7 @@ export class Network {
   }
 }
 
-/** A parcel, and how and when it left. */
+/** A parcel with its size and the time at which it was ready to leave. */
 interface Sent {
   readonly parcel: Parcel;
   readonly bytes: number;

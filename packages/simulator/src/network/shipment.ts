@@ -6,36 +6,42 @@ import type { Reply } from "@destiny/core/wire/reply";
 import type { Instant } from "../machine/machine.ts";
 import type { Address } from "./latency.ts";
 
-/** Where something goes. */
+/** The sender and receiver of a message. */
 export interface Way {
   readonly from: Address;
   readonly to: Address;
 }
 
-/** Counts the votes of one ballot in place of the replicas that receive them. */
+/** Counts the votes of one ballot on behalf of the replicas that receive them. */
 export interface VoteCounter {
-  /** A vote is delivered to a replica: hands the replica the votes that it needs now. */
+  /** Called when a vote is delivered to a replica. Hands the replica the votes that it needs now. */
   arrive(to: ReplicaId, driven: Driven, instance: InstanceId): void;
   /** In time slices: counts a vote that reaches a group of replicas. Only the vote for which this returns true is delivered. */
   completes(group: number): boolean;
 }
 
-/** What somebody sends, to one or to all. */
+/** A message that is sent to one receiver or to all. */
 export interface Sending {
-  /** The instance that it is for; clients' are for the replica itself. */
+  /** The instance that the message is for. Messages of clients are for the root instance. */
   readonly instance: InstanceId;
   readonly content: object;
-  /** On the wire. */
+  /** The size on the wire. */
   readonly bytes: number;
 }
 
-/** What is on its way: shared by all its receivers, and by all senders of votes that are counted for their receivers. */
+/**
+ * A message in flight. All its receivers share the object, and so do all senders of one ballot's counted
+ * votes.
+ */
 export interface Shipment extends Sending {
-  /** Of a message between replicas; else of no meaning. Messages have many shapes, and to look into each is slow. */
+  /**
+   * The kind of a message between replicas; meaningless otherwise. It is copied here because reading it from
+   * messages of many shapes is slow.
+   */
   readonly kind: MessageKind;
-  /** What the trace is told of it; null where the trace reads the content itself. */
+  /** The message's fingerprint for the trace hash; null if the trace reads the content itself. */
   readonly print: number | null;
-  /** Who counts it, if it is a vote that is counted for its receivers. */
+  /** The counter of this vote, if the message is a counted vote. */
   readonly ballot: VoteCounter | null;
 }
 
@@ -47,23 +53,29 @@ export interface Sent {
   readonly kind: number;
   readonly from: Address;
   readonly toAll: boolean;
-  /** The sender's life, and when the last bit of the last copy leaves its interface. */
+  /**
+   * The sender's restart count at the time of sending. `departure` is when the last copy has left its
+   * interface.
+   */
   readonly life: number;
   readonly departure: Instant;
 }
 
-/** Hands over what has come off the wire. */
+/** Hands an arrived message to its receiver. */
 export type Deliver = (shipment: Shipment, from: Address, to: Address) => void;
 
-/** Charges a replica for so many votes like this one, which were counted for it. */
+/** Charges a replica for `count` counted votes like `vote`. */
 export type ChargeVotes = (vote: Shipment, count: number, to: ReplicaId) => void;
 
-/** How many bytes things are on the wire, frames and headers of the transport included. Asked once for every send or broadcast. */
+/**
+ * The sizes of messages on the wire, including framing and transport headers. Called once for each send or
+ * broadcast.
+ */
 export interface Sizes {
   message(message: Message): number;
   clientMessage(message: ClientMessage): number;
   reply(reply: Reply): number;
 }
 
-/** Everything weighs nothing: where no link and no interface has a rate. */
+/** Gives every message the size 0, for networks in which no link or interface has a rate. */
 export const WEIGHTLESS: Sizes = { message: () => 0, clientMessage: () => 0, reply: () => 0 };

@@ -19,7 +19,7 @@ function linksOf(n: number, wan = "azure"): Links {
   });
 }
 
-/** When each of 20 replicas gets a broadcast of replica 0, which crashes at the end of the second slice. */
+/** When the other 19 replicas get a broadcast of replica 0, which crashes at the end of the second slice. */
 function arrivals(sliced: boolean, bytes: number): Record<number, number> {
   const engine = new Engine();
   const times: Record<number, number> = {};

@@ -7,7 +7,7 @@ import { type Links, NEVER } from "./links.ts";
 import type { ChargeVotes, Deliver, Sent, Shipment, Way } from "./shipment.ts";
 import { type VoteArrival, VoteGroups } from "./vote-groups.ts";
 
-/** Up to this size all replicas fit into the processor's cache together. */
+/** Up to this number of replicas, all of them fit into the processor's cache together. */
 const SMALL = 16;
 /** Replicas are far from each other if a message takes at least this long. */
 const FAR: Micros = 6 * SLICE;
@@ -30,14 +30,16 @@ export function suitsTimeSlices(links: Links): boolean {
 }
 
 /**
- * Carries messages over {@link Links}, and runs one replica after the other for a {@link SLICE} of virtual time, each on an engine of its own.
- * A replica's memory then stays in the processor's cache from one of its events to the next.
+ * Carries messages over {@link Links}, and runs one replica after the other for a {@link SLICE} of virtual
+ * time, each on an engine of its own. A replica's memory then stays in the processor's cache from one of its
+ * events to the next.
  *
- * What a replica sends arrives in the next slice at the earliest. So a message that takes less than a slice is up to a slice late; all others
- * are exact, except counted votes ({@link VoteGroups}). Clients run on the world's engine, a slice ahead.
+ * A message arrives in the next slice at the earliest, so a message that takes less than a slice is up to a
+ * slice late. All other messages arrive on time, except counted votes ({@link VoteGroups}). Clients run on
+ * the world's engine, one slice ahead of the replicas.
  */
 export class TimeSlices extends Occurrence {
-  /** By replica. */
+  /** The engine of each replica. */
   readonly engines: readonly Engine[];
   readonly #world: Engine;
   readonly #links: Links;
@@ -60,7 +62,7 @@ export class TimeSlices extends Occurrence {
     world.schedule(SLICE - 1, this);
   }
 
-  /** To one, when it is ready to leave. */
+  /** Sends a message to one receiver. The message is ready to leave at `at`. */
   send(shipment: Shipment, { from, to }: Way, at: Instant): void {
     const arrival = this.#links.unicast(from, to, shipment.bytes, at);
     if (arrival === NEVER) return;
@@ -69,7 +71,7 @@ export class TimeSlices extends Occurrence {
     else this.#toClient(to, arrival, sent);
   }
 
-  /** To all other replicas. */
+  /** Sends a message to all other replicas. */
   broadcast(shipment: Shipment, from: ReplicaId, at: Instant): void {
     if (shipment.ballot !== null) {
       this.#groups.depart(from, shipment.bytes, at);
@@ -84,7 +86,9 @@ export class TimeSlices extends Occurrence {
     }
   }
 
-  /** The world is at the last microsecond of a slice: the replicas catch up. */
+  /**
+   * Called at the last microsecond of each slice on the world's engine. Runs all replicas up to that time.
+   */
   happen(): void {
     const { now } = this.#world;
     this.#inboxes.close();

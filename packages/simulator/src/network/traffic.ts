@@ -1,6 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 
-/** Of virtual time. */
+/** A span of virtual time. */
 export interface Span {
   readonly from: Micros;
   readonly to: Micros;
@@ -10,18 +10,23 @@ export interface Span {
 export class Traffic {
   readonly #n: number;
   readonly #span: Span;
-  /** By replica: messages to peers that came, and bytes of everything, both ways. */
+  /** By replica: the number of messages received. The next two arrays have the bytes received and sent. */
   readonly received: Float64Array;
   readonly receivedBytes: Float64Array;
   readonly sentBytes: Float64Array;
-  /** By replica, microseconds summed over messages: what it sent, in front of its interface and of links; what came to it. */
+  /**
+   * By replica: the total microseconds that its messages waited at its interface to leave, at its links, and
+   * at its interface on arrival.
+   */
   readonly egressWait: Float64Array;
   readonly linkWait: Float64Array;
   readonly ingressWait: Float64Array;
-  /** Bytes from each replica to each other: `from * n + to`. */
+  /** The bytes sent between each pair of replicas, at index `from * n + to`. */
   readonly pairBytes: Float64Array;
 
-  /** `span`: when what leaves is counted; {@link Traffic.reset} changes nothing of that. */
+  /**
+   * `sentBytes` counts only the bytes that leave during `span`, and {@link Traffic.reset} does not clear it.
+   */
   constructor(n: number, span: Span = { from: 0, to: Number.POSITIVE_INFINITY }) {
     this.#n = n;
     this.#span = span;
@@ -40,12 +45,12 @@ export class Traffic {
     for (const numbers of all) numbers.fill(0);
   }
 
-  /** Everything that replicas were sent, by each other and by clients. */
+  /** The number of messages that replicas have received, from each other and from clients. */
   get delivered(): number {
     return this.received.reduce((sum, each) => sum + each, 0);
   }
 
-  /** So many bytes leave a replica in so long a time, after they have waited so long in sum. */
+  /** Records that `bytes` leave a replica during the span `leaving`, after a total wait of `wait`. */
   onEgress(from: ReplicaId, bytes: number, wait: Micros, leaving: Span): void {
     this.sentBytes[from] = (this.sentBytes[from] as number) + bytes * this.#shareOf(leaving);
     this.egressWait[from] = (this.egressWait[from] as number) + wait;
@@ -63,7 +68,7 @@ export class Traffic {
     this.ingressWait[to] = (this.ingressWait[to] as number) + count * wait;
   }
 
-  /** What is handed over near the ends of the span may have left before it, or leave after it. */
+  /** The fraction of a transmission that lies within the counted span. */
   #shareOf({ from, to }: Span): number {
     const span = this.#span;
     if (from >= span.from && to <= span.to) return 1;

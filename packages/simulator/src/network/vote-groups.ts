@@ -12,7 +12,9 @@ const KINDS = 256;
 /** Counted votes that reach every member of a group at one time. */
 export interface VoteArrival {
   readonly at: Micros;
-  /** The vote that completes its ballot, or the first of `count` votes of one kind that only cost time. */
+  /**
+   * The vote that completes its ballot, or else the first of `count` votes of one kind that only cost time.
+   */
   readonly sent: Sent;
   /** 0 if the vote completes its ballot. */
   readonly count: number;
@@ -28,12 +30,15 @@ export class VoteGroups {
   readonly members: readonly (readonly ReplicaId[])[];
   readonly #links: Links;
   readonly #inboxes: Inboxes<Sent>;
-  /** By group: the receiver and the arrival of the vote that is being sent. */
+  /** By group: the member at which the present vote is timed. `#arrivals` has the vote's arrival there. */
   readonly #receivers: Uint16Array;
   readonly #arrivals: Float64Array;
   /** By replica and kind: the replica's own votes, which its group will count and for which the replica must not pay. */
   readonly #ownVotes: Int32Array;
-  /** The votes of the present span of {@link CHARGED_TOGETHER}: the first of each kind, and their number by kind. */
+  /**
+   * The first vote of each kind in the present span of {@link CHARGED_TOGETHER}. `#counts` has the number of
+   * each kind.
+   */
   readonly #firstVotes: Sent[] = [];
   readonly #counts = new Int32Array(KINDS);
 

@@ -2,23 +2,29 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readTimeTable, type TimeTable } from "./wan-table.ts";
 
-/** How much gets through. */
+/** The rates of a WAN, in Mb/s. */
 export interface Bandwidth {
-  /** Of a replica's network interface, each way. */
+  /** The rate of a replica's network interface in each direction. */
   readonly interfaceMbps: number;
-  /** Of a pair of replicas no further apart than `pairRttMs`; it falls with the `exponent` of the round-trip time beyond that. */
+  /**
+   * The rate between two replicas whose round trip takes at most `pairRttMs`. Beyond that, the rate falls
+   * with the round-trip time to the power of `exponent`.
+   */
   readonly pairMbps: number;
   readonly pairRttMs: number;
   readonly exponent: number;
-  /** But never below this. */
+  /** The lowest rate between two replicas. */
   readonly floorMbps: number;
 }
 
-/** What a file says about a WAN. */
+/** The contents of a WAN file. */
 export interface WanTable {
   readonly name: string;
   readonly regions: readonly string[];
-  /** There and back, in milliseconds; row: from, column: to. Need not be symmetric: half of it is the way there. */
+  /**
+   * Round-trip times in milliseconds, by sender (row) and receiver (column). A message takes half of the
+   * time. The matrix need not be symmetric.
+   */
   readonly rttMs: readonly (readonly number[])[];
   readonly bandwidth: Bandwidth;
 }
@@ -45,8 +51,9 @@ export function parseWanJson(text: string, path: string): WanTable {
 }
 
 /**
- * Reads a table: the first line names the regions, after an empty cell; every other line is a region and its round-trip times in
- * milliseconds to those, in whatever form spreadsheet programs save it. Throws `ConfigurationError`.
+ * Reads a table in any form that spreadsheet programs save. The first line names the regions, after an empty
+ * cell. Every other line has a region and its round-trip times to all regions in milliseconds. Throws
+ * `ConfigurationError`.
  */
 export function parseWanCsv(text: string, path: string, bandwidth: Bandwidth): WanTable {
   const { names, rows } = tableIn(text, path);
@@ -64,7 +71,7 @@ export function parseWanCsv(text: string, path: string, bandwidth: Bandwidth): W
     const cell = cells[column] === "" ? "nothing" : `"${cells[column]}"`;
     throw wrong(path, `line ${line} has ${cell} for "${names[column]}", and not a time in milliseconds`);
   }
-  // Rows may stand in another order than columns.
+  // The rows may be in a different order from the columns.
   const rttMs = names.flatMap((name) => rows.filter((row) => row.name === name).map(({ times }) => times));
   return checked({ name: path, regions: names, rttMs, bandwidth }, path);
 }

@@ -2,18 +2,18 @@ import { parse } from "csv-parse/sync";
 
 /** A table of times as a person or a spreadsheet program wrote it. */
 export interface TimeTable {
-  /** Names of the columns, in their order. */
+  /** The names of the columns, in order. */
   readonly names: readonly string[];
   readonly rows: readonly TimeRow[];
 }
 
 export interface TimeRow {
   readonly name: string;
-  /** Where it ends in the file. */
+  /** The number of the line on which the row ends. */
   readonly line: number;
-  /** One for each column; NaN for what is no number. */
+  /** One time for each column; NaN for a cell that is not a number. */
   readonly times: readonly number[];
-  /** As they were written. */
+  /** The cells' text, as written in the file. */
   readonly cells: readonly string[];
 }
 
@@ -22,10 +22,13 @@ interface Line {
   readonly cells: readonly string[];
 }
 
-/** In this order: a table with semicolons may have commas within its numbers. */
+/** Commas are tried last, because a table with semicolons or tabs may have commas in its numbers. */
 const DELIMITERS = ["\t", ";", ","];
 
-/** Numbers without separators between thousands, and with them; the comma is for fractions in the last two. */
+/**
+ * Numbers without and with separators between thousands: first with a decimal point, then with a decimal
+ * comma.
+ */
 const NUMBER_FORMATS: readonly { readonly form: RegExp; readonly read: (text: string) => number }[] = [
   { form: /^\d+(\.\d+)?(e[+-]?\d+)?$/i, read: Number },
   { form: /^\d{1,3}(,\d{3})*(\.\d+)?$/, read: (text) => Number(text.replaceAll(",", "")) },
@@ -37,12 +40,12 @@ const NUMBER_FORMATS: readonly { readonly form: RegExp; readonly read: (text: st
 ];
 
 /**
- * Reads a table whose first line names the columns, and each other line a row and its times: separated by commas, semicolons or
- * tabs, quoted or not, with points or commas in fractions, with titles above and notes below. Throws an Error with the
- * line for what can be read in two ways.
+ * Reads a table whose first line names the columns, and whose other lines each have a row's name and times.
+ * Accepts commas, semicolons or tabs as separators, quotes, decimal points or commas, titles above and notes
+ * below. Throws an Error that names the line of an ambiguous number.
  */
 export function readTimeTable(text: string): TimeTable {
-  // The parser takes the first line end that it meets for the only kind.
+  // The CSV parser accepts only the kind of line end that it meets first.
   const uniform = text.replaceAll(/\r\n?/g, "\n");
   const tables = DELIMITERS.map((delimiter) => tableOf(linesOf(uniform, delimiter)));
   const table = tables.find(({ names, rows }) => names.includes(rows[0]?.name ?? "")) ?? tables.at(-1);
@@ -51,7 +54,7 @@ export function readTimeTable(text: string): TimeTable {
   return { names, rows: rows.map((row) => ({ ...row, times: row.cells.map(read) })) };
 }
 
-/** Only lines with more than one cell filled: the others are titles, notes, or empty. */
+/** The lines that have a filled cell after the first. The other lines are titles, notes or empty. */
 function linesOf(text: string, delimiter: string): Line[] {
   const options = { delimiter, info: true, relax_quotes: true, relax_column_count: true } as const;
   const records = parse(text, { ...options, comment: "#", comment_no_infix: true }) as unknown as {
@@ -63,7 +66,7 @@ function linesOf(text: string, delimiter: string): Line[] {
     .filter(({ cells }) => cells.slice(1).some((cell) => cell !== ""));
 }
 
-/** One spelling for what looks the same: accents joined to their letters, and no spaces around. */
+/** Normalises a cell, so that names that look equal are equal: composes accents and trims spaces. */
 function clean(cell: string): string {
   return cell.normalize("NFC").trim();
 }
@@ -80,7 +83,7 @@ function tableOf([head, ...lines]: readonly Line[]): { names: string[]; rows: Om
   return { names, rows };
 }
 
-/** The heading of the column that a row's heading means: the same text, or else the same letters in another case. */
+/** The column heading that matches a row's heading exactly, or else in another letter case. */
 function columnOf(row: string, columns: readonly string[]): string {
   return columns.includes(row) ? row : (columns.find((column) => sameLetters(column, row)) ?? row);
 }
@@ -89,7 +92,7 @@ function sameLetters(a = "", b = ""): boolean {
   return a.toUpperCase() === b.toUpperCase();
 }
 
-/** Reads numbers in the one format that all of them have. */
+/** Returns a parser for the one number format that fits all cells. */
 function numberReader(rows: readonly Pick<TimeRow, "line" | "cells">[]): (cell: string) => number {
   const filled = rows.flatMap(({ line, cells }) =>
     cells.map((cell) => ({ line, number: withoutUnit(cell) })),

@@ -3,23 +3,23 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import { readText } from "@destiny/system/files/read-text";
 import { type Bandwidth, parseWanCsv, parseWanJson, type WanTable } from "./wan-file.ts";
 
-/** Where replicas are: regions, and what lies between them. Row: from; column: to. */
+/** A wide-area network: regions, with matrices of delays and rates by sender (row) and receiver (column). */
 export interface Wan {
   readonly name: string;
   readonly regions: readonly string[];
-  /** One way, between parties of two regions, or of one. */
+  /** The one-way delays between two regions, or within one region. */
   readonly delays: readonly (readonly Micros[])[];
-  /** Mb/s, which is bits per microsecond, that one replica's traffic to one other gets. */
+  /** The rate from one replica to another, in Mb/s, which equals bits per microsecond. */
   readonly rates: readonly (readonly number[])[];
-  /** Mb/s of a replica's network interface, each way. */
+  /** The rate of a replica's network interface in each direction, in Mb/s. */
   readonly interfaceRate: number;
 }
 
-/** Those that come with the package, in its folder `data`. */
+/** The names of the WANs in this package's folder `data`. */
 export const WAN_NAMES: readonly string[] = ["azure", "aws", "lan"];
 
 const UNIFORM = /^uniform:(\d+(?:\.\d+)?)$/;
-/** Paper, section 5.2. */
+/** The rates of the paper, section 5.2. */
 const PAPER_BANDWIDTH: Bandwidth = {
   interfaceMbps: 6_000,
   pairMbps: 6_000,
@@ -30,8 +30,9 @@ const PAPER_BANDWIDTH: Bandwidth = {
 const MICROS_PER_MILLI = 1_000;
 
 /**
- * Opens a WAN: one of {@link WAN_NAMES}; `uniform:` and a round-trip time in milliseconds, the same between all parties; or the
- * path of a file, JSON or a table, as {@link parseWanJson} and {@link parseWanCsv} read them. Throws `ConfigurationError`.
+ * Opens a WAN. The argument is one of {@link WAN_NAMES}, or `uniform:<ms>` for one round-trip time between
+ * all parties, or the path of a file for {@link parseWanJson} or {@link parseWanCsv}. Throws
+ * `ConfigurationError`.
  */
 export function openWan(nameOrPath: string): Wan {
   const uniform = UNIFORM.exec(nameOrPath)?.[1];
@@ -52,7 +53,9 @@ export function openWan(nameOrPath: string): Wan {
   return wanOf(isJson ? parseWanJson(text, nameOrPath) : parseWanCsv(text, nameOrPath, PAPER_BANDWIDTH));
 }
 
-/** Half of the way there and back is the way there; the rate of a pair falls with its distance. */
+/**
+ * Converts a table to a WAN. A delay is half of a round trip, and the rate of a pair falls with its distance.
+ */
 function wanOf({ name, regions, rttMs, bandwidth }: WanTable): Wan {
   return {
     name,

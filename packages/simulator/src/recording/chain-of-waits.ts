@@ -17,7 +17,10 @@ export interface Chain {
   readonly command: Command;
   /** Microseconds from the submission to the answer. */
   readonly latency: number;
-  /** From the submission to the answer, each beginning where the one before ends. The durations add up to the latency. */
+  /**
+   * The waits from the submission to the answer, without gap or overlap. Their durations add up to the
+   * latency.
+   */
   readonly waits: readonly Wait[];
   /** Microseconds by kind of wait, the longest first. */
   readonly totals: readonly (readonly [WaitKind, number])[];
@@ -32,8 +35,9 @@ interface Piece {
 /**
  * The chain of waits of a command; null if the event is no command, or if the window lacks its answer.
  *
- * The chain follows the input of each step back from the answer. Where an input is not about the command and does not follow
- * from it, the command was ready and waited for that input: the chain is spliced to the command's last progress at that replica.
+ * The chain follows the input of each step back from the answer. If an input neither concerns the command nor
+ * follows from it, the command was ready and waited for that input. The chain is then spliced to the
+ * command's last progress at that replica.
  */
 export function chainOfWaits(recording: Recording, id: EventId): Chain | null {
   const command = recording.events[id];
@@ -98,7 +102,7 @@ class Walk {
         before,
       };
     }
-    // A client has no disk. It sends at once, after a refusal, or when it has lost patience.
+    // A client has no disk to wait for. It sends at once, after a refusal, or after its retry timer.
     const sent = stages.slice(1);
     const refusal = before && this.#causeOf(before);
     if (refusal !== undefined && this.#own.has(refusal)) return { stages: sent, before };
@@ -109,7 +113,10 @@ class Walk {
     return { stages: [wait, ...sent], before: undefined };
   }
 
-  /** The command was ready at the end of `ready`, and the input of `step` is about something else. */
+  /**
+   * The piece for a command that was ready at the end of `ready`, and waited for the unrelated input of
+   * `step`.
+   */
   #splice(step: Step, ready: Step): Piece {
     const { causes, stages, joins } = this.#trail(step, ready);
     if (joins !== undefined) return { stages, before: joins };
@@ -127,7 +134,10 @@ class Walk {
     return { stages: [stageOf(awaited, ["slot", step.at, this.#describe(awaited)], more)], before: ready };
   }
 
-  /** Follows inputs back from `step` until the end of `ready`, or until a step that `joins` the command's own events. */
+  /**
+   * Follows inputs back from `step` to the end of `ready`, or to a step that concerns the command, which is
+   * `joins`.
+   */
   #trail(step: Step, ready: Step): { causes: Cause[]; stages: Stage[]; joins?: Step } {
     const causes: Cause[] = [];
     const pieces: (readonly Stage[])[] = [];

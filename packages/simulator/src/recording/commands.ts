@@ -7,7 +7,7 @@ import type { Command, EventId } from "./format.ts";
 
 /** The commands that clients first send within the window. */
 export class Commands {
-  /** By key: the addresses of all clients. */
+  /** The address of each client, by its key. */
   readonly addresses: Map<Digest, Address> = new Map();
   readonly #log: EventLog;
   /** By client: the highest timestamp that it has sent. */
@@ -20,7 +20,7 @@ export class Commands {
     this.#log = log;
   }
 
-  /** A client sends a request, for the first time or again. */
+  /** Records a request that a client sends, unless it is a retransmission. */
   sent(client: Address, { timestamp }: Request): void {
     if (timestamp <= (this.#newest.get(client) ?? 0) || !Number.isSafeInteger(timestamp)) return;
     this.#newest.set(client, timestamp);
@@ -37,7 +37,7 @@ export class Commands {
     if (this.#log.add(command) !== null) this.#commands.set(`${client}/${timestamp}`, command);
   }
 
-  /** The recorded command of a client with this timestamp, or none. */
+  /** The id of the recorded command with this client and timestamp, as a list that may be empty. */
   of(client: Address | undefined, timestamp: number): readonly EventId[] {
     const command = this.#commands.get(`${client}/${timestamp}`);
     return command === undefined ? [] : [command.id];
@@ -51,7 +51,9 @@ export class Commands {
     return [...new Set(ids)];
   }
 
-  /** A client handles a reply to these commands; `step` is null after the window. */
+  /**
+   * Records the step in which a client handles a reply to these commands. `step` is null after the window.
+   */
   replied(commands: readonly EventId[], step: EventId | null): void {
     for (const id of commands) this.#replies.set(id, step);
   }

@@ -8,14 +8,17 @@ export type Draft<Event> = { -readonly [Name in keyof Event]: Event[Name] };
 /** The id of a draft that is not in the log. */
 export const UNLISTED: EventId = -1;
 
-/** Messages and jobs are followed for so long before the window, so that the window's first steps have their causes. */
+/**
+ * How long before the window messages and jobs are tracked, so that the window's first steps have their
+ * causes.
+ */
 const LEAD: Micros = 2_000_000;
 
 /** Which part of a run is recorded. */
 export interface Window {
   readonly from: Micros;
   readonly to: Micros;
-  /** The window ends early when it has so many events. */
+  /** The window ends early once it has this many events. */
   readonly limit: number;
 }
 
@@ -35,17 +38,19 @@ export class EventLog {
     return this.engine.now;
   }
 
-  /** Whether what begins now is recorded. */
+  /** Whether an event that begins now is recorded. */
   get isOpen(): boolean {
     return this.isNear && this.now >= this.window.from;
   }
 
-  /** Whether what begins now may cause a step in the window. */
+  /** Whether an event that begins now may cause a step in the window. */
   get isNear(): boolean {
     return this.cutAt === null && this.now >= this.window.from - LEAD && this.now <= this.window.to;
   }
 
-  /** Gives a draft its id, unless it has one. Null if the window is closed. */
+  /**
+   * Adds a draft to the log, unless it is there already, and returns its id. Null if the window is closed.
+   */
   add(draft: Draft<RecordedEvent>): EventId | null {
     if (draft.id !== UNLISTED) return draft.id;
     if (!this.isOpen) return null;

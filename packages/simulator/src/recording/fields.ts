@@ -7,14 +7,17 @@ import type { Fields, Scalar } from "./format.ts";
 
 const FIELDS_MAX = 48;
 const DEPTH_MAX = 4;
-/** Elements shown of a list of objects, and of a list of numbers. */
+/** How many elements of a list of objects are shown. The next constant is for lists of numbers. */
 const OBJECTS_MAX = 4;
 const NUMBERS_MAX = 32;
 const TEXT_MAX = 120;
 const BYTES_SHOWN = 8;
 /** Requests are searched this deep: a NewView holds ViewChanges, which hold proposals, which hold values. */
 const SEARCH_DEPTH = 8;
-/** What receivers cache in a message, and what the event itself says. */
+/**
+ * Fields that are not shown: the kind, which the event has already, and the results that receivers cache in a
+ * message.
+ */
 const HIDDEN = new Set(["kind", "claim", "meaning", "valid"]);
 
 /** The first bytes of a digest in hexadecimal. */
@@ -22,7 +25,7 @@ export function shortDigest(digest: string): string {
   return toHex(digest.slice(0, BYTES_SHOWN));
 }
 
-/** A value as one field; undefined if the value has fields of its own. */
+/** Converts a value to one field. Returns undefined if the value has fields of its own. */
 export function scalarOf(value: unknown): Scalar | undefined {
   if (typeof value === "number") return Number.isFinite(value) ? value : String(value);
   if (typeof value === "string")
@@ -61,7 +64,7 @@ const REQUESTS = new WeakMap<Value, readonly Request[]>();
 export function requestsIn(content: unknown, depth: number = SEARCH_DEPTH): readonly Request[] {
   if (content instanceof Request) return [content];
   if (content instanceof Value) {
-    // Parsing writes into a value, so a copy is parsed. Nobody reads the digests.
+    // Parsing caches its result in the value, so a copy is parsed. The digests are not needed.
     const requests = REQUESTS.get(content) ?? requestsOf(Value.of(content.bytes, noHash), noHash);
     REQUESTS.set(content, requests);
     return requests;

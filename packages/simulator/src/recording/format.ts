@@ -18,11 +18,14 @@ export type Fields = Readonly<Record<string, Scalar>>;
 /** A window of a run. */
 export interface Recording {
   readonly header: Header;
-  /** In the order in which the simulator made them. Their times may be in a slightly different order. */
+  /**
+   * The events in the order in which the simulator made them. Their times may be in a slightly different
+   * order.
+   */
   readonly events: readonly RecordedEvent[];
 }
 
-/** What a recording says of the whole run. */
+/** The facts about the whole run. */
 export interface Header {
   /** The command line that made the recording. */
   readonly command: string;
@@ -31,12 +34,12 @@ export interface Header {
   readonly replicas: number;
   readonly seed: number;
   readonly traceHash: string;
-  /** The window. What began in the window may end after it. */
+  /** The start and end of the window. An event that began in the window may end after it. */
   readonly from: number;
   readonly to: number;
   /** Whether the limit on events ended the window early. */
   readonly isCut: boolean;
-  /** By number: every replica and every client. */
+  /** Every replica and every client, by its number. */
   readonly parties: readonly Party[];
   /** The instances that occur, in the order of their numbers. */
   readonly instances: readonly { readonly instance: number; readonly name: string }[];
@@ -51,7 +54,7 @@ export interface Party {
   readonly isByzantine: boolean;
 }
 
-/** What an oracle saw, and the events behind it. */
+/** A violation that an oracle found, with the events that caused it. */
 export interface RecordedViolation {
   readonly oracle: string;
   readonly message: string;
@@ -62,12 +65,12 @@ export interface RecordedViolation {
   readonly causes: readonly { readonly event: EventId; readonly text: string }[];
 }
 
-/** Anything that a recording holds. */
+/** Any event of a recording. */
 export type RecordedEvent = Step | Transmission | Timer | Job | Write | Mark | Command;
 
 interface Common {
   readonly id: EventId;
-  /** Where the event happens or begins. */
+  /** The party at which the event happens or begins. */
   readonly party: number;
   readonly at: number;
 }
@@ -103,19 +106,22 @@ export interface Transmission extends Consequence {
   readonly fields: Fields;
   /** The recorded commands that the message contains or answers. */
   readonly commands: readonly EventId[];
-  /** The first bit leaves, after the queues of the sender's interface and of the link. */
+  /** When the first bit leaves, after the queues of the sender's interface and of the link. */
   readonly left: number | null;
-  /** The last bit reaches the receiver. */
+  /** When the last bit reaches the receiver. */
   readonly arrived: number | null;
-  /** The message is through the queue of the receiver's interface. */
+  /** When the message has passed the queue of the receiver's interface. */
   readonly received: number | null;
   /** A worker verifies the message from `verifying` to `verified`. Both equal `received` if no worker has to. */
   readonly verifying: number | null;
   readonly verified: number | null;
-  /** The start of the step `handler`. The step is null if it lies after the window. */
+  /** When the step `handler` starts. `handler` is null if the step lies after the window. */
   readonly handled: number | null;
   readonly handler: EventId | null;
-  /** `lost`: on the way. `ignored`: the receiver was down, or did not accept the message. `open`: the run ended first. */
+  /**
+   * `lost`: the network lost the message. `ignored`: the receiver was down, or did not accept the message.
+   * `open`: the run ended first.
+   */
   readonly fate: "handled" | "lost" | "ignored" | "open";
 }
 
@@ -131,7 +137,7 @@ export interface Timer extends Consequence {
   readonly handler: EventId | null;
 }
 
-/** Work beside the loop. The job queues from `at`, and runs from `start` to `end`. */
+/** Work outside the event loop. The job queues from `at`, and runs from `start` to `end`. */
 export interface Job extends Consequence {
   readonly type: "job";
   readonly work: "sign" | "combine";
@@ -155,7 +161,7 @@ export interface Write extends Consequence {
   readonly end: number | null;
 }
 
-/** The kinds of marks. A `fault` is anything else that the run does to the cluster, such as a lag or a partition. */
+/** The kinds of marks. A `fault` is an injected fault other than a crash, such as a lag or a partition. */
 export const MARK_KINDS = [
   "fault",
   "crash",
@@ -166,7 +172,7 @@ export const MARK_KINDS = [
   "execution",
 ] as const;
 
-/** Something that happens at one moment. */
+/** An event without a duration, such as a crash or a decision. */
 export interface Mark extends Omit<Consequence, "party"> {
   readonly type: "mark";
   /** Null if the mark concerns the whole cluster. */
@@ -174,7 +180,7 @@ export interface Mark extends Omit<Consequence, "party"> {
   readonly kind: (typeof MARK_KINDS)[number];
   readonly text: string;
   readonly instance: number | null;
-  /** Of a decision: the slot of the instance. Of an execution: the slot of the global order. */
+  /** For a decision, the slot of the instance. For an execution, the slot of the global order. */
   readonly slot: number | null;
   readonly fields: Fields;
   /** The recorded commands that an execution runs. */

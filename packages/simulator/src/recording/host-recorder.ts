@@ -22,7 +22,7 @@ export interface HostRecorderOptions {
   readonly wire: WireRecorder;
   readonly status: (driven: Driven) => ReplicaStatus;
   readonly timerName: (timer: TimerName) => string;
-  /** Is told the id of each step that begins; null outside the window. */
+  /** Called with the id of each step that begins, or with null outside the window. */
   readonly stepping: (step: EventId | null) => void;
 }
 
@@ -33,9 +33,9 @@ export class HostRecorder implements HostProbe {
   readonly #status: StatusRecorder;
   #machine: Machine | null = null;
   #driven: Driven | null = null;
-  /** When the loop is done with all steps so far. */
+  /** When the event loop has finished all steps so far. */
   #free: Instant = 0;
-  /** The step whose handler runs, or has run and is not yet charged. */
+  /** The step whose handler is running, or has run and has not been charged to the machine yet. */
   #running: Draft<Step> | null = null;
   /** The step whose effects are performed. An effect that a Byzantine host makes up belongs to this step too. */
   #performing: EventId | null = null;
@@ -167,7 +167,10 @@ export class HostRecorder implements HostProbe {
     return step === undefined ? this.#performing : step;
   }
 
-  /** When the work began that the machine was just given. A machine that does not say how long it works has no queues. */
+  /**
+   * When the machine's last job starts, given that it ends at `done`. A machine without `lastWork` has no
+   * queues.
+   */
   #startOfWork(done: Instant): number {
     return Math.floor(Math.max(this.#log.now, done - (this.#machine?.lastWork ?? done)));
   }

@@ -1,4 +1,7 @@
-/** The same object with some methods replaced. All others still run on the object itself, whose private fields they need. */
+/**
+ * A proxy for an object with some methods replaced. The other methods are bound to the object, for its
+ * private fields.
+ */
 export function intercept<Target extends object>(target: Target, replaced: Partial<Target>): Target {
   return new Proxy(target, {
     get(_, name) {

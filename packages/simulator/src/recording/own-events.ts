@@ -12,7 +12,7 @@ export class OwnEvents {
   readonly #command: EventId;
   readonly #slots = new Set<string>();
   readonly #execution: Mark | undefined;
-  /** By party, in order: the steps that took the command further. */
+  /** By party, in order: the steps in which the command made progress. */
   readonly #progress = new Map<number, Step[]>();
 
   constructor(recording: Recording, command: Command) {
@@ -36,14 +36,15 @@ export class OwnEvents {
     if (cause.type === "message" && cause.commands.includes(this.#command)) return true;
     if (cause.slot === null) return false;
     if (this.#slots.has(`${cause.instance}/${cause.slot}`)) return true;
-    // The instances from n on make the global order and prove its results, and their slots are those of the global order.
+    // The instances from n on make the global order and prove its results, so their slots are slots of the
+    // global order.
     if (cause.slot !== this.#execution?.slot || (cause.instance ?? 0) < this.#recording.header.replicas)
       return false;
     const entry = cause.type === "message" ? cause.fields["entry"] : undefined;
     return entry === undefined || entry === this.#execution.fields["entry"];
   }
 
-  /** The last step before this one, at the same party, that took the command further. */
+  /** The last earlier step of the same party in which the command made progress. */
   progressBefore({ party, id }: Step): Step | undefined {
     return this.#progress.get(party)?.findLast((step) => step.id < id);
   }
@@ -54,7 +55,10 @@ export class OwnEvents {
       this.#slots.add(`${message.instance}/${message.slot}`);
   }
 
-  /** A vote beyond the quorum has no consequence, and a repeated request brings nothing new: neither is progress. */
+  /**
+   * Records a step in which the command made progress. A vote beyond the quorum or a repeated request is no
+   * progress.
+   */
   #addStep(step: Step, isFruitful: boolean): void {
     const cause = step.cause === null ? undefined : (this.#recording.events[step.cause] as Cause);
     if (cause === undefined || step.party >= this.#recording.header.replicas || !this.has(cause)) return;

@@ -1,7 +1,10 @@
 import { EVENTS_MAX, FORMAT, type Header, type RecordedEvent, type Recording, VERSION } from "./format.ts";
 import { eventProblem, headerProblem, linkProblem } from "./shapes.ts";
 
-/** A file is no recording, or is damaged. The message says what is wrong, and never quotes the file. */
+/**
+ * Thrown for a file that is not a recording or is damaged. The message names the flaw, and never quotes the
+ * file.
+ */
 export class RecordingError extends Error {
   override readonly name = "RecordingError";
 }
@@ -33,7 +36,10 @@ export function parseRecording(text: string): Recording {
   return recording;
 }
 
-/** The lines of a recording's file, without their ends. Copies of a broadcast name the first copy in place of their fields. */
+/**
+ * The lines of a recording's file, without line ends. A later copy of a broadcast has the first copy's id as
+ * its fields.
+ */
 export function* recordingLines({ header, events }: Recording): Generator<string> {
   yield JSON.stringify({ format: FORMAT, version: VERSION, events: events.length, ...header });
   const firstWith = new Map<object, number>();

@@ -25,11 +25,11 @@ import { WireRecorder } from "./wire-recorder.ts";
 export interface RecorderOptions {
   readonly replicas: number;
   readonly window: Window;
-  /** The status of a replica that runs. */
+  /** Returns the status of a running replica. */
   readonly status: (replica: ReplicaId, driven: Driven) => ReplicaStatus;
 }
 
-/** What only the maker of a run knows of it. */
+/** The facts about a run that the recorder cannot observe, and that its caller supplies. */
 export interface RunFacts extends Pick<Header, "command" | "protocol" | "seed" | "traceHash"> {
   readonly byzantine?: ReadonlySet<ReplicaId>;
 }
@@ -52,7 +52,7 @@ export class Recorder implements Probe {
     this.network = new WireRecorder(this.#log, this.#commands, options.replicas);
   }
 
-  /** The last step of a replica that began; null if it lies outside the window. */
+  /** The replica's step that began last; null if it lies outside the window. */
   get lastStep(): EventId | null {
     return this.#step;
   }
@@ -81,7 +81,7 @@ export class Recorder implements Probe {
     this.#commands.answered(...answer);
   }
 
-  /** The same ordering, whose executions are recorded. */
+  /** Wraps an ordering protocol, so that its executions are recorded. */
   watch(ordering: OrderingProtocol): OrderingProtocol {
     this.#ordering = ordering;
     return {
@@ -96,12 +96,15 @@ export class Recorder implements Probe {
     };
   }
 
-  /** Notes what the run does to a replica, or to the cluster. A fault before the window is marked at the window's start. */
+  /**
+   * Records a fault injected into a replica or the cluster. A fault before the window is marked at the
+   * window's start.
+   */
   fault(at: Micros, party: ReplicaId | null, text: string): void {
     this.#faults.push({ at, party, text });
   }
 
-  /** The recording, once the run has ended. */
+  /** Returns the recording. Call it once the run has ended. */
   finish({ byzantine, ...facts }: RunFacts): Recording {
     const { window, cutAt, now } = this.#log;
     const { replicas } = this.#options;
@@ -145,7 +148,9 @@ export class Recorder implements Probe {
   }
 }
 
-/** A crash takes back what has not left, and the end of the run stops what is under way. */
+/**
+ * Corrects the fates of unhandled messages: lost if their sender crashed first, open if the run ended first.
+ */
 function settleFates({ events, now }: EventLog): void {
   const crashes = events.filter((event) => event.type === "mark" && event.kind === "crash");
   for (const event of events) {

@@ -4,7 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Recording } from "./format.ts";
 import { parseRecording, RecordingError, recordingLines } from "./read-recording.ts";
 
-/** The most bytes of a trace, after decompression. A JavaScript string holds little more. */
+/** The largest size of a trace after decompression. A JavaScript string holds little more. */
 const RECORDING_BYTES_MAX = 500_000_000;
 const TOO_LARGE = `a trace has at most ${RECORDING_BYTES_MAX / 1_000_000} MB: record a shorter window`;
 
@@ -21,7 +21,10 @@ export function writeRecording(path: string, recording: Recording): void {
   }
 }
 
-/** Reads a trace file, compressed or not, and returns the text too. Throws ConfigurationError that says what is wrong. */
+/**
+ * Reads a trace file, compressed or not, and also returns its text. Throws a ConfigurationError that names
+ * the flaw.
+ */
 export function readRecording(path: string): { readonly recording: Recording; readonly text: string } {
   try {
     const text = textOf(path);

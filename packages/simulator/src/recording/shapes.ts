@@ -54,7 +54,10 @@ const EVENTS: Readonly<Record<EventType, Shape>> = {
   command: { ...COMMON, timestamp: whole, end: wholeOrNull, answer: wholeOrNull },
 };
 
-/** The fields that refer to other events: the types that they may have, and whether they come later. */
+/**
+ * The fields that refer to other events: the name, the types of event allowed, and whether that event comes
+ * later.
+ */
 const REFERENCES: readonly (readonly [string, readonly EventType[], boolean])[] = [
   ["step", ["step"], false],
   ["cause", ["message", "timer", "job"], false],

@@ -31,7 +31,8 @@ export class StateChanges {
     if (scalar === before && scalar !== undefined) return;
     if (scalar === undefined) {
       const tree = before instanceof Map ? before : new Map();
-      // The field had a value of its own, which must not stay beside its parts.
+      // The field was a scalar before. Its old value is overwritten, so that it does not show beside the new
+      // subfields.
       if (before !== undefined && before !== tree) this.#changes.push([prefix + name, "…"]);
       known.set(name, tree);
       return this.#compare(tree, value as object, `${prefix}${name}.`);

@@ -17,12 +17,12 @@ export class StatusRecorder {
     this.#self = self;
   }
 
-  /** Notes the status before the first recorded step of a life, so that this step has its marks too. */
+  /** Notes the status before the first recorded step after a start, so that this step gets its marks too. */
   begin(status: () => ReplicaStatus): void {
     if (this.#instances.length === 0) this.#instances = status().instances;
   }
 
-  /** What a replica takes back from its disk is no new decision. */
+  /** Forgets the last status, so that slots recovered from the disk are not marked as new decisions. */
   crash(): void {
     this.#instances = [];
   }
@@ -51,7 +51,8 @@ export class StatusRecorder {
       });
     if (!active && (before.active || view !== before.view))
       mark("view-change", `changes to view ${view}`, null);
-    // Without a view change in between, a protocol only passes the lead on, as HotStuff does in every view.
+    // A new view without a view change only rotates the leader, as HotStuff does in every view, and gets no
+    // mark.
     if (active && (!before.active || now.viewChanges > before.viewChanges)) {
       mark(
         "new-view",

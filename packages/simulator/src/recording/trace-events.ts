@@ -32,7 +32,7 @@ interface Slice {
   readonly from: number;
   readonly to: number;
   readonly args: Fields;
-  /** The step that the slice shows, where arrows begin and end. */
+  /** The step that the slice shows. The arrows of messages begin and end at such slices. */
   readonly step?: number;
 }
 
@@ -159,7 +159,9 @@ class Threads {
     }
   }
 
-  /** The slices of one resource must come in the order of their beginnings. */
+  /**
+   * Assigns a slice to a thread. The slices of one resource must be passed in the order of their start times.
+   */
   place({ party, resource, from, to }: Slice): Place {
     // Perfetto takes the process 0 for the idle process, and a thread with the number of its process for the main thread.
     const pid = Math.min(party, this.#header.replicas) + 1;

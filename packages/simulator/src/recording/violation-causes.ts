@@ -3,12 +3,13 @@ import { type Cause, nameOf } from "./waits.ts";
 
 type Found = RecordedViolation["causes"][number];
 
-/** Of so many different proposals for one slot, the first copy is named. */
+/** For how many different proposals of one slot the first copy is listed as a cause. */
 const PROPOSALS_MAX = 4;
 
 /**
- * The recording with a violation and the events behind it: two executions that disagree, with their decisions and proposals; else
- * the proposals and decisions of the slot that the oracle names; else a command without an answer; and the step of the violation.
+ * Adds a violation and its causes to a recording. The causes are two executions that disagree, with their
+ * decisions and proposals, or else the proposals and decisions of the slot that the oracle names. A violation
+ * of liveness also gets an unanswered command, and any other violation the step in which it was noticed.
  */
 export function withViolation(recording: Recording, seen: Omit<RecordedViolation, "causes">): Recording {
   const { header, events } = recording;
@@ -41,7 +42,10 @@ function causesOfDisagreement(recording: Recording): readonly Found[] {
   return [...orders.map(proposed), ...decisions, ...executions.map(executed)];
 }
 
-/** The first two executions of correct replicas that differ, although they have the same place or follow the same place. */
+/**
+ * The first two executions of correct replicas that conflict: they differ, although they have the same
+ * position in the global order or directly follow the same position.
+ */
 function firstDisagreement({ header, events }: Recording): readonly Mark[] {
   const first = new Map<string, Mark>();
   const previous = new Map<number | null, string>();
@@ -60,7 +64,7 @@ function firstDisagreement({ header, events }: Recording): readonly Mark[] {
   return [];
 }
 
-/** After a start or a state transfer, a replica goes on from a checkpoint. */
+/** Whether a replica continues from a checkpoint, as it does after a start or a state transfer. */
 function skipsSlots(event: RecordedEvent): boolean {
   return event.type === "step" && (event.trigger === "start" || event.state?.["transfers"] !== undefined);
 }
@@ -115,7 +119,7 @@ function proposalsFor(
   return digests.flatMap((digest) => copies.find((each) => digestIn(each) === digest) ?? []);
 }
 
-/** The first mark of each chosen replica that covers the slot. */
+/** For each chosen replica, the first decision that covers the slot. */
 function decisionsOf(
   events: readonly RecordedEvent[],
   { instance, slot }: Pick<Transmission, "instance" | "slot">,
@@ -137,7 +141,10 @@ function executed({ id, party, text, fields }: Mark): Found {
   return { event: id, text: `replica ${party} ${text}, value ${fields["digest"]}` };
 }
 
-/** A decision is marked at the end of its step, and belongs before the executions of that step. */
+/**
+ * The sort key of a cause. A decision is marked at the end of its step, but sorts before the step's
+ * executions.
+ */
 function rankOf(event: RecordedEvent | undefined): number {
   const isDecision = event?.type === "mark" && event.kind === "decision";
   return isDecision ? (event.step ?? event.id) + 0.5 : (event?.id ?? 0);

@@ -6,7 +6,7 @@ export type WaitKind = "network" | "queue" | "processor" | "signer" | "disk" | "
 /** One link of a chain of waits. It lasts from `from` to `to`, in microseconds. */
 export interface Wait {
   readonly kind: WaitKind;
-  /** Where the time passes. For the network, the sender. */
+  /** The party at which the time passes. For the network, the sender. */
   readonly party: number;
   /** For the network, the receiver. For `slot`, the proposer of the awaited slot, if the window shows it. Otherwise null. */
   readonly peer: number | null;
@@ -16,13 +16,16 @@ export interface Wait {
   /** The step, message, timer or job that takes the time. */
   readonly event: EventId;
   readonly text: string;
-  /** Whether the awaited thing did not follow from the link before. The wait then counts from when the command was ready. */
+  /**
+   * Whether the awaited input did not follow from the previous link. The wait then counts from when the
+   * command was ready.
+   */
   readonly isSpliced: boolean;
   /** For `slot`: the waits of the awaited slot during this link, which fill the link exactly. Otherwise empty. */
   readonly parts: readonly Wait[];
 }
 
-/** Something that starts a step. */
+/** An event that starts a step. */
 export type Cause = Transmission | Timer | Job;
 
 /** A wait that ends at `to`. It begins where the wait before it ends. */
@@ -39,7 +42,7 @@ export function stageOf(
   return { kind, party, peer: null, instance, to, event: id, text, isSpliced: false, parts: [], ...more };
 }
 
-/** The time of a step: in the loop's queue, and in the loop. */
+/** The two stages of a step: waiting for the event loop, and running in it. */
 export function stagesOfStep({ events }: Recording, step: Step): readonly Stage[] {
   const cause = step.cause === null ? undefined : (events[step.cause] as Cause);
   const more = { instance: cause?.instance ?? null };
@@ -50,7 +53,10 @@ export function stagesOfStep({ events }: Recording, step: Step): readonly Stage[
   ];
 }
 
-/** The time between the step that led to a cause and the step that handles the cause, which gets its input at `end`. */
+/**
+ * The stages between the step that led to a cause and the step that handles the cause, which gets its input
+ * at `end`.
+ */
 export function stagesOfCause(cause: Cause, end: number): readonly Stage[] {
   const what = nameOf(cause);
   if (cause.type === "timer") return [stageOf(cause, ["timer", end, `${what} runs`])];

@@ -34,11 +34,11 @@ export class WireRecorder implements NetworkProbe {
   #links: Links | null = null;
   /** The step of the client that is handling a reply. */
   #clientStep: EventId | null = null;
-  /** By receiver: the copies of what was shipped or sent last. */
+  /** By receiver: the copies of the message that was sent last. */
   #leaving = new Map<Address, Copy>();
   readonly #shipped = new WeakMap<Shipment, ReadonlyMap<Address, Copy>>();
   readonly #parcels = new WeakMap<Way, { readonly copy: Copy; landings: number }>();
-  /** A broadcast is sent as one parcel for each receiver, and is described once. */
+  /** The last description, kept because a broadcast is sent as one parcel for each receiver. */
   #described: {
     readonly content: object;
     readonly step: EventId | null;
@@ -120,7 +120,10 @@ export class WireRecorder implements NetworkProbe {
     return handler;
   }
 
-  /** Whether what is sent now is followed. */
+  /**
+   * Begins to record a message that is sent now. Returns false if the message is too far from the window to
+   * be tracked.
+   */
   #begin(from: Address, content: object): boolean {
     const message = content as ClientMessage;
     if (from >= this.#n && message.type === "submit") this.#commands.sent(from, message.request);
@@ -128,7 +131,7 @@ export class WireRecorder implements NetworkProbe {
     return this.#log.isNear;
   }
 
-  /** A copy counts as lost until the network says when it arrives. */
+  /** Records one copy of a message. The copy counts as lost until the network reports its arrival time. */
   #copy(way: Way, sending: Sending, at: Instant): Copy {
     const { from, to } = way;
     const step = from < this.#n ? this.replicaStep : this.#clientStep;
@@ -168,7 +171,7 @@ export class WireRecorder implements NetworkProbe {
   }
 }
 
-/** A Byzantine replica may put any number into a message. */
+/** The value if it is a whole number, else null. A Byzantine replica may put any number into a message. */
 export function wholeOrNull(value: unknown): number | null {
   return Number.isSafeInteger(value) && (value as number) >= 0 ? (value as number) : null;
 }

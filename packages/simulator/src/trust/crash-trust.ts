@@ -9,7 +9,7 @@ import { type CounterValue, compareCounterValues, type Preamble } from "@destiny
 import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { ClusterTrust, Signed } from "./trust.ts";
 
-/** How long things that prove something are, in bytes. */
+/** The sizes of shares and certificates, in bytes. */
 export interface ProofSizes {
   /** A share of a commit certificate, and the certificate. */
   readonly share: number;
@@ -25,8 +25,9 @@ const SIGNATURE = new Uint8Array(64);
 const DIGEST_BYTES = 32;
 
 /**
- * The keys of a cluster in which replicas only crash: signatures are bytes of the right length, everybody is believed, and
- * nothing is hashed, so that signing and checking take the simulator no time. Counters count, and go back for nobody.
+ * The keys of a cluster whose only faults are crashes. Signatures are zero bytes of the right length, every
+ * check passes and nothing is hashed, so signing and checking cost the simulator no time. Trusted counters
+ * are kept, and never decrease.
  */
 export class CrashTrust implements ClusterTrust {
   readonly preamble: Preamble = { cluster: "\0".repeat(DIGEST_BYTES), configuration: 0 };
@@ -56,14 +57,14 @@ export class CrashTrust implements ClusterTrust {
     this.#watchers.push(watcher);
   }
 
-  /** One that nobody asks: the counters are kept here. */
+  /** A placeholder that is never called, because this class keeps the counters itself. */
   createSubsystem(replica: ReplicaId): ThreshSign {
     const shares = { signSync: () => SIGNATURE, sign: async () => [] };
     const identity = { sign: () => SIGNATURE };
     return new ThreshSign({ preamble: this.preamble, replica, bootEpoch: 1, instances: 0, shares, identity });
   }
 
-  /** The key of a client: any replica may be its default coordinator, number `client` modulo n. */
+  /** The key of a client. Its default coordinator is replica `client` modulo n. */
   clientKey(client: number): Digest {
     const coordinator = client % this.#n;
     const index = Math.floor(client / this.#n);
@@ -116,7 +117,7 @@ export class CrashTrust implements ClusterTrust {
     return schemeOf(claim) === "pi" ? this.#pi : this.#tau;
   }
 
-  /** Moves a counter up, and gives the value before. */
+  /** Raises a counter, and returns its previous value. */
   #count(replica: ReplicaId, instance: InstanceId, value: CounterValue): CounterValue {
     const counters = this.#counters[replica] as CounterValue[];
     const old = counters[instance] ?? { view: 0, seq: 0 };

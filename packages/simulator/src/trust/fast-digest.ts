@@ -4,8 +4,8 @@ const OUT = Buffer.alloc(32);
 const LANES = new Int32Array(OUT.buffer, OUT.byteOffset, 8);
 
 /**
- * A digest for runs in which nobody attacks: 128 bits that tell inputs apart, twice as fast to make as SHA-256 and the same on
- * every machine, but easy to collide on purpose. As long as a SHA-256.
+ * A digest for runs without attackers. It has the length of a SHA-256 digest but only 128 independent bits.
+ * It is twice as fast as SHA-256 and equal on every computer, but collisions are easy to construct.
  */
 export function fastDigest(bytes: Uint8Array): Digest {
   let a = 0x811c_9dc5 | 0;

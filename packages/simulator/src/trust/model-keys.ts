@@ -5,8 +5,8 @@ import { fromDigest } from "@destiny/core/wire/reader";
 const SIGNATURE_BYTES = 64;
 
 /**
- * Stands in for Ed25519: a keyed hash, as long as a signature. Whoever holds the object can sign as anybody, so it belongs
- * to the world; parties get {@link ModelKeys.signer}.
+ * Replaces Ed25519 by a keyed hash of a signature's length. This object can sign as any party, so only the
+ * world holds it. A party gets a {@link ModelKeys.signer}.
  */
 export class ModelKeys {
   readonly #secret: Uint8Array;
@@ -15,12 +15,12 @@ export class ModelKeys {
     this.#secret = hash("sha256", secret, "buffer");
   }
 
-  /** The public key of a party by its name: looks as random as a real one. */
+  /** The public key of the party with this name. It looks as random as a real key. */
   publicKey(party: number | string): Digest {
     return hash("sha256", Buffer.concat([this.#secret, Buffer.from(`public key ${party}`)]), "binary");
   }
 
-  /** Signs as one party. */
+  /** Returns a function that signs with one party's key. */
   signer(key: Digest): (bytes: Uint8Array) => Uint8Array {
     return (bytes) => this.#sign(key, bytes);
   }

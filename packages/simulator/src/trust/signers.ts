@@ -1,27 +1,27 @@
 import { hash } from "node:crypto";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 
-/** The boot epoch of the first trusted subsystem with some keys. Later ones count up. */
+/** The boot epoch of a member's first trusted subsystem. Each later subsystem has the next number. */
 export const FIRST_BOOT = 1;
 
 /** The keys of one member. A member that keeps its name in a later epoch keeps its host key, its reply key and its signer's keys. */
 export interface MemberKeys {
-  /** A founder's name is its position. */
+  /** The member's name. A founder's name is its position. */
   readonly name: number | string;
-  /** The trusted subsystem that the epoch's description names. */
+  /** The boot epoch of the trusted subsystem that the epoch's description names. */
   readonly bootEpoch: number;
 }
 
 /** The keys of an epoch, in a cluster whose members can change. */
 export interface EpochKeys {
   readonly number: number;
-  /** By position. */
+  /** The members, by position. */
   readonly members: readonly MemberKeys[];
   /** By name: the boot epoch of the newest trusted subsystem. All epochs share this map. */
   readonly boots: Map<MemberKeys["name"], number>;
 }
 
-/** Says whose keys each position of one epoch has. */
+/** Maps each position of one epoch to the keys of the member at that position. */
 export class Signers {
   readonly #epoch: EpochKeys | undefined;
   readonly #boots: EpochKeys["boots"];

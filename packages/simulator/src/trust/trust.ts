@@ -23,12 +23,15 @@ import { ModelKeys } from "./model-keys.ts";
 import { type EpochKeys, FIRST_BOOT, type MemberKeys, Signers } from "./signers.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);
-/** A subsystem outlives the epoch in which it was made. */
+/**
+ * The boot epoch of each subsystem. The map is global, because a subsystem outlives the epoch in which it was
+ * made.
+ */
 const BOOT_EPOCHS = new WeakMap<ThreshSign, number>();
 
 export interface TrustOptions {
   readonly faults: FaultModel;
-  /** Instances that the trusted subsystems certify for. */
+  /** The number of instances for which the trusted subsystems certify. */
   readonly instances: number;
   readonly seed: number;
   /** Absent in a cluster whose members never change. */
@@ -37,10 +40,10 @@ export interface TrustOptions {
   readonly hasExternalSigners?: boolean | undefined;
 }
 
-/** Something that a replica signed, by its subsystem or its own key. */
+/** A claim that a replica has signed, with its trusted subsystem or its own key. */
 export interface Signed {
   readonly replica: ReplicaId;
-  /** Of the trusted subsystem that signed, or that the host has. */
+  /** The boot epoch of the replica's trusted subsystem at the time of signing. */
   readonly bootEpoch: number;
   readonly claim: Claim;
   readonly result: JobResult & { readonly type: "certified" };
@@ -52,17 +55,20 @@ export class Trust {
   /** Present if the signers are external. */
   readonly administrators: ModelAdministrators | undefined;
   readonly #options: TrustOptions;
-  /** By configuration. */
+  /** The scheme tau of each configuration. */
   readonly #tau: ModelScheme[] = [];
   readonly #pi: ModelScheme;
   readonly #sigma: ModelScheme;
   readonly #keys: ModelKeys;
-  /** Messages found authentic, and for which instance: checking is pure, and receivers share the object. */
+  /**
+   * The messages found authentic, each with its instance. Checks are pure, so one verdict serves all
+   * receivers.
+   */
   readonly #authentic = new WeakMap<Message, InstanceId>();
 
   readonly #watchers: ((signed: Signed) => void)[] = [];
   readonly #signers: Signers;
-  /** The newest that any replica knows. */
+  /** The newest roster that any replica knows. */
   #roster: Roster = GENESIS_ROSTER;
   readonly #estranged = new Set<ReplicaId>();
   readonly #approved = new Map<ThreshSign, AdmissionApprovals>();
@@ -85,17 +91,20 @@ export class Trust {
       : undefined;
   }
 
-  /** Is told of everything that replicas sign, before they know of it themselves. */
+  /** Calls `watcher` for everything that a replica signs, before the replica gets the result. */
   watch(watcher: (signed: Signed) => void): void {
     this.#watchers.push(watcher);
   }
 
-  /** A trusted subsystem of the genesis: its counters at 0. */
+  /** Creates a trusted subsystem with the replica's first keys of this epoch, and with counters at 0. */
   createSubsystem(replica: ReplicaId): ThreshSign {
     return this.#create(replica, this.#signers.first(replica));
   }
 
-  /** One that takes the place of another, whose memory is lost: its identity is new, and nobody has admitted it. Administrators approve it. */
+  /**
+   * Creates a replacement for a subsystem that has lost its memory. Its identity is new and not admitted yet.
+   * If the cluster has administrators, they approve it.
+   */
   renewSubsystem(replica: ReplicaId): ThreshSign {
     const renewed = this.unapprovedSubsystem(replica);
     const approved = this.administrators?.approve({
@@ -120,7 +129,7 @@ export class Trust {
     return copy;
   }
 
-  /** Who the replicas are, for one of them whose subsystem this is. */
+  /** The identities of all replicas, as given to the replica that has this subsystem. */
   identities(replica: ReplicaId, subsystem: ThreshSign): Identities {
     const genesis = Array.from({ length: this.#options.faults.n }, (_, id) => ({
       hostKey: this.hostKey(this.#signers.name(id)),
@@ -131,12 +140,12 @@ export class Trust {
     return { genesis, own, approved: this.#approved.get(subsystem) };
   }
 
-  /** What this replica says of key tables is not believed from now on: it remembers wrongly. */
+  /** Ignores this replica's key tables in {@link configure} from now on, because its stored data is wrong. */
   estrange(replica: ReplicaId): void {
     this.#estranged.add(replica);
   }
 
-  /** A replica knows these key tables. All that those know who remember rightly are one sequence. */
+  /** Records a replica's key tables, and asserts that they agree with those of the other replicas. */
   configure(roster: Roster, replica: ReplicaId): void {
     if (this.#estranged.has(replica)) return;
     const ahead = roster.configuration > this.#roster.configuration;
@@ -177,12 +186,12 @@ export class Trust {
     return this.#keys.publicKey(`host ${name}`);
   }
 
-  /** Signs statements in a client's name. */
+  /** Returns a function that signs statements with a client's key. */
   clientSigner(key: Digest): (statement: Uint8Array) => Uint8Array {
     return this.#keys.signer(key);
   }
 
-  /** A replica's share over a claim: from its trusted subsystem where the claim asks for that. */
+  /** Signs a claim for a replica, with its trusted subsystem if the claim requires that. */
   certify(replica: ReplicaId, subsystem: ThreshSign, claim: Claim): JobResult {
     const result = this.#sign(replica, subsystem, claim);
     const bootEpoch = bootEpochOf(subsystem);
@@ -213,7 +222,10 @@ export class Trust {
     return { type: "combined", aggregate: certificate ?? null, culprits: culprits ?? [] };
   }
 
-  /** Whether the replicas' signatures in a message of this instance hold. Leaves out the checks that have a subject. */
+  /**
+   * Whether the replicas' signatures in a message of this instance are valid. Skips the checks that have a
+   * subject.
+   */
   authenticate(instance: InstanceId, message: Message, checks: readonly Check[]): boolean {
     if (this.#authentic.get(message) === instance) return true;
     if (!checks.every((check) => hasSubject(check) || this.holds(check))) return false;
@@ -239,7 +251,10 @@ export class Trust {
     }
   }
 
-  /** A claim that names a view is certified by the identity of its configuration; any other by whichever the replica has had. */
+  /**
+   * The boot epochs that may certify a claim: that of the view's configuration if the claim names a view,
+   * otherwise any that the signer has had.
+   */
   #epochsFor({ signer, claim }: IdentityCheck): readonly number[] {
     const view = viewNamedBy(claim);
     const first = this.#signers.first(signer);
@@ -256,7 +271,10 @@ export class Trust {
     return this.#keys.verify(this.#identity(replica, bootEpoch), signed, certificate);
   }
 
-  /** What a subsystem says of itself, and its model of proofs: nobody else's keys are these. */
+  /**
+   * Models attestation: an identity is valid if its keys and proofs equal those that this class derives for
+   * it.
+   */
   #isAttested({ replica, subsystem }: AdmissionCheck): boolean {
     const { bootEpoch } = subsystem;
     if (replica >= this.#options.faults.n || bootEpoch > this.#signers.newest(replica)) return false;
@@ -297,7 +315,7 @@ export class Trust {
     return this.#tauOf(configurationOf(viewNamedBy(claim) ?? 0, this.#options.faults.n));
   }
 
-  /** The same scheme with the keys of a configuration. */
+  /** The scheme tau with the keys of a configuration. */
   #tauOf(configuration: Configuration): ModelScheme {
     const known = this.#tau[configuration];
     if (known !== undefined) return known;
@@ -326,7 +344,10 @@ export function bootEpochOf(subsystem: ThreshSign): number {
   return BOOT_EPOCHS.get(subsystem) ?? FIRST_BOOT;
 }
 
-/** What a simulated cluster needs of its keys: {@link Trust}, or something cheaper where nobody attacks. */
+/**
+ * What a simulated cluster needs of its keys. {@link Trust} implements it, and so does the cheaper
+ * `CrashTrust`.
+ */
 export type ClusterTrust = Pick<
   Trust,
   | "preamble"
@@ -340,6 +361,8 @@ export type ClusterTrust = Pick<
   | "holds"
 > &
   Partial<Pick<Trust, "renewSubsystem" | "identities" | "configure" | "estrange" | "administrators">> & {
-    /** Whether a message of an instance needs no checks: it was found authentic before. Nobody knows, if absent. */
+    /**
+     * Whether a message of an instance needs no checks. If this method is absent, every message is checked.
+     */
     knows?(instance: InstanceId, message: Message): boolean;
   };
