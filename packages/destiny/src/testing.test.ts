@@ -125,3 +125,31 @@ test.each<[string, () => unknown]>([
   ["the argument of advance must be", () => testService(timer, FOUNDED).advance(-1)],
   ["as takes the name", () => testService(timer, FOUNDED).as(undefined as never)],
 ])("a mistake in the test is named: %s", (text, mistake) => expect(mistake).toThrow(text));
+
+test.each([
+  [["__proto__", "isAdmin"]],
+  [["constructor", "prototype", "toString"]],
+  [["toString", "isAdmin"]],
+  [["list", "map", "isAdmin"]],
+])(
+  "a command that changes a built-in through %j fails as at a replica, and changes nothing",
+  async (path) => {
+    const service = defineService({
+      name: "paths",
+      initial: () => ({ calls: 0 }),
+      commands: {
+        set(state, keys: string[]) {
+          state.calls += 1;
+          const owner = keys.slice(0, -1).reduce((at: object, key) => Reflect.get(at, key), { list: [] });
+          Object.assign(owner, { [keys.at(-1) as string]: true });
+        },
+      },
+      queries: { calls: (state) => state.calls },
+    });
+    const calls = testService(service).as("alice");
+    await expect(calls.set(path)).rejects.toThrow("the service threw a TypeError");
+    expect(await calls.calls()).toBe(0);
+    expect([{}, {}.toString, [].map].some((each) => "isAdmin" in each)).toBe(false);
+    expect(String({})).toBe("[object Object]");
+  },
+);

@@ -27,6 +27,8 @@ const FIRST_LEVEL = {
   separateCertificates: 3,
   /** Commands get their caller, the agreed time, events and schedules. Replicas certify receipts, events and history. */
   applications: 3,
+  /** No replica lets a command change a built-in, so a replay need not expect such a command. The built-ins are frozen at every level. */
+  frozenBuiltIns: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -4,6 +4,7 @@ import { agreedRandom } from "./agreed-random.ts";
 import { decodeJson, encodeJson, type Json, ownedCopy, PlainDataError } from "./canonical-json.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { Context } from "./context.ts";
+import { freezeClass } from "./freeze-class.ts";
 import type { Invocation } from "./invocation.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
 import { StateOutsideCommandError } from "./transaction.ts";
@@ -114,6 +115,8 @@ export class CallContext implements Context {
     throw new Error(`a query cannot call context.${member}: only a command can`);
   }
 }
+
+freezeClass(CallContext);
 
 function encodeEvent(events: Declarations["events"], type: string, data: unknown): Uint8Array {
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {

@@ -2,6 +2,7 @@ import { sameBytes } from "../wire/reply.ts";
 import { encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import { CollectionChanges, type EntryMap } from "./collection-changes.ts";
+import { freezeClass } from "./freeze-class.ts";
 import type { HeldState } from "./held-state.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value.ts";
@@ -113,6 +114,7 @@ class StoredCollection implements Collection<Json> {
     this.#name = name;
     this.#values = values;
     this.#index = new KeyIndex(values, `${name}#`);
+    Object.freeze(this);
   }
 
   get size(): number {
@@ -197,6 +199,10 @@ class StoredCollection implements Collection<Json> {
       throw new Error(`a key in ${this.#name} has ${length} bytes, and may have ${KEY_BYTES_MAX}`);
   }
 }
+
+freezeClass(StoredCollection);
+// The iterators of a collection inherit from the generators of the index.
+freezeClass(KeyIndex);
 
 /** The smallest string above all strings that begin with `prefix`; undefined if there is none. */
 function afterPrefix(prefix: string): string | undefined {

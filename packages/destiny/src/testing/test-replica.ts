@@ -16,6 +16,7 @@ import type { Outcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
+import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
 import { inScope } from "@destiny/node/service/command-scope";
 import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
@@ -23,6 +24,8 @@ import { runGuarded } from "@destiny/node/service/guarded-invocation";
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;
+/** After so many scheduled commands, `advance` compares the built-ins only once more, at its end. */
+const CHECKED_RUNS_MAX = 1_000;
 
 /** A scheduled command that has run. */
 export interface Ran {
@@ -38,6 +41,8 @@ export class TestReplica {
   #service: Service;
   readonly #schedule = new Schedule(entriesInMemory());
   readonly #names = new Map<Digest, string>();
+  /** The built-ins as they were before the running call. */
+  #builtIns: SavedBuiltIns | undefined;
   #now: number;
   #operations = 0;
   #scheduled = 0;
@@ -47,12 +52,12 @@ export class TestReplica {
     this.#now = now;
     this.#founding = founding;
     this.#service = service;
-    withDeterminismGuard(() =>
+    this.#guarded(() =>
       inScope("guarded service", () => service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding)),
     );
     const guarded = (method: "apply" | "query") => (body: Uint8Array, invocation?: Invocation) =>
       runGuarded(
-        invocation,
+        invocation && withCheck(invocation, () => this.#builtIns?.refuseChanges()),
         (own) => this.#service[method](body, own),
         this.#names.get(invocation?.caller ?? ""),
       );
@@ -89,7 +94,9 @@ export class TestReplica {
     const service = next.create();
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
     const running = new Convertible(this.#service, line.slice(place));
-    const failure = tryConversion(running, next.version) ?? runConversion(running, next.version);
+    const failure = this.#guarded(
+      () => tryConversion(running, next.version) ?? runConversion(running, next.version),
+    );
     if (failure !== null) throw new ConfigurationError(failure);
     service.state.load(pagesOf(running.service.state));
     this.#service = service;
@@ -99,19 +106,20 @@ export class TestReplica {
   execute(operation: Uint8Array, name: string): Outcome {
     const caller = digestOf(encodeUtf8(name));
     this.#names.set(caller, name);
-    return withDeterminismGuard(() => this.#run(operation, caller, false));
+    return this.#guarded(() => this.#run(operation, caller, false));
   }
 
   /** Moves the clock to `end`, and runs each scheduled command that becomes due at that command's time. */
   advanceTo(end: number): Ran[] {
     const ran: Ran[] = [];
-    withDeterminismGuard(() => {
+    this.#guarded(() => {
       while (this.#schedule.due <= end) {
         if (ran.length === RUNS_MAX) {
           throw new Error(
             `advance has run ${RUNS_MAX} scheduled commands: does a command schedule itself without a delay?`,
           );
         }
+        if (ran.length === CHECKED_RUNS_MAX) this.#builtIns = undefined;
         const next = this.#schedule.take();
         this.#now = next.at;
         const operation = encodeOperation(OperationKind.Command, next.command);
@@ -120,6 +128,19 @@ export class TestReplica {
     });
     this.#now = end;
     return ran;
+  }
+
+  /** Runs code of the service under the guard. Undoes changes to the built-ins, and then throws. */
+  #guarded<Result>(run: () => Result): Result {
+    return withDeterminismGuard(() => {
+      const saved = new SavedBuiltIns();
+      this.#builtIns = saved;
+      try {
+        return run();
+      } finally {
+        saved.refuseChanges();
+      }
+    });
   }
 
   #run(operation: Uint8Array, caller: Digest, isScheduled: boolean): Outcome {
@@ -135,6 +156,23 @@ export class TestReplica {
     // As at a replica, a time that has passed becomes the next millisecond.
     this.#schedule.add({ ...scheduled, at: Math.max(scheduled.at, this.#now + 1) }, this.#scheduled);
   }
+}
+
+/** A service calls `check` before it commits a command, so a check that throws undoes the command. */
+function withCheck(inner: Invocation, check: () => void): Invocation {
+  return {
+    caller: inner.caller,
+    isScheduled: inner.isScheduled,
+    id: () => inner.id(),
+    seed: () => inner.seed(),
+    now: () => inner.now(),
+    emit: (event) => inner.emit(event),
+    schedule: (at, command) => inner.schedule(at, command),
+    check() {
+      check();
+      inner.check();
+    },
+  };
 }
 
 function entriesInMemory(): Entries {

@@ -2,10 +2,10 @@ import { chmodSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { nearest } from "@destiny/core/kernel/nearest";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { readJsonFile } from "./json-file.ts";
-import { nearest } from "./nearest.ts";
 import { checkSecretFile, writeNewFile } from "./secret-file.ts";
 
 const SCHEMA = z.strictObject({

@@ -1,7 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { nearest } from "@destiny/core/kernel/nearest";
 import { readJson } from "@destiny/system/files/read-json";
 import { z } from "zod";
-import { nearest } from "./nearest.ts";
 
 /** Maximum problems listed in one error message. The first problem usually causes the others. */
 const PROBLEMS_MAX = 3;

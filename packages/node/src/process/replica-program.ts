@@ -6,7 +6,7 @@ import { Countdown } from "@destiny/system/time/running-time";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
-import { guardService } from "../service/guard-service.ts";
+import { guardService, hardenProcess } from "../service/guard-service.ts";
 import { endProcess } from "./end-process.ts";
 import {
   CONTINUES_STATE,
@@ -61,6 +61,7 @@ export function interceptReplicaProgram(): Promise<Program> {
 }
 
 async function run({ service }: ReplicaProgramOptions): Promise<never> {
+  if (service !== undefined) hardenProcess();
   if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return sendServiceId(service ?? STORE_PROGRAM);
   const { argv } = process;
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);

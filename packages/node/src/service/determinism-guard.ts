@@ -60,7 +60,7 @@ export function removeDeterminismGuard(): void {
  * zone.
  */
 export function withDeterminismGuard<Result>(run: () => Result): Result {
-  if (isInstalled) return run();
+  const wasInstalled = isInstalled;
   const zone = process.env["TZ"];
   try {
     // A worker thread cannot change its time zone, and then keeps the machine's.
@@ -68,7 +68,7 @@ export function withDeterminismGuard<Result>(run: () => Result): Result {
     installDeterminismGuard();
     return run();
   } finally {
-    removeDeterminismGuard();
+    if (!wasInstalled) removeDeterminismGuard();
     if (zone === undefined) delete process.env["TZ"];
     else process.env["TZ"] = zone;
   }

@@ -5,6 +5,8 @@ import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
+import { freezeBuiltIns } from "./built-ins/freeze-built-ins.ts";
+import { noteRefusedChange } from "./built-ins/refused-changes.ts";
 import { inScope } from "./command-scope.ts";
 import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
 import { runGuarded } from "./guarded-invocation.ts";
@@ -31,6 +33,20 @@ export function guardProcess(parameters: WithFeatureLevel): boolean {
   return true;
 }
 
+let isHardened = false;
+
+/**
+ * Freezes the built-ins for good, so that no command can change one. To be called by every process that
+ * executes a user's service, after the service's module is loaded, because a module may add to the built-ins.
+ */
+export function hardenProcess(): void {
+  if (isHardened) return;
+  isHardened = true;
+  // The guard cannot be installed later, when a conversion or a higher feature level needs it.
+  installDeterminismGuard();
+  freezeBuiltIns();
+}
+
 /**
  * Tells a service the feature level and the founding data of its cluster, and returns the service that the
  * replica runs. From level 3 on, `Date` and `Math.random` give the agreed values inside commands and queries;
@@ -47,9 +63,17 @@ export function guardService(
   const isGuarded = guardProcess({ featureLevel });
   const scope = isGuarded ? "guarded service" : "unguarded service";
   inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues));
-  const run: typeof runGuarded = isGuarded
+  const enter: typeof runGuarded = isGuarded
     ? runGuarded
     : (invocation, call) => inScope(scope, () => call(invocation));
+  const run: typeof runGuarded = (invocation, call) => {
+    try {
+      return enter(invocation, call);
+    } catch (error) {
+      noteRefusedChange(error, log);
+      throw error;
+    }
+  };
   return {
     ...(service.id === undefined ? {} : { id: service.id }),
     ...(service.describe !== undefined && { describe: service.describe.bind(service) }),

@@ -1,7 +1,10 @@
+import { hasFeature } from "@destiny/core/kernel/features";
 import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";
+import { parametersOf } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
+import { countRefusedChanges } from "../../service/built-ins/refused-changes.ts";
 import { ResultLog } from "../../store/log/result-log.ts";
 import type { Store } from "../../store/store.ts";
 import { ReplayCheck } from "../replay/replay-check.ts";
@@ -50,6 +53,9 @@ export function openReplayCheck(
     log: results,
     checksums,
     accept: acceptsChangedResults ? accept : undefined,
+    earlierVersion: hasFeature(parametersOf(genesis), "frozenBuiltIns")
+      ? undefined
+      : { countRefusedChanges, accept },
   });
   const recorder = new StateRecorder(check, node);
   node.onStop(async () => {

@@ -1,7 +1,7 @@
 import type { ServiceId } from "@destiny/core/service/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
-import { guardProcess } from "../../service/guard-service.ts";
+import { guardProcess, hardenProcess } from "../../service/guard-service.ts";
 import { loadService } from "../../service/loading/load-service.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { Execution } from "./replay-log.ts";
@@ -12,6 +12,8 @@ export interface OpenServiceOptions {
   readonly program?: string | undefined;
   /** The service that has run, if the genesis names none. */
   readonly assumed?: ServiceId | null | undefined;
+  /** False if only the id of the service is needed, so that the built-ins need not be frozen. */
+  readonly executesCommands?: boolean;
   readonly log: (line: string) => void;
 }
 
@@ -21,13 +23,14 @@ export interface OpenServiceOptions {
  */
 export async function openService(
   genesis: Genesis,
-  { program, assumed, log }: OpenServiceOptions,
+  { program, assumed, executesCommands = true, log }: OpenServiceOptions,
 ): Promise<Execution> {
   // Install the guards against non-determinism before the module is loaded, because the module may keep a
   // reference to `Date.now` or compute a local date.
   if (program !== undefined) guardProcess(parametersOf(genesis));
   const loaded =
     program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);
+  if (program !== undefined && executesCommands) hardenProcess();
   const versions = new ServiceVersions(loaded, { assumed, log: (_, event) => log(event) });
   return { service: versions.open(genesis), convert: versions.convert };
 }

@@ -112,7 +112,7 @@ async function serviceFor(
     log(
       `the export names no service, which usually means the key-value store: ${program} must be what its cluster ran`,
     );
-  return (await openService(old, { program, log })).service.id;
+  return (await openService(old, { program, executesCommands: false, log })).service.id;
 }
 
 function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {

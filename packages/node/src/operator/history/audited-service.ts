@@ -9,7 +9,7 @@ import {
 import { decodeDescription } from "../../genesis/description.ts";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
-import { guardProcess } from "../../service/guard-service.ts";
+import { guardProcess, hardenProcess } from "../../service/guard-service.ts";
 import { loadService } from "../../service/loading/load-service.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
@@ -28,6 +28,7 @@ export async function loadAuditedServices(
   if (file !== undefined) guardProcess(parametersOf(first));
   const program =
     file === undefined ? STORE_PROGRAM : await Promise.race([interceptReplicaProgram(), loadService(file)]);
+  if (file !== undefined) hardenProcess();
   const ids = versionsOf(program);
   const check = ({ service, epoch = 0 }: Genesis): void => {
     if (service === undefined || ids.some((id) => isSameService(service, id))) return;

@@ -1,0 +1,49 @@
+import { listBuiltIns } from "./list-built-ins.ts";
+
+/** Members of `Error` that libraries set while they run, and that affect only the text of a stack. */
+const STACK_SETTINGS: readonly PropertyKey[] = ["stackTraceLimit", "prepareStackTrace"];
+
+/**
+ * Makes all built-in constructors, prototypes and functions of this process unchangeable, for good
+ * (docs/adr/frozen-built-ins.md).
+ */
+export function freezeBuiltIns(): void {
+  // Node 20 has no such member until a library sets it.
+  if (!("prepareStackTrace" in Error)) Reflect.set(Error, "prepareStackTrace", undefined);
+  for (const object of listBuiltIns()) {
+    for (const key of Reflect.ownKeys(object))
+      Object.defineProperty(object, key, fixedDescriptor(object, key));
+    // `Object.freeze` on the prototype of objects or arrays would make V8 fill all arrays five times slower.
+    Object.preventExtensions(object);
+  }
+}
+
+function fixedDescriptor(owner: object, key: PropertyKey): PropertyDescriptor {
+  const { value, writable, configurable } = Reflect.getOwnPropertyDescriptor(owner, key) ?? {};
+  if (!writable || (owner === Error && STACK_SETTINGS.includes(key))) return { configurable: false };
+  if (!configurable || !isOftenShadowed(owner, key)) return { configurable: false, writable: false };
+  return { configurable: false, ...shadowableAccessor(owner, key, () => value) };
+}
+
+/**
+ * Whether programs give their own objects a member of this name, as in `counts["constructor"] = 1` or
+ * `error.name = "Mine"`. JavaScript refuses such an assignment if the inherited member is read-only.
+ */
+function isOftenShadowed(owner: object, key: PropertyKey): boolean {
+  if (owner === Object.prototype) return true;
+  // Node prints an error as `{}` if its `constructor` is an accessor.
+  if (key === "constructor") return false;
+  return (
+    [Function.prototype, Date.prototype, Error.prototype].includes(owner as never) || owner instanceof Error
+  );
+}
+
+/** A member that is read-only on `owner`, while objects that inherit the member can be assigned their own. */
+export function shadowableAccessor(owner: object, key: PropertyKey, get: () => unknown): PropertyDescriptor {
+  function set(this: object, value: unknown): void {
+    if (this === owner)
+      throw new TypeError(`Cannot assign to read only property '${String(key)}' of a built-in`);
+    Object.defineProperty(this, key, { value, writable: true, enumerable: true, configurable: true });
+  }
+  return { get: Object.freeze(get), set: Object.freeze(set) };
+}

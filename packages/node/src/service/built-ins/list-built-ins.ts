@@ -1,0 +1,43 @@
+import { runInNewContext } from "node:vm";
+
+/** Globals that are no part of the language's data, and that Node and programs change while they run. */
+const UNPROTECTED_GLOBALS = ["globalThis", "console", "WebAssembly"];
+/** Node's own classes that a service is likely to use. */
+const NODE_GLOBALS = ["Buffer", "TextDecoder", "TextEncoder", "URL", "URLSearchParams"];
+
+/** The prototype that all built-in iterators and generators share. */
+export const ITERATOR_PROTOTYPE: object = Object.getPrototypeOf(Object.getPrototypeOf([].keys()));
+
+let globalNames: readonly string[] | undefined;
+
+/** Lists every built-in constructor, prototype and function that properties of a service's values lead to. */
+export function listBuiltIns(): ReadonlySet<object> {
+  globalNames ??= runInNewContext("Object.getOwnPropertyNames(globalThis)") as string[];
+  const names = [...globalNames.filter((name) => !UNPROTECTED_GLOBALS.includes(name)), ...NODE_GLOBALS];
+  const found = new Set<object>();
+  const add = (value: unknown): void => {
+    if (Object(value) === value && value !== globalThis) found.add(value as object);
+  };
+  for (const name of names) add(Reflect.get(globalThis, name));
+  for (const value of valuesWithUnnamedPrototypes()) add(Object.getPrototypeOf(value));
+  // The loop also visits the objects that it adds.
+  for (const object of found) {
+    add(Object.getPrototypeOf(object));
+    for (const key of Reflect.ownKeys(object)) {
+      const { value, get, set } = Reflect.getOwnPropertyDescriptor(object, key) ?? {};
+      for (const member of [value, get, set]) add(member);
+    }
+  }
+  return found;
+}
+
+/** Values whose prototypes no global leads to. */
+function valuesWithUnnamedPrototypes(): object[] {
+  const iterator = [].keys();
+  const { drop } = iterator as { drop?: (count: number) => object };
+  return [
+    ...[iterator, new Map().keys(), new Set().keys(), ""[Symbol.iterator](), "".matchAll(/./g)],
+    ...[function* () {}, async () => {}, async function* () {}],
+    ...(drop === undefined ? [] : [drop.call(iterator, 0)]),
+  ];
+}
