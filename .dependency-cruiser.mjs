@@ -188,6 +188,13 @@ export default {
       to: { pathNot: CORE },
     },
     {
+      name: "replica-loads-no-operator",
+      comment: "destiny start and serve() become the replica, which loads none of the operator's tools.",
+      severity: "error",
+      from: { path: "^packages/(cli/src/commands/start|destiny/src/index)\\.ts$" },
+      to: { path: `${NODE}operator/`, reachable: true },
+    },
+    {
       name: "cli-uses-the-public-client",
       comment:
         "A command connects by connect of destiny. The exceptions need what that connection hides: links that many clients share (load), " +

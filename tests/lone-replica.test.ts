@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import { LOG_FILE } from "@destiny/node/operator/local/replica-process";
 import { childrenOf } from "@destiny/node/operator/local/resource-use";
-import { RUNTIME_OPTIONS } from "@destiny/node/operator/local/runtime-options";
+import { RUNTIME_OPTIONS } from "@destiny/node/process/launch";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Command } from "./support/command.ts";
 import { processesWith } from "./support/processes.ts";

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { entryPath } from "@destiny/node/operator/local/replica-process";
+import { entryPath } from "@destiny/node/process/launch";
 
 /** A replica that was told what it cannot do, and how it said so. */
 export interface Refused {

@@ -1,7 +1,6 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { originOf } from "@destiny/node/configuration/replica-settings";
-import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { InvalidArgumentError, Option } from "commander";
 
 const PORT_MIN = 16;
@@ -71,7 +70,9 @@ export function certificatesOption(): Option {
 }
 
 /** The schemes that the option means; undefined leaves the choice to the cluster's size. */
-export function schemesOf(certificates: Certificates | undefined): ClusterPlan["schemes"] {
+export function schemesOf(
+  certificates: Certificates | undefined,
+): Record<"commits" | "replies", Exclude<Certificates, "bls">> | undefined {
   if (certificates === undefined) return undefined;
   if (certificates === "bls") return { commits: "multisig", replies: "threshold" };
   return { commits: certificates, replies: certificates };

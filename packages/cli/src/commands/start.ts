@@ -1,8 +1,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { entryPath } from "@destiny/node/operator/local/replica-process";
-import { restartWithRuntimeOptions } from "@destiny/node/operator/local/runtime-options";
+import { entryPath, restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { acceptChangedResultsOption, programOption } from "./options.ts";

@@ -5,8 +5,8 @@ import { text } from "node:stream/consumers";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
+import { entryPath } from "../../process/launch.ts";
 import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../../process/run-replica.ts";
-import { entryPath } from "./replica-process.ts";
 
 /**
  * Returns the id of the service that `destiny start --program` would run for this file. The file is loaded in

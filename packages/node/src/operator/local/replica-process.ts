@@ -3,12 +3,11 @@ import { once } from "node:events";
 import { closeSync, openSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { Countdown } from "@destiny/system/time/running-time";
+import { entryPath, RUNTIME_OPTIONS } from "../../process/launch.ts";
 import { lastLineOf } from "./last-line.ts";
-import { RUNTIME_OPTIONS } from "./runtime-options.ts";
 
 /** Name of the file in a replica's folder that its process logs to. */
 export const LOG_FILE = "replica.log";
@@ -221,15 +220,4 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
 function rotateLog(logPath: string): void {
   const size = statSync(logPath, { throwIfNoEntry: false })?.size ?? 0;
   if (size > LOG_BYTES_MAX) renameDurably(logPath, `${logPath}.1`);
-}
-
-/**
- * Path of the replica's compiled entry point. Tests import this module as TypeScript, which a child process
- * cannot run, so the path then points into `dist`.
- */
-export function entryPath(): string {
-  const compiled = import.meta.url.endsWith(".ts")
-    ? "../../../dist/process/main.js"
-    : "../../process/main.js";
-  return fileURLToPath(new URL(compiled, import.meta.url));
 }

@@ -1,3 +1,5 @@
+// How a replica's process is launched: its entry point and the options of Node.
+import { fileURLToPath } from "node:url";
 import { loadAddon } from "@destiny/crypto/native-addon";
 
 /**
@@ -44,4 +46,13 @@ export function restartWithRuntimeOptions(): void {
   const addon = loadAddon<Addon>();
   if (addon instanceof Error) (process as ProcessWithExecve).execve?.(process.execPath, args, process.env);
   else addon.replaceProcess(Buffer.from(`${args.join("\0")}\0`));
+}
+
+/**
+ * Path of the replica's compiled entry point. Tests import this module as TypeScript, which a child process
+ * cannot run, so the path then points into `dist`.
+ */
+export function entryPath(): string {
+  const compiled = import.meta.url.endsWith(".ts") ? "../../dist/process/main.js" : "./main.js";
+  return fileURLToPath(new URL(compiled, import.meta.url));
 }
