@@ -6,7 +6,10 @@ import { interrupt } from "./output/interruption.ts";
 import { note } from "./output/print.ts";
 import { VERSION } from "./version.ts";
 
-/** Loads a command only when it is asked for: most need no simulator, no store and no cryptography. */
+/**
+ * The loader of each command. Commands are loaded on demand, because most need no simulator, store or
+ * cryptography.
+ */
 const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   up: async () => (await import("./commands/up.ts")).upCommand(),
   demo: async () => (await import("./commands/demo.ts")).demoCommand(),
@@ -53,7 +56,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   "build-native": async () => (await import("./commands/build-native.ts")).buildNativeCommand(),
 };
 
-/** Runs the command line, and gives its exit status: 0 done, 1 failed, 2 wrong usage. */
+/** Runs the command line, and returns its exit status: 0 done, 1 failed, 2 wrong usage. */
 export async function run(args: readonly string[]): Promise<number> {
   endWithReader();
   try {
@@ -85,7 +88,10 @@ export async function programFor(args: readonly string[]): Promise<Command> {
   return program;
 }
 
-/** Sets how help and errors are written: prose is wrapped, an error is one line, and thrown. */
+/**
+ * Configures a command and its subcommands: help is wrapped, and an error is printed as one line and then
+ * thrown.
+ */
 function setUpOutput(command: Command): void {
   command.exitOverride().configureOutput({
     writeOut: (text) => void process.stdout.write(wrapProse(asTyped(text), helpWidth())),
@@ -97,14 +103,14 @@ function setUpOutput(command: Command): void {
         .replaceAll(/\s*\n\s*/g, " ");
       const path = pathOf(command);
       const end = /[.?)]$/.test(line) ? "" : ".";
-      // One line, however long: programs read it too.
+      // An error is never wrapped, because programs read it too.
       process.stderr.write(asTyped(`${path}: ${line}${end} See ${path} --help.\n`));
     },
   });
   for (const each of command.commands) setUpOutput(each);
 }
 
-/** What a person types to get there. */
+/** The words that invoke a command, such as `destiny lease grant`. */
 function pathOf(command: Command): string {
   return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }
@@ -121,17 +127,21 @@ function statusOf(error: unknown): number {
   return usage ? EXIT.usage : EXIT.failed;
 }
 
-/** A `ReplicaStartError` of a process that said so, without loading what that takes. */
+/**
+ * Whether the error is a `ReplicaStartError` about the configuration. Tests a field, to avoid loading that
+ * class's module.
+ */
 function isConfiguration(error: unknown): boolean {
   return error instanceof Error && "configuration" in error && error.configuration === true;
 }
 
-/** Nobody reads our output any more: a reason to end, and none to complain. */
+/** The reader has closed this program's output. The command ends without an error message. */
 class OutputClosed extends Failure {}
 
 /**
- * Whoever reads our output may stop before its end, as `head` does. That ends what would go on until it is interrupted, with the
- * same cleaning up; a command that ends by itself does so without its output. Call it once, before anything is written.
+ * Handles a reader that closes the output early, as `head` does. A command that runs until Ctrl-C then stops
+ * and cleans up as after Ctrl-C. Any other command runs to its end without output. Call this once, before
+ * anything is written.
  */
 function endWithReader(): void {
   for (const stream of [process.stdout, process.stderr]) {
@@ -143,16 +153,16 @@ function endWithReader(): void {
   }
 }
 
-/** Widest line of prose that reads well. */
+/** The widest line of prose in the help. */
 const WIDTH_MAX = 100;
-/** What commander takes too where there is no terminal. */
+/** The width without a terminal, which is also commander's default. */
 const WIDTH = 80;
 
 function helpWidth(): number {
   return Math.min(process.stdout.columns ?? WIDTH, WIDTH_MAX);
 }
 
-/** Breaks the lines of prose anew. Paragraphs with an indented line are lists and examples, and stay as they are. */
+/** Wraps prose to `width`. Paragraphs with an indented line are lists or examples, and stay as they are. */
 export function wrapProse(text: string, width: number): string {
   return text
     .split("\n\n")
@@ -160,7 +170,7 @@ export function wrapProse(text: string, width: number): string {
     .join("\n\n");
 }
 
-/** Line ends around the paragraph stay. */
+/** Wraps one paragraph, and keeps the line ends before and after it. */
 function wrap(paragraph: string, width: number): string {
   const [, before = "", words = "", after = ""] = /^(\n*)(.*?)(\n*)$/s.exec(paragraph) ?? [];
   const lines = [""];

@@ -4,7 +4,7 @@ import { openProbeMesh } from "./probe-mesh.ts";
 
 process.on("disconnect", () => process.exit(0));
 
-/** Sends every frame back, after a while. */
+/** This process sends every frame back after `delayMillis`. */
 process.once("message", async ({ port, certificates, delayMillis }: EchoPlan) => {
   const { mesh } = await openProbeMesh({
     ...{ self: 1, certificates, port },

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { openProbeMesh, type ProbeCertificates, probeCertificates } from "./probe-mesh.ts";
 import { cpuMicrosEach } from "./timing.ts";
 
-/** What the process that sends everything back is told. */
+/** The instructions for the process that echoes frames. */
 export interface EchoPlan {
   readonly port: number;
   readonly certificates: ProbeCertificates;
@@ -12,8 +12,8 @@ export interface EchoPlan {
 }
 
 /**
- * Micros of our processor for a frame of so many bytes to another process and another frame back, which comes so late that our
- * loop sleeps: one frame sent, one received, and the loop woken once.
+ * The processor microseconds that this process spends on one echo: sending a frame to another process, waking
+ * the event loop, and receiving the frame back. The echo is delayed so that the loop sleeps in between.
  */
 export async function echoMicros(bytes: number, delayMillis: number, count: number): Promise<number> {
   const certificates = await probeCertificates();

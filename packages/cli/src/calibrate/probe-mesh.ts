@@ -4,16 +4,16 @@ import { Mesh } from "@destiny/node/transport/mesh/mesh";
 
 const HOST = "127.0.0.1";
 const CLUSTER = "c".repeat(32);
-/** Where nobody listens: replica 0 does not dial. */
+/** A placeholder port for replica 1. It is never used, because replica 0 does not dial. */
 const NOWHERE = 9;
 
-/** Of two replicas that exist to be measured. */
+/** The TLS certificates of the two replicas of a measurement. */
 export type ProbeCertificates = readonly [ReplicaCertificate, ReplicaCertificate];
 
 export interface ProbeMeshOptions {
   readonly self: 0 | 1;
   readonly certificates: ProbeCertificates;
-  /** Of replica 0, for replica 1, which dials. */
+  /** The port of replica 0. Only replica 1, which dials, needs it. */
   readonly port?: number;
   readonly onFrame: (frame: Uint8Array) => void;
 }
@@ -24,7 +24,7 @@ export async function probeCertificates(): Promise<ProbeCertificates> {
   return [await create(0), await create(1)];
 }
 
-/** One of two replicas that send frames to each other through the real transport; `linked` resolves when the other one is there. */
+/** Opens the real mesh for one of two replicas. `linked` resolves when the other replica has connected. */
 export async function openProbeMesh(
   options: ProbeMeshOptions,
 ): Promise<{ readonly mesh: Mesh; readonly linked: Promise<unknown> }> {

@@ -11,10 +11,16 @@ import { placementOf } from "../wan/wan-option.ts";
 import { wanReport } from "../wan/wan-report.ts";
 
 const COMPILING_CLIENTS = 40;
-/** A cluster that those clients have overloaded may answer nothing for a whole measurement, which is then repeated. */
+/**
+ * How often a measurement is tried. A cluster that the warm-up has overloaded may answer nothing for a whole
+ * one.
+ */
 const ATTEMPTS_MAX = 4;
 
-/** Runs a configuration on processes of this machine, as `destiny bench` does. Rejects if a command fails, or none is answered. */
+/**
+ * Runs a configuration on processes of this machine, as `destiny bench` does. Rejects if a command fails, or
+ * if no command is answered.
+ */
 export function realBench(
   configuration: Configuration,
   scene: Pick<ThrowawayScene, "signal" | "progress">,

@@ -12,12 +12,12 @@ import { restedMicros } from "./timing.ts";
 const SIGNATURES = 1_000;
 const MESSAGE = randomBytes(60);
 
-/** What a lone Ed25519 signature of the trusted signer's process costs here: its processor time and ours. */
+/** Measures the processor time of a single Ed25519 signature, in the signer's process and in this process. */
 export function signerCosts(): Promise<SignerCosts> {
   return withSigner(measure);
 }
 
-/** Has work done with a new signer and a temporary folder, and removes both. */
+/** Runs `work` with a new signer and a temporary folder, and then removes both. */
 export async function withSigner<T>(work: (signer: SpawnedSigner, folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), "destiny-signer-"));
   const directory = join(folder, "signer");
@@ -36,11 +36,14 @@ export async function withSigner<T>(work: (signer: SpawnedSigner, folder: string
   }
 }
 
-/** The requests move no counter: a counter becomes durable with the record before it, whose flush the store's probe measures. */
+/**
+ * The requests move no counter. A counter becomes durable with the preceding record, which `store-probe.ts`
+ * measures.
+ */
 async function measure(signer: SpawnedSigner): Promise<SignerCosts> {
   const sign = (): Promise<unknown> =>
     signer.certify([requestOfClaim({ type: "statement", instance: 0, message: MESSAGE })]);
-  // Until the runtime has compiled what it does.
+  // Warms up, so that the runtime has compiled the code.
   for (let i = 0; i < SIGNATURES; i += 1) await sign();
   const before = signerMicros(signer);
   const { cpu } = await restedMicros(SIGNATURES, sign);

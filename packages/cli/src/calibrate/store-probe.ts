@@ -11,11 +11,14 @@ const LARGE_BYTES = 106_000;
 const SMALL_RECORDS = 4_000;
 const LONE_RECORDS = 1_000;
 const LARGE_RECORDS = 400;
-/** Records that become durable together, as under load. */
+/** How many records become durable together, as under load. */
 const GROUP = 8;
 const RETIRED_EVERY = 128;
 
-/** What a record costs here in time of the processor, and how long one waits for it. As in a replica, the signer's journal takes it first. */
+/**
+ * Measures a record's processor time, and the wait until it is durable. As in a replica, the signer's journal
+ * takes the record first.
+ */
 export function storeCosts(): Promise<StoreCosts> {
   return withSigner(async (signer, folder) => {
     const failed = (failure: Error): never => {
@@ -36,7 +39,7 @@ export function storeCosts(): Promise<StoreCosts> {
 }
 
 async function measure(log: Log): Promise<StoreCosts> {
-  // Until the runtime has compiled the code, and the files have begun to grow.
+  // Warms up, so that the runtime has compiled the code and the files have begun to grow.
   await log.inGroups(SMALL_BYTES, SMALL_RECORDS);
   await log.inGroups(LARGE_BYTES, LARGE_RECORDS / 4);
   const large = await log.inGroups(LARGE_BYTES, LARGE_RECORDS);
@@ -61,7 +64,10 @@ class Log {
     this.#signer = signer;
   }
 
-  /** Micros of the processors of both processes for each record, where records come in groups without a pause. */
+  /**
+   * The processor microseconds of both processes for each record, when records come in groups without a
+   * pause.
+   */
   async inGroups(bytes: number, records: number): Promise<number> {
     const value = new Uint8Array(bytes);
     const before = signerMicros(this.#signer);
@@ -71,7 +77,9 @@ class Log {
     return own + (signerMicros(this.#signer) - before) / records;
   }
 
-  /** The same for a small record that comes alone, and the micros until it is durable. */
+  /**
+   * Like {@link inGroups}, for single small records. Also returns the microseconds until a record is durable.
+   */
   async alone(): Promise<{ cpu: number; elapsed: number }> {
     const value = new Uint8Array(SMALL_BYTES);
     const before = signerMicros(this.#signer);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** Micros of this process's processors that each of `count` things takes, which `run` does. */
+/** This process's processor microseconds for each of the `count` operations that `run` performs. */
 export async function cpuMicrosEach(count: number, run: () => Promise<unknown>): Promise<number> {
   const begun = process.cpuUsage();
   await run();
@@ -11,8 +11,8 @@ export async function cpuMicrosEach(count: number, run: () => Promise<unknown>):
 const REST_MILLIS = 1;
 
 /**
- * Micros that one thing takes when it comes alone, after a rest: of this process's processors, and of the clock. Processes must be woken
- * then, and their caches are cold. The rests do not count.
+ * The processor and wall-clock microseconds of one operation after a pause, when processes must be woken and
+ * caches are cold. The pauses are not counted.
  */
 export async function restedMicros(
   count: number,

@@ -7,20 +7,21 @@ const SMALL_BYTES = 150;
 const LARGE_BYTES = 106_000;
 const SMALL_FRAMES = 20_000;
 const LARGE_FRAMES = 400;
-/** Frames handed over in one turn of the loop: as many as a replica sends while it deals with a batch. */
+/** The frames sent in one turn of the event loop: as many as a replica sends while it handles a batch. */
 const PER_TURN = 20;
 const LONE_FRAMES = 10_000;
 const ECHOES = 1_000;
-/** Until a frame comes back: the loop sleeps meanwhile. */
+/** The delay of an echo, during which the event loop sleeps. */
 const ECHO_MILLIS = 1;
 
 /**
- * What a frame costs our transport here, in time of the processor: one process sends to itself, through TLS. Half of it counts as
- * sending and half as receiving.
+ * Measures the processor time of a frame in the transport. One process sends to itself through TLS, and half
+ * of the time counts as sending, half as receiving.
  *
- * In a stream, where many frames share a write, a record of TLS and a read, that is the price of the frame. What a lone frame costs
- * more, when it goes to and fro and the loop never sleeps, is the price of these three: half for the end that writes, half for the
- * one that reads. What it costs yet more when the loop has slept before is the price of being woken.
+ * A stream, in which many frames share a write, a TLS record and a read, gives the cost of the frame itself.
+ * Single frames that go back and forth while the loop never sleeps give the extra cost of those three steps,
+ * split evenly between writer and reader. Frames that find the loop asleep give the further cost of waking
+ * it.
  */
 export async function transportCosts(): Promise<TransportCosts> {
   const pair = await openPair();
@@ -43,11 +44,14 @@ export async function transportCosts(): Promise<TransportCosts> {
   }
 }
 
-/** Micros of the processor per frame, both ends together. */
+/**
+ * Two connected meshes. Each measurement returns the processor microseconds per frame, for both ends
+ * together.
+ */
 interface Pair {
-  /** A stream of frames. */
+  /** Sends a stream of frames. */
   send(bytes: number, count: number): Promise<number>;
-  /** One frame at a time, to and fro. */
+  /** Sends one frame at a time, back and forth. */
   alternate(bytes: number, count: number): Promise<number>;
   close(): Promise<void>;
 }
@@ -61,7 +65,7 @@ async function openPair(): Promise<Pair> {
   const { mesh: second, linked } = opened;
   await linked;
 
-  /** Until so many frames have arrived; `next` is called between them. */
+  /** Resolves when `count` frames have arrived. Calls `next` after each frame but the last. */
   const arrivals = (count: number, next: (self: number) => void): Promise<void> =>
     new Promise((resolve) => {
       let left = count;

@@ -15,7 +15,10 @@ export function thresholdOption(): Option {
   ).argParser(whole(1, ADMINISTRATORS_MAX));
 }
 
-/** The administrators that words name, each an id or a file of ids; undefined if there are no words. */
+/**
+ * Reads the administrators from arguments, each an id or a file of ids. Undefined if none and no threshold is
+ * given.
+ */
 export function readAdministrators(
   words: readonly string[],
   threshold: number | undefined,
@@ -29,7 +32,7 @@ export function readAdministrators(
   return { keys, threshold: threshold ?? 1 };
 }
 
-/** The ids that a word names: itself, or those in the file of this name. */
+/** The ids in an argument, which is a list of ids separated by commas, or the name of a file of ids. */
 export function idsOf(word: string): string[] {
   const ids = word.split(",").map((id) => id.trim().toLowerCase());
   if (ids.every((id) => /^[0-9a-f]{64}$/.test(id))) return ids;

@@ -23,7 +23,7 @@ interface Scene {
   readonly output: ChangeOutput;
 }
 
-/** The administrators' keys in these files. */
+/** Reads administrators' private keys from these files. Throws if a key is not an administrator's. */
 export function readSeeds({ current }: Survey, files: readonly string[]): Uint8Array[] {
   const { keys } = administratorsOf(current);
   return files.map((file) => {
@@ -38,7 +38,7 @@ export function readSeeds({ current }: Survey, files: readonly string[]): Uint8A
   });
 }
 
-/** How many have approved, in words. */
+/** Says how many administrators or hosts have approved a proposal. */
 export function describeApprovals({ current }: Survey, { approvals }: Proposal): string {
   const { keys, threshold } = administratorsOf(current);
   const who = current.administrators === undefined ? "hosts" : "administrators";
@@ -46,14 +46,19 @@ export function describeApprovals({ current }: Survey, { approvals }: Proposal):
   return `approved by ${approvals.length} of ${keys.length} ${who}${needed}`;
 }
 
-/** The proposal with the approvals that an earlier run of the same command has left in its file, and that others have added there. */
+/**
+ * Adds the approvals from the change file to a proposal, if an earlier run has saved the same proposal there.
+ */
 export function withSavedApprovals(proposal: Proposal, { out = CHANGE_FILE }: ChangeOptions): Proposal {
   const saved = savedIn(out);
   if (saved === null || digestOfProposal(saved) !== digestOfProposal(proposal)) return proposal;
   return { ...proposal, approvals: [...proposal.approvals, ...saved.approvals] };
 }
 
-/** Writes a proposal for further approvals. The status is 1 unless `--out` has asked for that, so that no script takes the change as made. */
+/**
+ * Writes a proposal for further approvals. Without `--out` the exit status is 1, so that no script takes the
+ * change for done.
+ */
 export function leaveForApproval(scene: Scene, proposal: Proposal): void {
   const { out, out: file = CHANGE_FILE } = scene.options;
   if (isThere(file)) checkReplaceable(file, proposal, out !== undefined);
@@ -61,7 +66,7 @@ export function leaveForApproval(scene: Scene, proposal: Proposal): void {
   if (out === undefined) process.exitCode = EXIT.failed;
 }
 
-/** Writes a proposal, and says what comes next. */
+/** Writes a proposal to a file, and prints the commands that approve and submit it. */
 export function saveProposal({ survey, options, output }: Scene, proposal: Proposal, file: string): void {
   writeChangeFile(file, proposal);
   refreshClientFile(survey);
@@ -76,16 +81,22 @@ export function saveProposal({ survey, options, output }: Scene, proposal: Propo
   output.end("written", survey.epochs.length - 1, { file, missingApprovals: missing });
 }
 
-/** An administrator who only approves would otherwise keep a `client.json` whose machines are all gone one day. */
+/**
+ * Updates `client.json`. An administrator who only approves would otherwise keep one whose machines all
+ * leave.
+ */
 function refreshClientFile({ clientFile, epochs }: Survey): void {
   try {
     if (isThere(clientFile)) updateClientFile(clientFile, epochs);
   } catch {
-    // The file is read-only, and still leads to the cluster.
+    // The file is read-only. It still reaches the cluster for now.
   }
 }
 
-/** A file is replaced only if it is a change, and without `--out` only if no approvals of another open change are lost. */
+/**
+ * Throws unless the file holds a change. Without `--out`, also throws if that is a different change that is
+ * still open.
+ */
 function checkReplaceable(file: string, proposal: Proposal, isNamed: boolean): void {
   const saved = savedIn(file);
   if (saved === null)

@@ -6,7 +6,10 @@ import {
 import { note, printJson, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 
-/** Most obstacles vanish by themselves within this time. A state transfer is reported this often. */
+/**
+ * How long an obstacle must last to be reported, as most vanish sooner. Also the interval between reports of
+ * a state transfer.
+ */
 const PATIENCE_MILLIS = 3_000;
 
 const ADVICE: Partial<Record<Obstacle["kind"], (member: number) => string>> = {
@@ -34,7 +37,10 @@ export class ChangeOutput {
     for (const line of lines) this.line(line);
   }
 
-  /** Descriptions and reports hold text of others. */
+  /**
+   * Prints a line with control characters escaped, because descriptions and reports contain text from other
+   * machines.
+   */
   line(text: string): void {
     if (!this.#isJson) printLine(printable(text));
   }
@@ -50,7 +56,7 @@ export class ChangeOutput {
       for (const obstacle of progress.obstacles) this.#tell(obstacle, progress.type === "waiting");
   };
 
-  /** `epoch` is the epoch that is in force now. */
+  /** Prints the outcome if `--json` is given. `epoch` is the epoch that is in force now. */
   end(outcome: Outcome, epoch: number, more: object = {}): void {
     if (this.#isJson)
       printJson({ outcome, epoch, difference: this.#difference.map((line) => line.trim()), ...more });

@@ -7,7 +7,7 @@ import { UsageError } from "../output/failure.ts";
 
 const PORT_MAX = 65_535;
 
-/** A host, and perhaps the port for other replicas. */
+/** A member's new host, and optionally its port for other replicas. */
 export interface NewAddress {
   readonly host: string;
   readonly port: number | undefined;
@@ -26,7 +26,7 @@ export function parseAddress(text: string): NewAddress {
   );
 }
 
-/** A member's addresses at a new place. The other ports keep their distance to the port for replicas. */
+/** A member's addresses after a move. Its other ports keep their distance from the port for replicas. */
 export function movedAddresses(
   old: MemberAddresses,
   { host, port = old.mesh.port }: NewAddress,
@@ -38,7 +38,8 @@ export function movedAddresses(
       `the member's other ports follow port ${port}, and one would be ${next}: give another port`,
     );
   };
-  // An HTTP listener on a loopback address stays there, where other machines do not reach it.
+  // A listener on a loopback address is not reachable from other machines, so it gets no address at a remote
+  // host.
   const exposed = (address: HostPort | null): HostPort | null =>
     address === null || (isLoopback(address.host) && !isLoopback(host)) ? null : moved(address);
   return {

@@ -21,7 +21,7 @@ import { type ChangeOptions, clusterWords } from "./change-options.ts";
 import { ChangeOutput } from "./change-output.ts";
 import { signerChoicesOf } from "./signer-options.ts";
 
-/** What the steps of one command share. */
+/** The state that the steps of one change command share. */
 export interface ChangeRun {
   readonly survey: Survey;
   readonly options: ChangeOptions;
@@ -34,7 +34,10 @@ export async function beginRun(options: ChangeOptions): Promise<ChangeRun> {
   return { survey, options, output: new ChangeOutput(options) };
 }
 
-/** Drafts a change, shows the difference, and takes the change as far as the keys at hand allow. */
+/**
+ * Drafts a change and shows the difference. Submits the change if the available keys suffice, and otherwise
+ * saves it.
+ */
 export async function runChange(
   options: ChangeOptions,
   intentOf: (survey: Survey) => Intent | Promise<Intent>,
@@ -100,7 +103,7 @@ export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> 
   output.end("done", epochs.length - 1);
 }
 
-/** Ends a command that finds the cluster as it should be. */
+/** Ends a command whose change is already in force. */
 export async function confirmInForce(run: ChangeRun): Promise<void> {
   await settleRun(run);
   const epoch = run.survey.epochs.length - 1;
@@ -108,7 +111,7 @@ export async function confirmInForce(run: ChangeRun): Promise<void> {
   run.output.end("in-force", epoch);
 }
 
-/** Does what an interrupted command has left undone after the end of an epoch. */
+/** Completes the steps after the end of an epoch that an interrupted command has left undone. */
 export async function settleRun({ survey, options, output }: ChangeRun): Promise<void> {
   if (options.dryRun) return;
   const watching = { onProgress: output.onProgress, signal: interruption() };

@@ -7,7 +7,10 @@ import { printable } from "../output/user-text.ts";
 
 const TIMEOUT_MILLIS = 2_000;
 
-/** Says why the cluster does not take a call, and lists the calls if a gateway of the genesis beside `client.json` answers. */
+/**
+ * Explains why the cluster refuses a call. Lists the valid calls if a gateway of the genesis beside
+ * `client.json` answers.
+ */
 export async function explainUnknownCall(name: string, options: ClientOptions): Promise<string> {
   const service = await askGateways(options).catch(() => null);
   const unknown = `has no command or query ${JSON.stringify(name)}`;
@@ -20,7 +23,7 @@ export async function explainUnknownCall(name: string, options: ClientOptions): 
   return printable(`${service.name} ${unknown}. There are: ${names.join(", ")}`);
 }
 
-/** The answer is not verified, so it serves only for advice. */
+/** Asks the gateways for the service's calls. The answer is not verified, so it is used only for advice. */
 async function askGateways(options: ClientOptions): Promise<ServiceFacts> {
   const { replicas } = new ClusterMachines(dirname(descriptionPath(options))).current();
   const done = new AbortController();

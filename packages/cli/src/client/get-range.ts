@@ -46,7 +46,7 @@ async function printAsLines(pages: Pages): Promise<void> {
   let more = false;
   for await (const page of pages) {
     await Promise.all(page.entries.map(({ key, value }) => writeEntry(key, value)));
-    // The reader has gone, as `head` does.
+    // The reader has closed the pipe, as `head` does.
     if (process.stdout.errored) return;
     more = page.more;
   }

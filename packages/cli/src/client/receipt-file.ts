@@ -23,7 +23,10 @@ export class ReceiptFile {
     if (isFolder) throw new UsageError(`${path} is a folder: name a file for the receipt`);
   }
 
-  /** Settles as the call does, and writes its receipt unless the service does not know the call. The call must not have been sent yet. */
+  /**
+   * Awaits a call that has not been sent yet, and writes its receipt unless the service does not know the
+   * call.
+   */
   async keep<T>(call: Call<T>): Promise<T> {
     const receipt = await call.withReceipt();
     const isKnown = await call.then(

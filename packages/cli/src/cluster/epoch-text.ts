@@ -3,7 +3,10 @@ import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import { printable } from "../output/user-text.ts";
 import type { GuestStatus, PresentEpoch } from "./present-epoch.ts";
 
-/** Lines on the epoch in force, the pending change, and the machines that join or leave. Machines' words are made printable. */
+/**
+ * Describes the epoch in force, the pending change, and the machines that join or leave. Escapes text from
+ * other machines.
+ */
 export function epochText({ genesis, change, guests }: PresentEpoch): string {
   const { number, slotsBefore, featureLevel, service } = epochReportOf(genesis);
   const since = slotsBefore === 0 ? "" : `, since slot ${slotsBefore + 1}`;

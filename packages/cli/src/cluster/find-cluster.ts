@@ -9,18 +9,18 @@ import { type Command, Option } from "commander";
 import { decimal, whole } from "../commands/options.ts";
 import { UsageError } from "../output/failure.ts";
 
-/** Options of every command that is a client of a running cluster. */
+/** The options of every command that is a client of a running cluster. */
 export interface ClientOptions {
   readonly dir?: string;
   readonly connect?: string;
   readonly key?: string;
-  /** In seconds. */
+  /** The seconds after which the command gives up. */
   readonly deadline: number;
   /** The replica that is to propose the command. */
   readonly coordinator?: ReplicaId;
 }
 
-/** Adds the options that say which cluster, as whom, and for how long. */
+/** Adds the options that name the cluster, the client's key, the coordinator and the deadline. */
 export function withClientOptions(command: Command): Command {
   return withClusterOptions(command)
     .option("--key <file>", "key of the client (default: client.key beside client.json, or a new key)")
@@ -35,7 +35,7 @@ export function withClientOptions(command: Command): Command {
     );
 }
 
-/** Adds the options that say which cluster. */
+/** Adds the options that name the cluster. */
 export function withClusterOptions(command: Command): Command {
   return command
     .addOption(

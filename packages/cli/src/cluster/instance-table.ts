@@ -5,25 +5,25 @@ import { memberAt } from "@destiny/node/gateway/live/epoch-of-status";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { formatTable } from "../output/print.ts";
 
-/** Above so many, only instances of which there is something to say are listed. */
+/** With more replicas than this, the table leaves out the D-instances in which nothing is unusual. */
 const LISTED_MAX = 16;
 
 const HEADINGS = ["instance", "view", "primary", "state", "decided", "suspected by", "at replicas"];
 
-/** An instance as some replicas see it alike. */
+/** The state of an instance according to the replicas that agree on its view. */
 interface InstanceRow {
   readonly instance: number;
   readonly view: number;
   readonly primary: ReplicaId | null;
   readonly active: boolean;
-  /** The furthest of them. */
+  /** The highest decided slot among these replicas. */
   decided: number;
   probation: number;
   readonly complainers: Set<ReplicaId>;
   readonly at: ReplicaId[];
 }
 
-/** What the replicas of one epoch say of each instance: one line where they agree on its view, else one for each opinion. */
+/** A table of the instances in one epoch. An instance has one line for each view that replicas report. */
 export function instanceTable(reports: readonly StatusReport[]): string {
   const [first] = reports;
   if (first === undefined) return "";
@@ -31,7 +31,7 @@ export function instanceTable(reports: readonly StatusReport[]): string {
   const answering = new Set(reports.map(({ replica }) => replica));
   const lines: (string | number)[][] = [];
   let quiet = 0;
-  // The instance that orders comes last in a report, and first here.
+  // The O-instance comes last in a report, but first in the table.
   const order = [...first.instances.keys()].sort((a, b) => Number(b === n) - Number(a === n) || a - b);
   for (const instance of order) {
     const rows = rowsOf(instance, reports);
@@ -100,12 +100,12 @@ function lineOf(
   ];
 }
 
-/** Where a view stands among those of its configuration. */
+/** The number of a view within its configuration, from 0. */
 function placeOf(view: number, n: number): number {
   return view - firstViewOf(configurationOf(view, n), n);
 }
 
-/** A view of a later configuration is told with it: a signer was admitted again (hybster.md 10.1). */
+/** Shows a view as `configuration/number` once a new signer has been admitted (hybster.md 10.1). */
 function viewText(view: number, n: number): string | number {
   const configuration = configurationOf(view, n);
   return configuration === 0 ? view : `${configuration}/${placeOf(view, n)}`;

@@ -6,7 +6,10 @@ import { toJsonText } from "@destiny/node/files/secret-file";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import { note } from "../output/print.ts";
 
-/** Returns the function that replaces a `client.json` by that of a later epoch. A file that cannot be written stays, with a note. */
+/**
+ * Returns a function that updates a `client.json` to a later epoch. If the file cannot be written, it prints
+ * a note.
+ */
 export function keepClientFile(path: string): OnEpoch {
   return (json) => {
     try {

@@ -12,7 +12,10 @@ import {
 import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { isThere } from "@destiny/system/files/read-text";
 
-/** The replica of a folder, or the members of the newest epoch whose folders lie in a cluster's folder, by number. Empty if there is none. */
+/**
+ * The replica in a replica's folder, or the newest epoch's members in a cluster's folder, by member number.
+ * May be empty.
+ */
 export function replicasIn(folder: string): readonly ReplicaConfiguration[] {
   const directory = resolve(folder);
   if (isThere(join(directory, FILES.settings))) return [loadReplicaConfiguration(directory)];

@@ -13,28 +13,28 @@ interface SignerFacts {
   readonly member: number;
   /** Whether the configuration calls the signer external. */
   readonly external: boolean;
-  /** The boot epoch of the admitted signer, which an approval replaces; null if no replica tells it. */
+  /** The boot epoch of the admitted signer, which an approval replaces; null if no replica reports it. */
   readonly bootEpoch: number | null;
   /** The tier that the running signer claims; null if its replica does not answer. */
   readonly reportedTier: string | null;
-  /** What the replica's new signer lacks to be admitted; null if it lacks no approval. */
+  /** The approval that the replica's new signer still needs for its admission; null if it needs none. */
   readonly awaitedApproval: string | null;
 }
 
-/** What a cluster survives, and the state of its signers. */
+/** Which faults a cluster survives, and the state of its signers. */
 export interface TrustFacts {
   readonly survives: string;
   readonly advice: string | null;
   readonly powerWarning: string | null;
   /** How many of how many administrators approve a new external signer; null if no signer is external. */
   readonly signerApprovals: { readonly needed: number; readonly administrators: number } | null;
-  /** In the order of the member numbers. */
+  /** The signers, in the order of the member numbers. */
   readonly signers: readonly SignerFacts[];
 }
 
-/** Joins the configuration with what the replicas report; null stands for a replica that did not answer. */
+/** Combines the genesis with the replicas' reports. A null status means that the replica did not answer. */
 export function trustFactsOf(genesis: Genesis, statuses: readonly (StatusReport | null)[]): TrustFacts {
-  // Positions mean something within one epoch only.
+  // Reports of other epochs are left out, because positions are valid within one epoch only.
   const present = statuses
     .filter((report) => report !== null)
     .filter((report) => epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report));
@@ -60,8 +60,9 @@ export function trustFactsOf(genesis: Genesis, statuses: readonly (StatusReport 
 }
 
 /**
- * A replica whose signer is lost does not run, so its peers tell the boot epoch. The value that most replicas report counts, and in a tie
- * that of the replica that has executed more admissions. Replicas of released versions report their own signer only.
+ * The boot epoch of a replica's admitted signer. A replica whose signer is lost does not run, so its peers'
+ * reports are used. The most frequent value wins, and in a tie the value from the replica that has executed
+ * more admissions. Replicas of released versions report only their own signer.
  */
 function admittedBootEpoch(id: number, present: readonly StatusReport[], own?: StatusReport): number | null {
   const said = present
@@ -73,7 +74,7 @@ function admittedBootEpoch(id: number, present: readonly StatusReport[], own?: S
   return most?.[0] ?? (own === undefined || own.admittedWith === null ? null : own.bootEpoch);
 }
 
-/** The facts as lines, after a table of the signers if one of them is external. Replicas' words are made printable. */
+/** Formats the facts, with a table of the signers if any is external. Escapes text from replicas. */
 export function trustText(genesis: Genesis, facts: TrustFacts): string {
   const { survives, advice, powerWarning, signerApprovals, signers } = facts;
   const waiting = signers.flatMap(({ member, awaitedApproval }) =>

@@ -2,7 +2,7 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { fetchStatus, statusAddressOf } from "@destiny/node/operator/local/fetch-status";
 
-/** What each replica says of itself; null where one does not answer. */
+/** Fetches each replica's status; null for a replica that does not answer. */
 export function fetchStatuses(genesis: Genesis): Promise<(StatusReport | null)[]> {
   return Promise.all(
     genesis.replicas.map(async (replica) => {
@@ -12,7 +12,7 @@ export function fetchStatuses(genesis: Genesis): Promise<(StatusReport | null)[]
   );
 }
 
-/** The slot and digest that all replicas have in common, or null while they have not. */
+/** The slot and digest of the newest checkpoint, if all replicas report the same one; otherwise null. */
 export function commonCheckpoint(
   statuses: readonly (StatusReport | null)[],
 ): { readonly seq: number; readonly digest: string } | null {

@@ -17,26 +17,26 @@ export interface ThrowawayPlan {
   readonly parameters?: ClusterPlan["parameters"];
   readonly schemes?: ClusterPlan["schemes"];
   readonly runtimeOptions?: readonly string[] | undefined;
-  /** Where the replicas are, if their links are to be delayed. */
+  /** The replicas' regions, if their links are to be delayed. */
   readonly placement?: Placement | undefined;
   /** The service and the file of its module; the key-value store if absent. */
   readonly service?: { readonly id: ClusterPlan["service"]; readonly module: string };
 }
 
-/** What work on a throwaway cluster gets. */
+/** What {@link withThrowawayCluster} passes to its work. */
 export interface ThrowawayScene {
   readonly cluster: LocalCluster;
   /** Undefined unless the plan has a placement. */
   readonly wan: LocalWan | undefined;
-  /** Aborted by an interruption and by the loss of a replica: the work has to end soon then. */
+  /** Aborted by an interruption or by the loss of a replica. The work must then end soon. */
   readonly signal: AbortSignal;
   readonly progress: Progress;
 }
 
 /**
- * Makes and starts a cluster in a temporary folder, has work done on it, and stops it whatever happens. The folder goes
- * too, unless the work failed: then the logs are in it, and the message says where. A replica that is lost, and an
- * interruption, end the work.
+ * Starts a cluster in a temporary folder, runs `work` on it, and always stops it. An interruption or the loss
+ * of a replica aborts the work. The folder is deleted unless the work failed, in which case the error says
+ * where the logs are.
  */
 export async function withThrowawayCluster<T>(
   plan: ThrowawayPlan,
@@ -95,7 +95,7 @@ async function runIn<T>(
     either.throwIfAborted();
     return result;
   } catch (error) {
-    // Whatever the work failed of then, this is why.
+    // After an abort, the abort's reason is the real cause of the work's error.
     throw either.aborted ? either.reason : error;
   } finally {
     progress.clear();
@@ -104,7 +104,7 @@ async function runIn<T>(
   }
 }
 
-/** Starts all replicas, and says how many are ready. */
+/** Starts all replicas, and shows how many are ready. */
 export async function startAll(cluster: LocalCluster, progress: Progress): Promise<void> {
   const { length: n } = cluster.genesis.replicas;
   let ready = 0;

@@ -4,7 +4,10 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 
-/** The judgement of a cluster from the statuses of its replicas; null stands for a replica that did not answer. */
+/**
+ * Summarises a cluster's health from its replicas' statuses. A null status means that the replica did not
+ * answer.
+ */
 export function viewOf(genesis: Genesis, answers: readonly (StatusReport | null)[]): ClusterView {
   const statuses = answers.filter((status) => status !== null);
   const { n, f, quorum } = faultsOfGenesis(genesis);

@@ -42,7 +42,7 @@ interface AcceptOptions {
   readonly json?: true;
 }
 
-/** What was checked. `id` is absent if no folder was named. */
+/** The result of the checks. `id` is absent if no folder was named. */
 type Outcome = Partial<Accepted>;
 
 /** `destiny accept`: an organisation checks a genesis, and completes its replica's folder. */
@@ -97,7 +97,10 @@ async function carryOut(genesis: Genesis, options: AcceptOptions, onProgress: On
   return { from: opened.from };
 }
 
-/** A program that continues an export may hold later versions too, so the replica compares the version when it starts. */
+/**
+ * Checks that the program has the genesis's service. After an export only the name is compared here, because
+ * the program may hold later versions too. The replica compares the version when it starts.
+ */
 async function checkProgram(
   { service = KEY_VALUE, founding, start }: Genesis,
   program: string,

@@ -49,7 +49,7 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   checkProposal(survey, proposal);
   const seeds = options.dryRun ? [] : seedsOf(survey, options);
   const choices = await signerChoicesOf(options);
-  // The difference comes first, because it has the fingerprint that a refusal may be about.
+  // The difference is shown first, because it contains the fingerprint that a refusal may mention.
   showDifference(run, proposal);
   if (!options.dryRun || choices.signerCard !== undefined) checkNewSigners(survey, proposal.next, choices);
   const approved = approve(proposal, survey.current, seeds);
@@ -58,7 +58,10 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   else saveProposal(run, approved, file);
 }
 
-/** A replica's machine has no `client.json`, and its folder says as much. */
+/**
+ * With `--config`, reads the known epochs from the replica's folder, because that machine has no
+ * `client.json`.
+ */
 async function begin(options: ApproveOptions): Promise<ChangeRun> {
   const { config } = options;
   if (config === undefined) return beginRun(options);

@@ -36,7 +36,7 @@ interface AssembleOptions extends TermsOptions {
   readonly json?: true;
 }
 
-/** `destiny assemble`: the genesis of a cluster, from its founders' cards. */
+/** `destiny assemble`: makes the genesis of a cluster from its founders' cards. */
 export function assembleCommand(): Command {
   return new Command("assemble")
     .description("make the genesis of a cluster from the cards of its founders, without any secret")

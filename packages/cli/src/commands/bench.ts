@@ -49,7 +49,7 @@ interface BenchOptions extends LoadOptions {
   readonly wan?: string;
 }
 
-/** `destiny bench`: a throwaway cluster of real processes under closed-loop load. */
+/** `destiny bench`: measures a throwaway cluster of real processes under closed-loop load. */
 export function benchCommand(): Command {
   const command = new Command("bench")
     .description("measure a throwaway cluster of real processes under closed-loop load")
@@ -67,7 +67,8 @@ export function benchCommand(): Command {
 async function bench(options: BenchOptions): Promise<void> {
   checkBundle(options);
   const { replicas, protocol, slow, certificates, json } = options;
-  // Said before anything is made: what is made is kept for its logs if it fails.
+  // Throws for an impossible cluster size before the folder is made, because a failure later keeps the
+  // folder.
   faultsOf(protocol, replicas, slow);
   const placement = placementOf(options.wan);
   const runtimeOptions = profileOptions(options);

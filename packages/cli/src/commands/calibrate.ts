@@ -32,7 +32,7 @@ reused, so you can stop with Ctrl-C and repeat the command to continue.`;
 const NAME = "calibrate";
 const TURNS = 3;
 
-/** `destiny experiment calibrate`: the costs of this machine, and the error of the model. */
+/** `destiny experiment calibrate`: measures this machine's costs, and the simulator's error. */
 export function calibrateCommand(): Command {
   const command = new Command(NAME)
     .description(

@@ -26,7 +26,7 @@ interface CallOptions extends ClientOptions {
   readonly json?: true;
 }
 
-/** `destiny call`: a command or query of the cluster's own service. */
+/** `destiny call`: calls a command or query of the cluster's own service. */
 export function callCommand(): Command {
   const command = new Command("call")
     .description("call a command or query of the cluster's own service")
@@ -47,7 +47,8 @@ async function call(name: string, json: string | undefined, options: CallOptions
     return file === null ? sent : file.keep(sent);
   };
   try {
-    // Only the service knows which names are queries. A command that the service does not know changes nothing.
+    // Only the service knows which names are queries. Trying a command first is safe: an unknown one changes
+    // nothing.
     const result = await useConnection(options, (db) =>
       send(db, OperationKind.Command).catch((error: unknown) =>
         isUnknown(error) ? send(db, OperationKind.Query) : Promise.reject(error),

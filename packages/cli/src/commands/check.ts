@@ -54,7 +54,7 @@ interface CheckOptions extends TraceOptions {
   readonly json?: true;
 }
 
-/** `destiny check`: random simulations with faults, under every oracle. */
+/** `destiny check`: runs random simulations with faults, and checks them with every oracle. */
 export function checkCommand(): Command {
   const command = new Command("check")
     .description("look for violations in random simulations with faults and Byzantine replicas")
@@ -118,7 +118,7 @@ async function check(options: CheckOptions): Promise<void> {
     replay: seed,
     json,
   } = options;
-  // Says what is wrong with a choice that no cluster can be made of.
+  // Throws if no cluster can have this protocol, size and `--slow`.
   if (slow > 0) faultsOf(protocol, replicas, slow);
   const subject = { protocol, n: replicas, slow, replies, applications, changes, signers, intruder };
   checkSignerOptions(subject);

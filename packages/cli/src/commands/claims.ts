@@ -26,7 +26,7 @@ interface ClaimsOptions {
   readonly json?: true;
 }
 
-/** `destiny claims`: what the paper says against what the records show. */
+/** `destiny claims`: compares the paper's claims with the records of the experiments. */
 export function claimsCommand(): Command {
   return new Command("claims")
     .description("compare the paper's claims with the records of destiny experiment")
@@ -59,7 +59,7 @@ function claims({ from, markdown, strict, json }: ClaimsOptions): void {
   if (strict && tallies.fail > 0) throw new Failure(`${tallies.fail} claims fail`);
 }
 
-/** The headline results come last, where a terminal leaves them in sight. */
+/** Prints the headline results last, so that they stay visible in a terminal. */
 function print({ origin, headlines, claims: verdicts }: Findings): void {
   const [all, main, tallies] = [claimsTable(verdicts), headlineTable(headlines), talliesOf(verdicts)];
   printLine(formatTable(all.headings, all.rows));

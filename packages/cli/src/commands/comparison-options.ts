@@ -12,7 +12,7 @@ import { formatTable, note } from "../output/print.ts";
 import type { Progress } from "../output/progress.ts";
 import { jsonOption, whole } from "./options.ts";
 
-/** What the commands that compare the model with real clusters have in common. */
+/** The options of the commands that compare the simulator with real clusters. */
 export interface ComparisonOptions {
   readonly turns?: number;
   readonly quick?: true;
@@ -42,7 +42,10 @@ export function withComparisonOptions(command: Command, turns: number): Command 
     .hook("preAction", takeParentOptions);
 }
 
-/** `experiment` has options of the same names, and the parser gives it their values. */
+/**
+ * Copies options from the parent command `experiment`, which gets the values of all options that both
+ * commands have.
+ */
 function takeParentOptions(command: Command): void {
   for (const option of command.options) {
     const name = option.attributeName();
@@ -52,13 +55,15 @@ function takeParentOptions(command: Command): void {
 }
 
 interface Subject {
-  /** Of the command, its file, and its marks in the page. */
+  /**
+   * The name of the command, of its file of measurements, and of its table's markers in the manual's page.
+   */
   readonly name: string;
   readonly configurations: readonly Configuration[];
   readonly turns: number;
 }
 
-/** What the options ask to be measured. */
+/** The plan of the measurements that the options ask for. */
 export function turnPlanOf(subject: Subject, options: ComparisonOptions, progress: Progress): TurnPlan {
   const { quick, recorded, out = FOLDER, turns = quick ? 1 : subject.turns } = options;
   const scene = { signal: interruption(), progress };

@@ -21,7 +21,7 @@ the table was measured in this run.`;
 
 const KEYS = 1_000;
 const KEYS_DURING_CRASH = 1_000;
-/** Answers after which the crash comes. */
+/** The number of answers after which replicas are killed. */
 const ANSWERS_BEFORE_CRASH = 350;
 const KEYS_PER_SECOND = 250;
 
@@ -29,18 +29,18 @@ interface DemoReport {
   readonly protocol: string;
   readonly replicas: number;
   readonly f: number;
-  /** Replicas that coordinated clients, before the crash. */
+  /** The number of replicas that coordinated clients before the crash. */
   readonly coordinators: number;
   readonly write: Drive;
   readonly read: Drive;
   readonly crash: Crash;
   readonly recovery: Recovery;
-  /** Of what was written during the crash. */
+  /** The reading of the keys that were written during the crash. */
   readonly readAgain: Drive;
   readonly seconds: number;
 }
 
-/** `destiny demo`: the main job in one go. */
+/** `destiny demo`: shows a cluster that survives a crash under load. */
 export function demoCommand(): Command {
   return new Command("demo")
     .description("see a cluster survive a crash, in under a minute")
@@ -133,9 +133,9 @@ function describe(report: DemoReport): string {
 
 const BARS = "▁▂▃▄▅▆▇█";
 
-/** Answers over time, as bars, and where the crash came. */
+/** Draws the answers over time as bars, and marks the moment of the crash. */
 function timelineOf({ answers, crashedIn }: Crash, killed: string): readonly string[] {
-  // What waited meanwhile is answered at once: that is above the highest bar.
+  // The scale ends a little above the steady rate, so the burst of answers after the crash is cut off.
   const most = (1.25 * KEYS_PER_SECOND * INTERVAL_MILLIS) / 1_000;
   const bars = answers.map((each) => {
     return each === 0 ? " " : BARS[Math.min(BARS.length, Math.ceil((each / most) * BARS.length)) - 1];

@@ -31,10 +31,13 @@ already made on this machine are reused, so you can stop with Ctrl-C and repeat 
 const NAME = "wan";
 const TURNS = 1;
 const WAN = "azure";
-/** All replicas share this machine. With three clients, ten of them need more than two processors. */
+/**
+ * One client, because all replicas share this machine. With three clients, ten replicas need over two
+ * processors.
+ */
 const CLIENTS = 1;
 
-/** The command above has parsed the lists. */
+/** The parent command `experiment` has already parsed `protocols` and `replicas` into lists. */
 interface WanOptions extends ComparisonOptions {
   readonly wan?: string;
   readonly clients?: number;
@@ -42,7 +45,7 @@ interface WanOptions extends ComparisonOptions {
   readonly replicas?: readonly number[];
 }
 
-/** `destiny experiment wan`: the simulator's latency beside that of real processes across a WAN. */
+/** `destiny experiment wan`: compares the simulator's latency with that of real processes across a WAN. */
 export function wanCommand(): Command {
   const command = new Command(NAME)
     .description("compare the simulator's latency with that of real clusters whose links are delayed")
@@ -76,7 +79,7 @@ async function run(options: WanOptions): Promise<void> {
   else printLine(describeTable(table, plan));
 }
 
-/** Throws before any cluster starts if one of them cannot. */
+/** The clusters to compare. Throws before any cluster starts if one of them is impossible. */
 function configurationsOf(options: WanOptions): Configuration[] {
   const names = CATALOGUE.map(({ name }) => name);
   const { wan = WAN, clients = CLIENTS, protocols = names, replicas: sizes = WAN_SIZES } = options;

@@ -65,7 +65,7 @@ interface ExperimentOptions {
   readonly json?: true;
 }
 
-/** `destiny experiment`: the figures of the paper, from specification to drawing. */
+/** `destiny experiment`: simulates and draws the figures of the paper. */
 export function experimentCommand(): Command {
   return takeProtocolFiles(new Command("experiment"), "simulation", "protocols")
     .description("regenerate a figure of the paper: records, tables, SVG")
@@ -206,7 +206,7 @@ function report(
   printLine(`All figures, for a browser: ${page}`);
 }
 
-/** A network's name, or that of its file, as the name of a folder. */
+/** Converts the name of a WAN, or of its file, to the name of a folder. */
 function folderOf(wan: string): string {
   return basename(wan, extname(wan)).replaceAll(/[^\w.-]+/g, "-");
 }

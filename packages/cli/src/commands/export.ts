@@ -47,7 +47,7 @@ interface ExportOptions extends ClientOptions {
   readonly json?: true;
 }
 
-/** `destiny export`: the whole state with its proof, in one file. */
+/** `destiny export`: writes the whole state with its proof to one file. */
 export function exportCommand(): Command {
   const command = new Command("export")
     .description(
@@ -139,7 +139,10 @@ function fromCluster(options: ExportOptions): Promise<ExportFacts> {
   });
 }
 
-/** The administrator's key in a cluster's folder, or else a host key, which serves where the genesis names no administrators. */
+/**
+ * The path of the administrator's key in a cluster's folder, or else of a host key, for a cluster without
+ * administrators.
+ */
 function keyBeside(description: string): string {
   const folder = dirname(description);
   const replicas = readdirSync(folder).filter((name) => /^replica-\d+$/.test(name));

@@ -14,7 +14,7 @@ export interface FaultOptions {
   readonly lag?: readonly Fault[];
 }
 
-/** Adds the short ways to stop a replica of a simulation, or to make it slow. */
+/** Adds `--crash` and `--lag`, which stop or slow down a simulated replica without a file of faults. */
 export function addFaultOptions(command: Command): void {
   command
     .option(

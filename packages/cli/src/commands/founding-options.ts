@@ -8,7 +8,7 @@ import { describeProgram } from "@destiny/node/operator/local/describe-program";
 import { Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 
-/** The options of `init` and `up` that say what a new cluster runs, with which data, and for whom. */
+/** The options of `init` and `up` that name a new cluster's service, founding data and clients. */
 export interface FoundingOptions {
   readonly program?: string;
   readonly with?: string;
@@ -28,7 +28,10 @@ export function clientsOption(beside = "client.key and the gateways"): Option {
   );
 }
 
-/** Reads the files, and has the program's `initial` run with the founding data, so that no cluster is made that cannot start. */
+/**
+ * Reads the files that the options name. Runs the service's `initial` on the founding data, to refuse a
+ * cluster that could not start.
+ */
 export async function foundingPlan(
   options: FoundingOptions,
 ): Promise<Pick<ClusterPlan, "service" | "founding" | "admission">> {

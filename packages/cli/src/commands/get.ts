@@ -39,7 +39,7 @@ interface GetOptions extends GetRangeOptions {
 const NO_PROOF = "the reply has no proof: this cluster's replies come without certificates";
 const RANGE_OPTIONS = ["prefix", "to", "limit", "keysOnly", "reverse"] as const;
 
-/** `destiny get`: a key's value, and on request what proves it. */
+/** `destiny get`: prints a key's value, optionally with its proof, or a range of keys. */
 export function getCommand(): Command {
   const command = new Command("get")
     .description("print a key's value or a range of keys, linearizable and verified")
@@ -92,7 +92,7 @@ async function getValue(key: string, options: GetOptions): Promise<void> {
   process.exitCode = 1;
 }
 
-/** Of one replica, which executes nothing for it. */
+/** Reads a key from one gateway's last stable checkpoint, without ordering a command. */
 async function getFrom(gateway: string, key: string, options: GetOptions): Promise<void> {
   if (!URL.canParse(gateway))
     throw new UsageError(`--from takes a gateway's address, such as http://127.0.0.1:8080`);

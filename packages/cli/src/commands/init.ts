@@ -71,7 +71,7 @@ interface InitOptions extends TermsOptions {
   readonly json?: true;
 }
 
-/** `destiny init`: genesis, keys, certificates and one folder per replica. */
+/** `destiny init`: makes a genesis, keys, certificates and one folder per replica. */
 export function initCommand(): Command {
   const command = new Command("init")
     .description("make a cluster: genesis, keys, certificates and one folder per replica")
@@ -138,7 +138,10 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   printCluster(genesis, directory, dir, hostTemplate !== undefined);
 }
 
-/** A cluster on several machines is meant for real use, where a compromised machine matters. */
+/**
+ * Warns if the cluster survives no intruder. Called for clusters on several machines, which are meant for
+ * real use.
+ */
 function warnOfIntruders(genesis: Genesis): void {
   if (intruderAdviceOf(genesis) === null) return;
   note(

@@ -17,7 +17,7 @@ Example: destiny inspect cluster/replica-0
 
 Reads every record and verifies every checksum; changes nothing. Exit status 1 if anything is damaged.`;
 
-/** `destiny inspect`: what a stopped replica's store holds. */
+/** `destiny inspect`: shows what a stopped replica's store holds. */
 export function inspectCommand(): Command {
   return new Command("inspect")
     .description("read a stopped replica's store: records, last votes, checkpoint, damage")
@@ -55,7 +55,10 @@ function dataFolderOf(folder: string): string {
   return isThere(settings) ? resolve(directory, readSettings(settings).data) : directory;
 }
 
-/** The folder may be a replica's, or the data folder inside. Other folders do not tell, and the audit log is then read in part. */
+/**
+ * The number of slots before an epoch, read from a replica's folder or the parent of its data folder. Returns
+ * 0 for other folders, and the audit log is then read only in part.
+ */
 function slotsBefore(folder: string, epoch: number): number {
   const directory = [resolve(folder), resolve(folder, "..")].find((each) =>
     isThere(join(each, FILES.settings)),

@@ -209,7 +209,10 @@ function bindingOf(drawn: DrawnKeys): string {
   return `destiny signer bind --dir SIGNER --member ${pathOf(drawn)}, then destiny signer start --dir SIGNER`;
 }
 
-/** The version is not compared, because a program may hold two. The replica compares it when it starts. */
+/**
+ * Checks only the service's name, because a program may hold two versions. The replica compares the version
+ * when it starts.
+ */
 function checkService({ service }: Genesis, found: ServiceId): void {
   if (service === undefined || service.name === found.name) return;
   throw new UsageError(

@@ -4,7 +4,7 @@ import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { decimal, jsonOption, whole } from "./options.ts";
 
-/** What every load is made of. Times in seconds. */
+/** The options of the load in `bench` and `load`. Times are in seconds. */
 export interface LoadOptions {
   readonly clients: number;
   readonly generators: number;
@@ -16,7 +16,7 @@ export interface LoadOptions {
   readonly json?: true;
 }
 
-/** A key and what the encoding puts around key and value. */
+/** An allowance for each command's key and encoding, besides its value. */
 const PER_COMMAND_BYTES = 64;
 const DAY_SECONDS = 86_400;
 
@@ -39,7 +39,7 @@ export function withLoadOptions(command: Command): Command {
   return command.addOption(jsonOption());
 }
 
-/** Refuses a bundle that no request can hold. */
+/** Throws if a bundle would exceed the largest size of a request. */
 export function checkBundle({ bundle, payload }: LoadOptions): void {
   const most = Math.floor(LIMITS.requestBytesMax / (payload + PER_COMMAND_BYTES));
   if (bundle <= most) return;

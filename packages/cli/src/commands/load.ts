@@ -34,7 +34,7 @@ interface LoadCommandOptions extends LoadOptions {
   readonly interval: number;
 }
 
-/** `destiny load`: closed-loop load against a running cluster. */
+/** `destiny load`: measures a running cluster under closed-loop load. */
 export function loadCommand(): Command {
   const command = new Command("load")
     .description("measure a running cluster under closed-loop load, for seconds or for hours")
@@ -115,7 +115,7 @@ function genesisIn(dir: string | undefined): Genesis | null {
   return dir !== undefined && isThere(path) ? new ClusterMachines(dir).current() : null;
 }
 
-/** The replicas that run on this machine, as their gateways say. */
+/** Watches the replicas' processes, under the process ids that the replicas report. */
 async function localUse(genesis: Genesis | null): Promise<ClusterUse> {
   const statuses = genesis === null ? [] : await fetchStatuses(genesis);
   const pids = new Map<number, number>();

@@ -17,7 +17,7 @@ const CARD = ["<file>", "the member.json that destiny keys wrote"] as const;
 const NEW_MACHINE = `  destiny keys --dir db7 --host db7.example.org --cluster client.json     on the new machine
   destiny start --config db7                                              on the new machine`;
 
-/** `destiny replace`: another machine takes a member's number. */
+/** `destiny replace`: gives a member's number to another machine. */
 export function replaceCommand(): Command {
   return admitting("replace", "replace a member, running or dead, with a new machine")
     .argument(...MEMBER)
@@ -29,7 +29,7 @@ export function replaceCommand(): Command {
     });
 }
 
-/** `destiny rotate`: a member gets new keys. */
+/** `destiny rotate`: gives a member new keys. */
 export function rotateCommand(): Command {
   const examples = `
 Examples:
@@ -46,7 +46,7 @@ Examples:
     });
 }
 
-/** `destiny add`: a new machine becomes a further member. */
+/** `destiny add`: makes a new machine a member. */
 export function addCommand(): Command {
   return admitting("add", "add a new machine to the members")
     .argument(...CARD)
@@ -57,7 +57,7 @@ export function addCommand(): Command {
     });
 }
 
-/** `destiny remove`: a member leaves. */
+/** `destiny remove`: removes a member. */
 export function removeCommand(): Command {
   return drafting("remove", "remove a member, which then deletes its keys and ends")
     .argument(...MEMBER)
@@ -71,7 +71,7 @@ export function removeCommand(): Command {
     );
 }
 
-/** `destiny move`: a member keeps its keys and data, and gets another address. */
+/** `destiny move`: gives a member another address. The member keeps its keys and data. */
 export function moveCommand(): Command {
   const examples = `
 Examples:
@@ -95,12 +95,14 @@ function drafting(name: string, description: string): Command {
   return withDraftOptions(new Command(name).description(description));
 }
 
-/** A command that brings in the keys of a member.json. */
+/** Creates a command whose change adds the keys of a member.json. */
 function admitting(name: string, description: string): Command {
   return withSignerOptions(drafting(name, description));
 }
 
-/** Reads a card, also where the folder of its machine is named. */
+/**
+ * Reads a card from a file or from a machine's folder. In a folder, the card of the next keys comes first.
+ */
 function readCard(path: string): MemberCard {
   if (!isThere(path) || !statSync(path).isDirectory()) return readMemberCard(path);
   const next = join(path, NEXT_FOLDER, CARD_FILE);

@@ -6,7 +6,7 @@ import { InvalidArgumentError, Option } from "commander";
 const PORT_MIN = 16;
 const PORT_MAX = 65_535;
 
-/** Reads a whole number within bounds; what is out of them is wrong usage. */
+/** Returns a parser for a whole number from `min` to `max`. Any other text is wrong usage. */
 export function whole(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
@@ -15,7 +15,7 @@ export function whole(min: number, max: number): (text: string) => number {
   };
 }
 
-/** Reads a number within bounds, fractions allowed. */
+/** Like {@link whole}, but allows fractions. */
 export function decimal(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
@@ -24,12 +24,12 @@ export function decimal(min: number, max: number): (text: string) => number {
   };
 }
 
-/** Number of replicas; the protocol says which it can run with. */
+/** `--replicas`: the size of a cluster. The protocol decides which sizes are valid. */
 export function replicasOption(): Option {
   return new Option("-n, --replicas <n>", "how many replicas").argParser(whole(1, REPLICAS_MAX));
 }
 
-/** `c` of SBFT. */
+/** `--slow`: the parameter c of SBFT. */
 export function slowOption(): Option {
   return new Option(
     "--slow <c>",
@@ -48,7 +48,7 @@ export function protocolOption(): Option {
   });
 }
 
-/** How a cluster answers its clients. `usual` says what applies without the option. */
+/** `--replies`: how a cluster answers its clients. `usual` is the default that the help shows. */
 export function repliesOption(usual = "proven"): Option {
   return new Option(
     "--replies <style>",
@@ -56,11 +56,11 @@ export function repliesOption(usual = "proven"): Option {
   ).choices(["proven", "plain"]);
 }
 
-/** What `--certificates` may say. */
+/** The values of `--certificates`. */
 const CERTIFICATES = ["list", "bls", "multisig", "threshold"] as const;
 export type Certificates = (typeof CERTIFICATES)[number];
 
-/** How a cluster proves its decisions and replies. */
+/** `--certificates`: how a cluster proves its decisions and replies. */
 export function certificatesOption(): Option {
   return new Option(
     "--certificates <kind>",
@@ -69,7 +69,7 @@ export function certificatesOption(): Option {
   ).choices(CERTIFICATES);
 }
 
-/** The schemes that the option means; undefined leaves the choice to the cluster's size. */
+/** The schemes for a value of `--certificates`. Undefined means that the cluster's size decides. */
 export function schemesOf(
   certificates: Certificates | undefined,
 ): Record<"commits" | "replies", Exclude<Certificates, "bls">> | undefined {
@@ -78,12 +78,14 @@ export function schemesOf(
   return { commits: certificates, replies: certificates };
 }
 
-/** A port from which others follow, so that the lowest ones are not for it. */
+/**
+ * An option for a port. The lowest ports are refused, because neighbouring ports are derived from this one.
+ */
 export function portOption(flags: string, description: string): Option {
   return new Option(flags, description).argParser(whole(PORT_MIN, PORT_MAX));
 }
 
-/** The module or program that has the service to replicate. */
+/** `--program`: the module or program with the service to replicate. */
 export function programOption(): Option {
   return new Option(
     "--program <file>",
@@ -91,7 +93,7 @@ export function programOption(): Option {
   );
 }
 
-/** Who may read and write which keys of the store. */
+/** `--access`: who may read and write which keys of the store. */
 export function accessOption(): Option {
   return new Option(
     "--access <file>",
@@ -99,7 +101,7 @@ export function accessOption(): Option {
   );
 }
 
-/** Web sites whose pages may use the HTTP gateways. */
+/** `--origin`: the web sites whose pages may use the HTTP gateways. */
 export function originOption(): Option {
   return new Option(
     "--origin <site>",
@@ -118,7 +120,7 @@ export function countOption(what: string): Option {
   );
 }
 
-/** Results as one JSON value. */
+/** `--json`: prints the result as one JSON value. */
 export function jsonOption(): Option {
   return new Option("--json", "print exactly one JSON value");
 }

@@ -47,21 +47,21 @@ async function loadFiles(command: Command, use: Use, option: string): Promise<vo
   if (option === "protocol") fitReplicas(command);
 }
 
-/** The smallest cluster from this size on in which one replica may fail. */
+/** The smallest size from `least` on at which a cluster of this protocol tolerates one fault. */
 export function fewestReplicas(name: string, least: number): number {
   let n = least;
   while (findProtocol(name)?.faults(n, 0).f === 0) n += 1;
   return n;
 }
 
-/** A user's protocol may need more replicas than a command has by default. */
+/** Raises the default of `--replicas` if a user's protocol needs more replicas. */
 function fitReplicas(command: Command): void {
   if (command.getOptionValueSource("replicas") !== "default") return;
   const { protocol, replicas } = command.opts<{ protocol: string; replicas: number }>();
   command.setOptionValueWithSource("replicas", fewestReplicas(protocol, replicas), "default");
 }
 
-/** What to type to choose the protocol of this name again. */
+/** The command-line arguments that select the protocol of this name. */
 export function protocolArguments(name: string): string {
   const source = findProtocol(name)?.source;
   if (source === undefined) return `--protocol ${name}`;

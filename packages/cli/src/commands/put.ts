@@ -52,7 +52,7 @@ async function put(key: string, value: string, options: PutOptions): Promise<voi
   else printLine(`${replaced ? "replaced" : "created"} at slot ${seq}`);
 }
 
-/** Null if the options state no condition. */
+/** The conditions that the options state; null if they state none. */
 function conditionsOf({ ifAbsent, ifValue, ifRevision }: PutOptions): Conditions | null {
   if (!ifAbsent && ifValue === undefined && ifRevision === undefined) return null;
   return {
@@ -76,7 +76,7 @@ async function putIf(key: string, value: string | Uint8Array, options: PutOption
   if (!succeeded) process.exitCode = 1;
 }
 
-/** Stops reading where no value is as long. */
+/** Reads standard input, and stops once the input is longer than any value may be. */
 async function readInput(): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
@@ -88,7 +88,7 @@ async function readInput(): Promise<Uint8Array> {
   return Uint8Array.from(Buffer.concat(chunks));
 }
 
-/** The runtime gives this letter for bytes that are not UTF-8: they would be lost. */
+/** Refuses a value with U+FFFD, which Node puts in place of an argument's bytes that are not UTF-8. */
 function textOf(value: string): string {
   if (!value.includes("\uFFFD")) return value;
   throw new UsageError("the value is not UTF-8: pipe it, as in printf VALUE | destiny put KEY -");

@@ -61,7 +61,7 @@ interface SimOptions extends TraceOptions, FaultOptions {
   readonly json?: true;
 }
 
-/** `destiny sim`: one deterministic simulation. */
+/** `destiny sim`: runs one deterministic simulation. */
 export function simCommand(): Command {
   const command = new Command("sim")
     .description(
@@ -148,7 +148,7 @@ function announceTrace({ from = 0 }: WantedTrace, { duration, exact }: Scenario)
 function scenarioOf(options: SimOptions): Scenario {
   const { protocol, replicas, seed, wan, batch, payload, profile, without, faults, rate } = options;
   const { slow, duration, warmup = duration / 5, bundle = batch, clients, inFlight, orderDelay } = options;
-  // Says what is wrong with a choice that no cluster can be made of.
+  // Throws if no cluster can have this protocol, size and `--slow`.
   if (slow > 0) faultsOf(protocol, replicas, slow);
   return {
     ...{ protocol, replicas, seed, wan, profile, without, batch, bundle },

@@ -11,7 +11,7 @@ Examples:
   destiny start --config cluster/replica-0
   destiny start --config cluster/replica-0 --program ledger.js     the folder records the program for later starts`;
 
-/** `destiny start`: one replica in the foreground. */
+/** `destiny start`: runs one replica in the foreground. */
 export function startCommand(): Command {
   return new Command("start")
     .description("run one replica in the foreground, until Ctrl-C")
@@ -35,7 +35,10 @@ interface StartOptions {
   readonly acceptChangedResults?: true;
 }
 
-/** This process becomes the replica: a process of its own could outlive the one that people know, and would get each signal twice. */
+/**
+ * Runs the replica in this process. A child process could outlive its parent, and would get each signal
+ * twice.
+ */
 async function start({ config, program, protocol, acceptChangedResults }: StartOptions): Promise<void> {
   const directory = resolve(config);
   if (!existsSync(directory)) {

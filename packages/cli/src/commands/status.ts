@@ -60,7 +60,7 @@ pending change with who is not ready and why, and the machines that join or leav
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
 have waited for 10 s while nothing has executed.`;
 
-/** `destiny status`: how each replica is. */
+/** `destiny status`: shows the state of each replica. */
 export function statusCommand(): Command {
   return new Command("status")
     .description("show whether each replica runs, lags or disagrees with the others")
@@ -109,7 +109,7 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
   if (failures.length > 0) throw new Failure(failures.join(" "));
 }
 
-/** How each replica is, and under it how each instance is. */
+/** The table of replicas, followed by the table of instances. */
 function tableOf(genesis: Genesis, statuses: readonly (StatusReport | null)[]): string {
   const isPresent = (report: StatusReport): boolean =>
     epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report);
@@ -125,7 +125,10 @@ function tableOf(genesis: Genesis, statuses: readonly (StatusReport | null)[]): 
   return `${formatTable(HEADINGS, rows)}\n\n${instances}`.trimEnd();
 }
 
-/** A process that is frozen, or is inside a service function that does not return, keeps its links open for some seconds. */
+/**
+ * Tells a hung replica from a dead one. A frozen process, or one stuck in a service function, keeps its links
+ * for some seconds.
+ */
 function absenceOf(id: number, statuses: readonly StatusReport[]): string {
   return statuses.some((report) => report.links.includes(id)) ? "not answering" : "down";
 }
@@ -172,7 +175,10 @@ function cryptoOf({ nativeCode }: StatusReport): string {
   return nativeCode ? "native" : "portable";
 }
 
-/** The end of its boot epoch, and the configuration that admitted it: 0 is the genesis. */
+/**
+ * The last digits of the signer's boot epoch, and the configuration that admitted the signer (0 for the
+ * genesis).
+ */
 function signerOf({ bootEpoch, admittedWith }: StatusReport): string {
   const epoch = bootEpoch.toString(16).padStart(12, "0").slice(-6);
   return `${epoch}@${admittedWith ?? "-"}`;

@@ -35,7 +35,7 @@ export function fromOption(): Option {
   ).conflicts(["with", "keepEvents", "keepEventsMib"]);
 }
 
-/** `--cluster`: the origin of that export. */
+/** `--cluster`: the cluster from which the export of `--from` must come. */
 export function originClusterOption(): Option {
   return new Option(
     "--cluster <file>",
@@ -63,7 +63,10 @@ export function checkOrigin({ from, cluster }: Pick<TermsOptions, "from" | "clus
     throw new UsageError("--cluster names the origin of an export: give the export with --from FILE");
 }
 
-/** Reads the files that the options name. With `--from`, what the options leave open stays undefined, for the export to fill. */
+/**
+ * Reads the files that the options name. With `--from`, options that are not given stay undefined, so that
+ * the export's values apply.
+ */
 export async function termsOf(options: TermsOptions, command: Command): Promise<ClusterTerms> {
   const { name, program, clients, from } = options;
   checkOrigin(options);

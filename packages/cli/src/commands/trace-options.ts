@@ -51,7 +51,10 @@ export function addTraceOptions(command: Command, start: string): void {
     .addOption(new Option("--trace-events <n>", limit).argParser(whole(1, EVENTS_MAX)));
 }
 
-/** What is to be recorded; null if nothing is. Throws UsageError before a long run would be in vain. */
+/**
+ * The trace that the options ask for; null if they ask for none. Throws UsageError for wrong options, before
+ * the run begins.
+ */
 export function wantedTrace({ trace, traceFrom, traceTo, traceEvents }: TraceOptions): WantedTrace | null {
   if (trace === undefined) {
     if ((traceFrom ?? traceTo ?? traceEvents) === undefined) return null;

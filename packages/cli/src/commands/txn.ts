@@ -15,7 +15,7 @@ A comparison has a key, and conditions on value, digest, exists, version, create
 A step is one of get, range, put, delete and deleteRange. The result is printed as JSON. Exit status 1 if a comparison did not hold, and
 so the steps of "failure" have executed.`;
 
-/** `destiny txn`: a transaction of the key-value store. */
+/** `destiny txn`: runs a transaction of the key-value store. */
 export function txnCommand(): Command {
   const command = new Command("txn")
     .description("compare keys, then read and write keys, in one atomic transaction")

@@ -71,10 +71,12 @@ Examples:
 
 Without --dir, the cluster lives in a temporary folder that is deleted when the cluster stops, unless --keep is given.`;
 
-/** Ports of one replica: mesh, clients, HTTP. */
+/** The offset of HTTP among a replica's consecutive ports: mesh, clients, HTTP. */
 const HTTP_PLACE = 2;
 const REPLICAS = 5;
-/** Five Byzantine replicas tolerate one fault, as four do. */
+/**
+ * The default size under the Byzantine fault model, where a fifth replica would tolerate no further fault.
+ */
 const BYZANTINE_REPLICAS = 4;
 const PROTOCOL = "destiny";
 
@@ -93,7 +95,7 @@ interface UpOptions extends FoundingOptions {
   readonly json?: true;
 }
 
-/** `destiny up`: a whole cluster on this machine, until Ctrl-C. */
+/** `destiny up`: runs a whole cluster on this machine until Ctrl-C. */
 export function upCommand(): Command {
   const command = new Command("up")
     .description("run a whole cluster on this machine until Ctrl-C")
@@ -124,7 +126,7 @@ export function upCommand(): Command {
   return takeProtocolFiles(command, "cluster");
 }
 
-/** Says what a new cluster gets, without giving that for chosen: a cluster that is there may have something else. */
+/** Shows a default in the help without setting it, because an existing cluster may have another value. */
 function withUsual(option: Option, usual: string): Option {
   option.description += ` (default: ${usual})`;
   return option.default(undefined);
@@ -142,7 +144,7 @@ async function up(options: UpOptions): Promise<void> {
     if (isKept(options)) note(`start it again with: destiny up --dir ${shellWord(directory)}`);
   } catch (error) {
     if (isKept(options) || !(error instanceof Error)) throw error;
-    // A log and settings that go with their folder are nothing to look at or to change.
+    // The temporary folder is deleted, so the message must not point to its logs or settings.
     error.message = error.message
       .replace(/ \(log: .*\)$/, " (--keep keeps the logs)")
       .replace(/change "listen\.\w+" in replica\.json/, "give another --http");
@@ -157,7 +159,7 @@ function isKept({ dir, keep }: UpOptions): boolean {
   return dir !== undefined || keep === true;
 }
 
-/** Makes the cluster, unless it is there. */
+/** Makes a new cluster, or checks the options against the existing one. */
 async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
   if (isThere(join(directory, CLUSTER_FILES.genesis))) return checkExisting(directory, options);
   const { protocol = PROTOCOL, slow = 0, http, program, origin: origins } = options;
@@ -171,7 +173,7 @@ async function prepare(directory: string, options: UpOptions, signal: AbortSigna
   await initCluster({ ...plan, ...founded, access }, note, signal);
 }
 
-/** What was chosen when the cluster was made cannot be chosen again. */
+/** Throws if the options ask for settings that differ from those of the existing cluster. */
 function checkExisting(directory: string, options: UpOptions): void {
   const { replicas, protocol, slow, http, replies, origin } = options;
   if (origin !== undefined) {
@@ -272,12 +274,15 @@ async function keepRunning(
     page.onEpoch();
     say(`\nEpoch ${cluster.genesis.epoch} has begun.\n${membersOf(cluster, placement)}\n`);
   };
-  // A machine that is starting must not hold up the stop, which ends that start.
+  // Not awaited, so that a machine that is starting cannot delay the stop, which ends that start.
   void followEpochs(cluster, { onEpoch, say }, signal);
   await aborted(signal);
 }
 
-/** Throws the reason why the cluster executes no commands, if the replicas know one, and else the client's error. */
+/**
+ * Throws the reason why the cluster executes no commands if the replicas report one, and otherwise the
+ * client's error.
+ */
 async function explainSilence({ genesis }: LocalCluster, error: unknown): Promise<never> {
   const failures = failuresOf(viewOf(genesis, await fetchStatuses(genesis)));
   throw failures.length === 0 ? error : new Failure(failures.join(" "));
@@ -318,7 +323,7 @@ function describe(
   };
 }
 
-/** The protocol, and the service if it is one of the user's own. */
+/** Names the protocol, and also the service unless it is the key-value store. */
 function whatRuns({ protocol, service = KEY_VALUE }: Genesis): string {
   return service.name === KEY_VALUE.name ? protocol : `${service.name} ${service.version} over ${protocol}`;
 }
@@ -365,10 +370,13 @@ function tableOf(cluster: LocalCluster, page: string, placement?: Placement): st
   ].join("\n");
 }
 
-/** A question that no service has: it is ordered and answered as any other, and changes nothing. */
+/** A query that no service has. It is ordered and answered like any other, and changes nothing. */
 const QUESTION = encodeOperation(OperationKind.Query, new Uint8Array(0));
 
-/** Has a first command executed, one that changes nothing. Rejects with an error of the client library. */
+/**
+ * Submits a query that changes nothing, to check that the cluster serves. Rejects with an error of the client
+ * library.
+ */
 async function firstCommand(cluster: LocalCluster): Promise<void> {
   const client = await openClient({ cluster: cluster.description, ...admittedKey(cluster), log: note });
   try {

@@ -30,7 +30,7 @@ type Verdict =
   | { readonly valid: true; readonly facts: object; readonly words: string }
   | { readonly valid: false; readonly reason: string };
 
-/** `destiny verify`: what a receipt or a proof shows, offline. */
+/** `destiny verify`: checks a receipt, a proof or an export offline, and says what it proves. */
 export function verifyCommand(): Command {
   const command = new Command("verify")
     .description("check a receipt, a proof or an export offline, and say what it proves")
@@ -53,7 +53,7 @@ async function verify(file: string | undefined, options: VerifyOptions): Promise
     process.stdout.write(`${printable(printed, 2)}\n`);
     if (!verdict.valid) process.exitCode = EXIT.failed;
   } else if (verdict.valid) {
-    // Not `printLine`, which would rewrite the names of commands in the caller's text.
+    // `printLine` is not used, because it would rewrite command names in the receipt's text.
     process.stdout.write(`${verdict.words}\n`);
   } else throw new Failure(`not valid: ${verdict.reason}`);
 }
@@ -78,7 +78,7 @@ async function judgeReceipt(json: unknown, cluster: ClusterDescription): Promise
 }
 
 async function judgeProof(json: unknown, cluster: ClusterDescription): Promise<Verdict> {
-  // `withProof()` gives the proof beside a copy of the value, which is not checked and not shown.
+  // `withProof()` returns the proof beside a copy of the value. That copy is neither checked nor shown.
   const inner: unknown = Object(json).proof;
   const proof = ("reply" in Object(inner) ? inner : json) as AnyProof;
   if (!(await proofHolds(proof, cluster)))
@@ -91,7 +91,7 @@ async function judgeProof(json: unknown, cluster: ClusterDescription): Promise<V
   };
 }
 
-/** The description, with the number of replicas in the epoch that has signed a valid receipt or proof. */
+/** The cluster's description, with the fault model of the epoch that signed a valid receipt or proof. */
 async function signersOf(valid: unknown, cluster: ClusterDescription): Promise<ClusterDescription> {
   const voucher = await voucherOfReply(replyFromJson(Object(valid).reply ?? valid), cluster);
   return { ...cluster, faults: voucher?.faults ?? cluster.faults };

@@ -26,7 +26,7 @@ interface ViewOptions {
   readonly open: boolean;
 }
 
-/** `destiny view`: the space-time diagram of a recorded run. */
+/** `destiny view`: shows a recorded run as a space-time diagram. */
 export function viewCommand(): Command {
   return new Command("view")
     .description("show a recorded run in the browser, as a space-time diagram")

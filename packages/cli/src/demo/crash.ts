@@ -4,42 +4,46 @@ import { fetchStatuses } from "../cluster/statuses.ts";
 import { Failure } from "../output/failure.ts";
 import type { Drive, Writers } from "./writers.ts";
 
-/** What a crash under load came to. */
+/** The measurements of a crash under load. */
 export interface Crash {
-  /** Those that were killed: the one that ordered, and another coordinator if the cluster can do without two. */
+  /**
+   * The killed replicas: the primary of the ordering instance, and another coordinator if f is at least 2.
+   */
   readonly replicas: readonly ReplicaId[];
   readonly write: Drive;
   /** The longest time in which no client was answered. */
   readonly silentSeconds: number;
-  /** From the crash until every client was answered something that it asked after the crash. */
+  /** The time from the crash until every client had an answer to a request that it sent after the crash. */
   readonly servedSeconds: number;
-  /** View of the instance that orders, afterwards, and who is its primary. */
+  /** The view of the ordering instance after the crash. `primary` is the primary of that view. */
   readonly view: number;
   readonly primary: ReplicaId;
   readonly instancesMoved: number;
-  /** Who coordinates each client now. */
+  /** Each client's coordinator after the crash. */
   readonly coordinators: readonly (ReplicaId | null)[];
-  /** Answers in each quarter of a second from the beginning of writing, and in which of them the crash came. */
+  /**
+   * The number of answers in each interval since the writing began. `crashedIn` is the interval of the crash.
+   */
   readonly answers: readonly number[];
   readonly crashedIn: number;
 }
 
-/** Of {@link Crash.answers}. */
+/** The length of an interval in {@link Crash.answers}. */
 export const INTERVAL_MILLIS = 250;
 
 export interface CrashPlan {
-  /** Key to begin with, and how many to write. */
+  /** The number of the first key. `count` keys are written. */
   readonly first: number;
   readonly count: number;
-  /** The crash comes after so many answers. */
+  /** The number of answers after which the replicas are killed. */
   readonly after: number;
-  /** Keys to write in a second: so that the crash is seen in the middle of steady work. */
+  /** The keys to write per second. A steady rate makes the crash visible in the timeline. */
   readonly perSecond: number;
-  /** Told right before. */
+  /** Called just before the replicas are killed. */
   readonly onCrash: (replicas: readonly ReplicaId[]) => void;
 }
 
-/** Kills replicas in the middle of writing, which goes on. */
+/** Writes keys, and kills replicas while the writing goes on. */
 export async function crashUnderLoad(
   cluster: LocalCluster,
   writers: Writers,
@@ -64,7 +68,7 @@ export async function crashUnderLoad(
   return { replicas, write, ...clock.report(), view, primary, instancesMoved, coordinators };
 }
 
-/** What the replicas that answer say of the views of all instances. */
+/** The views of all instances, according to the replicas that answer. */
 interface ViewsReport extends Pick<Crash, "view" | "primary" | "instancesMoved"> {
   readonly instances: number;
 }
@@ -78,7 +82,7 @@ async function fetchViews(cluster: LocalCluster): Promise<ViewsReport> {
   for (const { instances } of statuses) {
     for (const { instance, view } of instances) if (view > 0) moved.add(instance);
   }
-  // Where no replica leads, any one will do.
+  // A protocol without a primary reports null, and replica 0 is used instead.
   const { view, primary } = highest;
   return {
     view,
@@ -88,7 +92,7 @@ async function fetchViews(cluster: LocalCluster): Promise<ViewsReport> {
   };
 }
 
-/** Whom the demonstration kills: a second coordinator too, where there is one and the cluster can do without two replicas. */
+/** The replicas to kill: the primary, and a second coordinator if there is one and f is at least 2. */
 function victimsOf(
   { primary, instances }: ViewsReport,
   { n, f }: { readonly n: number; readonly f: number },
@@ -96,7 +100,7 @@ function victimsOf(
   return f > 1 && instances > 1 ? [primary, (primary + n - 1) % n] : [primary];
 }
 
-/** Times answers, and those after a crash. */
+/** Records when answers arrive, before and after a crash. */
 class CrashClock {
   readonly #startedAt = performance.now();
   readonly #answers: number[] = [];

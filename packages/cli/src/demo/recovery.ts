@@ -6,25 +6,31 @@ import { Failure } from "../output/failure.ts";
 import { pause } from "../output/interruption.ts";
 import type { Writers } from "./writers.ts";
 
-/** How replicas came back. */
+/** The measurements of the killed replicas' recovery. */
 export interface Recovery {
-  /** From the start of their processes until they served. */
+  /** The time from the start of the replicas' processes until they served. */
   readonly servingSeconds: number;
-  /** From the start of their processes until their states were the others'. */
+  /** The time from the start of the replicas' processes until they had the same state as the others. */
   readonly equalSeconds: number;
   /** The slot after which all replicas had the same state, and its digest. */
   readonly seq: number;
   readonly digest: string;
-  /** Commands that were executed meanwhile, so that there would be a new checkpoint. */
+  /** The number of commands that were executed meanwhile to reach a new checkpoint. */
   readonly commands: number;
 }
 
 const PATIENCE_MILLIS = 60_000;
 const SETTLE_MILLIS = 200;
-/** Commands between two looks. A checkpoint comes every so many slots: they are sent one by one, not to share a slot. */
+/**
+ * The commands sent between two comparisons. They are spaced out, so that each takes a slot and a checkpoint
+ * comes sooner.
+ */
 const COMMANDS = { count: 50, perSecond: 200 };
 
-/** Starts replicas again, and keeps writing until all have the same state after the same, later slot. */
+/**
+ * Restarts replicas, and keeps writing until all replicas have the same checkpoint, at or beyond the others'
+ * last slot.
+ */
 export async function restartAndCompare(
   { cluster, signal }: { readonly cluster: LocalCluster; readonly signal: AbortSignal },
   replicas: readonly ReplicaId[],
@@ -53,7 +59,7 @@ export async function restartAndCompare(
   );
 }
 
-/** Up to which slot the cluster had got without them. */
+/** The highest slot that a running replica has executed. */
 async function executedByOthers(cluster: LocalCluster): Promise<number> {
   const statuses = await fetchStatuses(cluster.genesis);
   return Math.max(...statuses.map((status) => status?.executed ?? 0));

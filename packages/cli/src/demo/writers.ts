@@ -15,36 +15,44 @@ import { type Latencies, Tally } from "../load/tally.ts";
 import { Failure } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 
-/** Commands that each client has under way. What it sends at the same moment shares a signature. */
+/**
+ * The commands that each client has in flight. Commands that a client sends at the same moment share a
+ * signature.
+ */
 const UNDER_WAY = 64;
 const DEADLINE_MILLIS = 30_000;
-/** More than the longest result: a value that we wrote. */
+/** An upper bound for a result, which is at most one of the demo's values. */
 const RESULT_BYTES_MAX = 64;
 
-/** What a batch of calls took. */
+/** The measurements of one series of calls. */
 export interface Drive {
   readonly commands: number;
   readonly seconds: number;
   readonly latencyMs: Latencies;
-  /** Replies that a certificate proved; the others count since enough replicas said the same. */
+  /**
+   * The number of replies with a certificate. The other replies were accepted because enough replicas sent
+   * equal ones.
+   */
   readonly proofs: number;
-  /** Different certificates among them: requests of one batch share one. */
+  /** The number of different certificates in the replies. The requests of one batch share a certificate. */
   readonly certificates: number;
 }
 
-/** Told of every answer: whose, and when it was asked for. In milliseconds of the process's clock. */
+/**
+ * Called for every answer, with the client's index and the `performance.now()` at which the command was sent.
+ */
 export type OnAnswer = (client: number, sentAt: number) => void;
 
 export interface WriteOptions {
   readonly onAnswer?: OnAnswer;
-  /** Keys to send in a second; all as fast as they are answered if absent. */
+  /** The keys to send per second. If absent, keys are sent as fast as they are answered. */
   readonly perSecond?: number;
 }
 
-/** One client per replica, each coordinated by another one at first. */
+/** The demo's clients: one for each replica, which is that client's first coordinator. */
 export class Writers {
   readonly clients: readonly Client[];
-  /** Whether replies come with certificates, or count because enough replicas say the same. */
+  /** Whether replies have certificates. Otherwise a client waits for enough equal replies. */
   readonly #proven: boolean;
   readonly #release: () => Promise<void>;
   #closing: Promise<void> | undefined;
@@ -69,14 +77,16 @@ export class Writers {
     return new Writers(clients, { proven: proofs !== null, release: close });
   }
 
-  /** Writes keys from number `first` on, in turn by all clients. */
+  /** Writes `count` keys from number `first` on. The clients take turns. */
   write(first: number, count: number, options: WriteOptions = {}): Promise<Drive> {
     const put = (bundler: Bundler, key: number): Promise<Answer> =>
       execute(bundler, OperationKind.Command, encodePut(keyName(key), encodeUtf8(textOf(key))));
     return this.#drive({ first, count, shift: 0, ...options }, put);
   }
 
-  /** Reads keys back, each by another client than the one that wrote it. Rejects if a value is another. */
+  /**
+   * Reads keys back, each through a different client from the one that wrote it. Rejects if a value is wrong.
+   */
   read(first: number, count: number): Promise<Drive> {
     const get = async (bundler: Bundler, key: number): Promise<Answer> => {
       const answer = await execute(bundler, OperationKind.Query, encodeGet(keyName(key)));
@@ -90,12 +100,12 @@ export class Writers {
     return this.#drive({ first, count, shift: 1 }, get);
   }
 
-  /** Whom each client takes for its coordinator. */
+  /** Each client's present coordinator, as far as the client knows. */
   coordinators(): (ReplicaId | null)[] {
     return this.clients.map(({ coordinator }) => coordinator);
   }
 
-  /** Rejects all calls under way. Safe to call twice. */
+  /** Closes the clients, which rejects all pending calls. Safe to call twice. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -117,7 +127,7 @@ export class Writers {
     let proofs = 0;
     const startedAt = performance.now();
     const lane = async (bundler: Bundler, index: number, from: number): Promise<void> => {
-      // Client i has the keys that are i modulo n, and takes them by turns in as many lanes as it has requests.
+      // Each client has every nth key, and divides its keys among UNDER_WAY lanes that run concurrently.
       for (let key = from; key < first + count; key += n * UNDER_WAY) {
         await until(startedAt + ((key - first) / perSecond) * 1_000);
         const sentAt = performance.now();

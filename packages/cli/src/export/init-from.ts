@@ -44,7 +44,7 @@ export function readExportedCluster(path: string | undefined): ClusterDescriptio
   return readClusterFile(resolve(path), "name the client.json of the cluster that was exported");
 }
 
-/** Says whether the export is known to be of the cluster that the user means. */
+/** Says whether the export was checked to come from the cluster that the user means. */
 export function describeOrigin({ from, cluster }: FromOptions): string {
   if (cluster !== undefined) return `the cluster that ${cluster} describes`;
   const check = `destiny verify ${shellWord(from)} --connect OLD/client.json`;

@@ -17,7 +17,7 @@ import { describeOrigin } from "../export/init-from.ts";
 import { formatPairs, formatTable, note, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 
-/** Clients that are printed in one list. */
+/** The most clients that are printed in one list. */
 const CLIENTS_SHOWN_MAX = 20;
 
 type Row = readonly [string, string];

@@ -4,8 +4,8 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 
 /**
- * Seeds of clients whose keys spread them evenly: client i is coordinated by replica i modulo n until it moves. The same
- * name gives the same seeds.
+ * Seeds of clients that are spread evenly: the default coordinator of client i is replica i modulo n. The
+ * same name gives the same seeds.
  */
 export function clientSeeds(name: string, count: number, n: number): Uint8Array[] {
   return seedsAt(
@@ -15,7 +15,7 @@ export function clientSeeds(name: string, count: number, n: number): Uint8Array[
   );
 }
 
-/** Seeds of clients whose first coordinators are these. The same name gives the same seeds. */
+/** Seeds of clients with the given default coordinators. The same name gives the same seeds. */
 export function seedsAt(name: string, coordinators: readonly number[], n: number): Uint8Array[] {
   const { publicKeyFromSeed } = openEd25519();
   return coordinators.map((coordinator, index) => {

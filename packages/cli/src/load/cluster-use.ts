@@ -2,7 +2,7 @@ import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { childrenOf, resourceUse } from "@destiny/node/operator/local/resource-use";
 import { round } from "../output/print.ts";
 
-/** What one replica and its trusted signer used. */
+/** The processor time and memory that one replica and its signer have used. */
 export interface ReplicaUse {
   readonly replica: number;
   readonly cpuSeconds: number;
@@ -11,30 +11,33 @@ export interface ReplicaUse {
   readonly residentBytes: number;
 }
 
-/** Looks at what replicas use, from the outside: their processes are not disturbed. */
+/**
+ * Measures the replicas' processor time and memory through the operating system, without disturbing their
+ * processes.
+ */
 export class ClusterUse {
   readonly #pids: ReadonlyMap<number, number>;
   readonly #signers: ReadonlyMap<number, readonly number[]>;
   #begun: ReadonlyMap<number, ReplicaUse> = new Map();
   #used: readonly ReplicaUse[] = [];
 
-  /** Of a cluster that this process runs. */
+  /** Measures a cluster that this process runs. */
   static of({ processes }: Pick<LocalCluster, "processes">): ClusterUse {
     return new ClusterUse(new Map([...processes].map(([id, { pid }]) => [id, pid])));
   }
 
-  /** The process of each replica. */
+  /** `pids` has the process id of each replica. */
   constructor(pids: ReadonlyMap<number, number>) {
     this.#pids = pids;
     this.#signers = new Map([...pids].map(([id, pid]) => [id, childrenOf(pid)]));
   }
 
-  /** What is used from here on counts. */
+  /** Starts the measurement. */
   begin(): void {
     this.#begun = new Map(this.#look().map((use) => [use.replica, use]));
   }
 
-  /** What has been used up to here counts. */
+  /** Ends the measurement. */
   end(): void {
     this.#used = this.#look().map((use) => {
       const begun = this.#begun.get(use.replica);
@@ -46,7 +49,7 @@ export class ClusterUse {
     });
   }
 
-  /** What was used between the two. Empty where the system does not tell. */
+  /** The use between {@link begin} and {@link end}. Empty if the operating system does not report it. */
   get used(): readonly ReplicaUse[] {
     return this.#used;
   }

@@ -4,16 +4,16 @@ import { FILES } from "@destiny/node/configuration/replica-configuration";
 import type { ClusterUse } from "./cluster-use.ts";
 
 const MINUTE_SECONDS = 60;
-/** Size of what `st_blocks` counts. */
+/** The unit of `st_blocks`. */
 const BLOCK_BYTES = 512;
 
-/** Memory and disk of a cluster over time, in bytes and by replica; empty lists where they cannot be seen from here. */
+/** Each replica's memory and disk space in bytes. A list is empty if this machine cannot measure it. */
 export interface FootprintSummary {
   readonly memory: { readonly afterOneMinute: readonly number[] | null; readonly atEnd: readonly number[] };
   readonly storeBytes: readonly number[];
 }
 
-/** Watches what the replicas of this machine occupy. */
+/** Tracks the memory and disk space of the replicas on this machine. */
 export class Footprint {
   residentBytes: readonly number[] = [];
   storeBytes: readonly number[] = [];
@@ -21,20 +21,20 @@ export class Footprint {
   readonly #dir: string | undefined;
   #afterOneMinute: readonly number[] | null = null;
 
-  /** `dir` is the cluster's folder, if it is here. */
+  /** `dir` is the cluster's folder, if that is on this machine. */
   constructor(use: ClusterUse, dir: string | undefined) {
     this.#use = use;
     this.#dir = dir;
   }
 
-  /** Looks, so many seconds after the load began. */
+  /** Takes a sample, `seconds` after the load began. */
   look(seconds: number): void {
     this.residentBytes = this.#use.resident();
     this.storeBytes = this.#dir === undefined ? [] : storesIn(this.#dir);
     if (seconds >= MINUTE_SECONDS) this.#afterOneMinute ??= this.residentBytes;
   }
 
-  /** Looks for the last time. */
+  /** Takes the last sample. */
   end(): void {
     this.look(0);
   }
@@ -60,6 +60,6 @@ function diskBytes(folder: string): number {
     const sizes = readdirSync(folder).map((name) => statSync(join(folder, name)).blocks * BLOCK_BYTES);
     return sizes.reduce((sum, size) => sum + size, 0);
   } catch {
-    return 0; // Not started yet, or a file that went meanwhile.
+    return 0; // The replica has not started yet, or a file was deleted meanwhile.
   }
 }

@@ -11,7 +11,8 @@ process.on("message", (message: ToGenerator) => {
     tell({ type: "failed", message: error instanceof Error ? error.message : String(error) });
   });
 });
-// Without a parent nobody wants the load. Signals to the whole group are for the parent: it tells us.
+// The generator ends with its parent. It ignores signals to the process group, because the parent says when
+// to stop.
 process.on("disconnect", () => process.exit(1));
 for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => undefined);
 

@@ -9,12 +9,14 @@ import { regionalLinks } from "../wan/regional-links.ts";
 import type { GeneratorPlan, LoadSample } from "./protocol.ts";
 import { Workload } from "./workload.ts";
 
-/** Pause after an error, so that a cluster that refuses is not asked as fast as it can say no. */
+/** The pause after an error, so that clients do not flood a cluster that refuses them. */
 const ERROR_PAUSE_MILLIS = 100;
-/** Connections that are being opened at once: each costs both sides a handshake. */
+/** The most connections that are opened at once, because each costs both sides a handshake. */
 const CONNECTING_MAX = 32;
 
-/** Closed-loop load: every client has one request under way, and sends the next when it has the proven answer. */
+/**
+ * Closed-loop load: every client has one request in flight, and sends the next once it has a verified answer.
+ */
 export class Generator {
   readonly #clients: readonly Client[];
   readonly #workload: Workload;
@@ -37,7 +39,7 @@ export class Generator {
     this.#release = release;
   }
 
-  /** Connects all clients; they share connections and one verifier. Rejects if one cannot. */
+  /** Connects all clients, which share connections and one verifier. Rejects if a client cannot connect. */
   static async open(plan: GeneratorPlan, log: (line: string) => void): Promise<Generator> {
     const cluster = parseClusterDescription(plan.cluster);
     const { proofs, close } = await openProofVerifier(cluster, log);
@@ -57,7 +59,7 @@ export class Generator {
     return new Generator(plan, clients, close);
   }
 
-  /** Messages of replicas that no correct one sends. */
+  /** The number of messages received that no correct replica would send. */
   get misbehaviour(): number {
     let count = 0;
     for (const { misbehaviour } of this.#clients) for (const each of misbehaviour.values()) count += each;
@@ -69,7 +71,7 @@ export class Generator {
     this.#loops = this.#clients.map((client, index) => this.#loop(client, this.#places[index]));
   }
 
-  /** What happened since the last time. */
+  /** Returns the measurements since the last sample, and resets them. */
   sample(): LoadSample {
     const { user, system } = process.cpuUsage(this.#cpu);
     const sample = {
@@ -86,7 +88,7 @@ export class Generator {
     return sample;
   }
 
-  /** Waits for what is under way. */
+  /** Stops sending, and waits for the requests in flight. */
   async stop(): Promise<void> {
     this.#running = false;
     await Promise.all(this.#loops);
@@ -111,7 +113,7 @@ export class Generator {
     }
   }
 
-  /** The name of what went wrong, if something did. */
+  /** Submits one request. Returns the name of the error, or null on success. */
   async #submit(client: Client): Promise<string | null> {
     try {
       const { outcomes } = await client.submit(this.#workload.request());
@@ -122,7 +124,9 @@ export class Generator {
   }
 }
 
-/** Gives the connections and the coordinator of a client, by its position in the plan. */
+/**
+ * Returns a function that gives a client's connections and coordinator, by the client's position in the plan.
+ */
 async function placesOf(
   { wan, deadlineMillis }: GeneratorPlan,
   cluster: ClusterDescription,
@@ -132,7 +136,7 @@ async function placesOf(
     return (client) => ({ links: linksIn(wan.regions[client] ?? 0), coordinator: "assigned" });
   }
   const links = new LinkPool(cluster);
-  // All are in one place: they choose once for all what each client of a program of its own would choose.
+  // All clients are on this machine, so the nearest coordinator is chosen once for all of them.
   const nearest = await drawNearest(cluster, AbortSignal.timeout(deadlineMillis));
   return () => ({ links, coordinator: nearest ?? "assigned" });
 }

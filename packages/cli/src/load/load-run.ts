@@ -7,18 +7,18 @@ import type { LocalWan } from "../wan/local-wan.ts";
 import { clientSeeds, seedsAt } from "./client-seeds.ts";
 import type { FromGenerator, GeneratorPlan, LoadSample, ToGenerator } from "./protocol.ts";
 
-/** A load: how many clients do what. */
+/** Describes a load: how many clients send which commands. */
 export interface LoadPlan {
   readonly cluster: ClusterDescription;
-  /** Names the clients' keys: the same name, the same keys. One load at a time may use them. */
+  /** The name from which the clients' keys are derived. Only one load at a time may use a name. */
   readonly name: string;
   readonly clients: number;
-  /** Processes that share the clients. */
+  /** The number of processes among which the clients are divided. */
   readonly generators: number;
   readonly bundle: number;
   readonly payloadBytes: number;
   readonly keys: number;
-  /** Options of the runtime for the generators. */
+  /** Options of Node for the generator processes. */
   readonly runtimeOptions?: readonly string[] | undefined;
   /** Spreads the clients over the regions of this network. Each client stays with the coordinator that it would choose there. */
   readonly wan?: LocalWan | undefined;
@@ -29,7 +29,10 @@ const DEADLINE_MILLIS = 30_000;
 /** How long a generator may take to stop after it was asked to. */
 const STOP_MILLIS: number = DEADLINE_MILLIS + 5_000;
 
-/** Load from processes of its own, so that clients and the one that counts do not slow each other down. */
+/**
+ * Runs a load in separate generator processes, so that the clients and the measuring process do not slow each
+ * other down.
+ */
 export class LoadRun {
   readonly #children: readonly ChildProcess[];
   readonly #failed: Promise<never>;
@@ -46,7 +49,10 @@ export class LoadRun {
     process.on("exit", this.#kill);
   }
 
-  /** Starts the generators and connects their clients. Rejects, with none left, if one cannot or the signal aborts. */
+  /**
+   * Starts the generators and connects their clients. If a generator fails or the signal aborts, ends all
+   * generators and rejects.
+   */
   static async open(plan: LoadPlan, signal: AbortSignal): Promise<LoadRun> {
     const plans = generatorPlans(plan);
     signal.throwIfAborted();
@@ -66,14 +72,17 @@ export class LoadRun {
     }
   }
 
-  /** The load begins. Rejects only if a generator is lost, and else resolves never. */
+  /** Starts the load. The promise never resolves, and rejects if a generator is lost. */
   go(onSample: (sample: LoadSample) => void): Promise<never> {
     this.#onSample = onSample;
     for (const index of this.#children.keys()) this.#tell(index, { type: "go" });
     return this.#failed;
   }
 
-  /** No more requests: waits for those under way. Gives how many messages came that no correct replica sends. */
+  /**
+   * Stops sending, and waits for the requests in flight. Returns the number of messages that no correct
+   * replica would send.
+   */
   async stop(): Promise<number> {
     const done = this.#all("done");
     const exits = this.#children.map((child) => once(child, "exit"));
@@ -160,7 +169,7 @@ function generatorPlans(plan: LoadPlan): GeneratorPlan[] {
   const cluster = clusterDescriptionToJson(plan.cluster);
   return Array.from({ length: blocks }, (_, index) => ({
     cluster,
-    // Blocks, not every k-th: each generator has clients at all coordinators.
+    // Each generator gets consecutive clients, so that it has clients at all coordinators.
     seeds: blockOf(seeds, index, blocks).map((seed) => Buffer.from(seed).toString("hex")),
     bundle,
     payloadBytes,

@@ -32,7 +32,7 @@ test("a tally adds up commands, errors and time, and knows its percentiles", () 
   }
   expect([tally.commands, tally.errorCount, tally.cpuSeconds]).toEqual([400, 4, 0.5]);
   const { p50, p99, max, mean } = tally.latencies();
-  // Three significant digits.
+  // The histogram keeps three significant digits.
   expect(Math.abs(p50 - 50)).toBeLessThanOrEqual(0.1);
   expect(Math.abs(p99 - 99)).toBeLessThanOrEqual(0.2);
   expect(Math.abs(max - 100)).toBeLessThanOrEqual(0.2);

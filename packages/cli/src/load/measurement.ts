@@ -4,16 +4,21 @@ import { Tally } from "./tally.ts";
 
 /** How a load is measured. */
 export interface MeasurementPlan {
-  /** Seconds of load before anything counts. */
+  /** The seconds of load before the measurement begins. */
   readonly warmupSeconds: number;
   readonly durationSeconds: number;
   /** Seconds between two calls of `onInterval`. */
   readonly intervalSeconds: number;
-  /** What the signal does: end the window early, or reject with its reason at once. */
+  /**
+   * What an abort does: `finish` ends the measured window early, and `abandon` rejects at once with the
+   * abort's reason.
+   */
   readonly onAbort: "finish" | "abandon";
-  /** Looked at when the window begins and when it ends. */
+  /** Measures the replicas' processor time and memory over the window. */
   readonly use: ClusterUse;
-  /** What one interval saw, the warm-up's too, and how long the load has been going on. */
+  /**
+   * Called after each interval, also during the warm-up, with its tally and the seconds since the load began.
+   */
   readonly onInterval?: (interval: Tally, seconds: number) => void;
 }
 
@@ -21,12 +26,15 @@ export interface Measurement {
   readonly tally: Tally;
   /** Length of the measured window. */
   readonly seconds: number;
-  /** Messages of replicas that no correct one sends. */
+  /** The number of messages received that no correct replica would send. */
   readonly misbehaviour: number;
   readonly use: readonly ReplicaUse[];
 }
 
-/** Runs a load through warm-up and window, and stops it. Rejects, with no load left, if a generator is lost. */
+/**
+ * Runs a load through the warm-up and the measured window, and stops it. If a generator is lost, ends the
+ * others and rejects.
+ */
 export async function measure(
   run: LoadRun,
   plan: MeasurementPlan,

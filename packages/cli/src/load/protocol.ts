@@ -1,50 +1,50 @@
-/** What one generator of load is to do. Sent to its process first. */
+/** The instructions for one load generator, which are the first message to its process. */
 export interface GeneratorPlan {
   /** The description of the cluster, as JSON. */
   readonly cluster: Record<string, unknown>;
-  /** One per client, in hex. */
+  /** The seed of each client's key, in hexadecimal. */
   readonly seeds: readonly string[];
-  /** Commands that one signature covers. */
+  /** The number of commands that one signature covers. */
   readonly bundle: number;
   /** Bytes of each value that is written. */
   readonly payloadBytes: number;
-  /** Different keys that are written, over all clients. */
+  /** The number of different keys that all clients together write. */
   readonly keys: number;
   readonly deadlineMillis: number;
   /** Under `--wan`: the relay's port, and the region of each client in the order of `seeds`. */
   readonly wan?: { readonly relayPort: number; readonly regions: readonly number[] } | undefined;
 }
 
-/** What the parent says to a generator. */
+/** A message from the parent process to a generator. */
 export type ToGenerator =
   | { readonly type: "plan"; readonly plan: GeneratorPlan }
-  /** Every client submits, one request after the other. */
+  /** Starts the load: every client submits one request after the other. */
   | { readonly type: "go" }
-  /** No new requests; a last sample comes when those under way are answered. */
+  /** Stops the load. The generator sends a last sample once the requests in flight are answered. */
   | { readonly type: "stop" };
 
-/** What one generator saw since its last sample. */
+/** One generator's measurements since its last sample. */
 export interface LoadSample {
-  /** Commands whose results were proven, or vouched for by enough replicas. */
+  /** The number of commands whose results were proven, or confirmed by enough replicas. */
   readonly commands: number;
-  /** One per request, in microseconds from submission to the verified reply. */
+  /** The microseconds from submission to the verified reply, for each request. */
   readonly latenciesMicros: Uint32Array;
   /** Under `--wan`, the region of the client for each latency; else empty. */
   readonly regions?: readonly number[];
-  /** By the error's name. */
+  /** The number of failed commands, by the error's name. */
   readonly errors: ReadonlyMap<string, number>;
   /** Processor time of the generator. */
   readonly cpuMicros: number;
 }
 
-/** What a generator says to its parent. */
+/** A message from a generator to its parent process. */
 export type FromGenerator =
   /** All clients are connected. */
   | { readonly type: "connected" }
   | { readonly type: "sample"; readonly sample: LoadSample }
   | {
       readonly type: "done";
-      /** Messages of replicas that no correct one sends. */
+      /** The number of messages received that no correct replica would send. */
       readonly misbehaviour: number;
     }
   | { readonly type: "failed"; readonly message: string };

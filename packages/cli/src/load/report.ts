@@ -4,18 +4,18 @@ import type { ReplicaUse } from "./cluster-use.ts";
 import type { Measurement } from "./measurement.ts";
 import type { Latencies } from "./tally.ts";
 
-/** What a load measured, in the shape that `bench`, `load` and `sim` share. */
+/** The results of a load, in the format that `bench`, `load` and `sim` share. */
 export interface LoadReport {
   readonly protocol: string;
   readonly replicas: number;
   readonly f: number;
-  /** Null: real processes take real time, and no seed repeats it. */
+  /** Always null, because a run of real processes has no seed. */
   readonly seed: null;
   /** Length of the measured window. */
   readonly durationS: number;
   readonly clients: number;
   readonly bundle: number;
-  /** Commands of this size in a full batch of a coordinator. */
+  /** How many commands of this size fill a coordinator's batch. */
   readonly batch: number;
   readonly payloadBytes: number;
   /** Commands answered and verified in the window. */
@@ -26,10 +26,13 @@ export interface LoadReport {
   /** Commands that failed in the window. */
   readonly errors: number;
   readonly errorsByName: Readonly<Record<string, number>>;
-  /** In the window; the replicas' with their signers'. */
+  /** The processor time in the window. The replicas' time includes their signers'. */
   readonly cpuSeconds: { readonly replicas: number; readonly clients: number };
   readonly perReplica: readonly ReplicaUse[];
-  /** Messages that no correct replica sends, and replicas that had different states after the same slot. */
+  /**
+   * The number of messages that no correct replica would send, plus the disagreements between replicas'
+   * states.
+   */
   readonly violations: number;
   readonly traceHash: null;
 }
@@ -38,13 +41,13 @@ export interface ReportParts {
   readonly protocol: string;
   readonly cluster: ClusterDescription;
   readonly options: { readonly clients: number; readonly bundle: number; readonly payload: number };
-  /** Bytes at which a coordinator's batch is full. */
+  /** The size at which a coordinator's batch is full. */
   readonly batchBytes: number;
   readonly measurement: Measurement;
   readonly divergences: readonly string[];
 }
 
-/** Puts a report together. */
+/** Builds the report of a load. */
 export function loadReport(parts: ReportParts): LoadReport {
   const { protocol, cluster, options, batchBytes, measurement, divergences } = parts;
   const { tally, seconds, misbehaviour, use } = measurement;
@@ -72,7 +75,7 @@ export function loadReport(parts: ReportParts): LoadReport {
   };
 }
 
-/** A report as a table for people. */
+/** Formats a load's report as a table. */
 export function describeReport(report: LoadReport): string {
   const { latencyMs, cpuSeconds, perReplica } = report;
   const memory = perReplica.map(({ residentBytes }) => mebibytes(residentBytes)).join(", ");

@@ -13,7 +13,7 @@ export interface Latencies {
 /** An hour, in microseconds: more than any deadline. */
 const LATENCY_MAX = 3_600_000_000;
 
-/** Sums up samples in memory that does not grow, however long it takes. */
+/** Adds up samples in constant memory, however long the load runs. */
 export class Tally {
   readonly #histogram: RecordableHistogram = newHistogram();
   readonly #regions: RecordableHistogram[] = [];
@@ -56,7 +56,7 @@ export class Tally {
     return latenciesOf(this.#histogram);
   }
 
-  /** Of the clients in one region of a WAN. */
+  /** The latencies of the clients in one region of a WAN. */
   latenciesIn(region: number): Latencies {
     return latenciesOf(this.#regions[region] ?? newHistogram());
   }

@@ -2,10 +2,10 @@ import { randomFillSync, randomInt } from "node:crypto";
 import { encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 
-/** Values made beforehand: making them must not be what is measured. */
+/** How many values are generated in advance, so that generating them is not measured. */
 const VALUES = 256;
 
-/** Puts of random values under keys taken in turn. */
+/** Generates puts of random values, and cycles through the keys. */
 export class Workload {
   readonly #values: readonly Uint8Array[];
   readonly #keys: number;
@@ -19,7 +19,7 @@ export class Workload {
     this.#next = randomInt(options.keys);
   }
 
-  /** What one client signs next. */
+  /** The operations of the next request. */
   request(): Uint8Array[] {
     return Array.from({ length: this.#bundle }, () => this.#put());
   }

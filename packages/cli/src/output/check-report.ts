@@ -4,7 +4,10 @@ import type { NamedSubject } from "@destiny/check/campaign/subject";
 import { protocolArguments } from "../commands/protocol-options.ts";
 import { formatPairs } from "./print.ts";
 
-/** What a campaign showed: of whom, in how many seconds, and its first violation shrunk; null if there is none. */
+/**
+ * The results of `destiny check`. `shrunk` is the first violation, reduced to the events that matter; null if
+ * there is none.
+ */
 export interface CheckReport {
   readonly subject: NamedSubject;
   readonly seconds: number;
@@ -12,7 +15,7 @@ export interface CheckReport {
   readonly shrunk: Replayed | null;
 }
 
-/** The report as plain data. */
+/** The report for `--json`. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
   const { protocol, n, slow, replies, applications, changes, signers, intruder } = subject;
   const { seeds, tally, failures } = result;
@@ -37,7 +40,7 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
   };
 }
 
-/** The report for people: each violation with the command that shows it again. */
+/** The report as text, with the command that replays each violation. */
 export function describeCheck({ subject, seconds, result, shrunk }: CheckReport): string {
   const { protocol, n, slow } = subject;
   const { seeds, tally, failures } = result;
@@ -75,7 +78,7 @@ export function viewAdvice(subject: NamedSubject, seed: number): readonly string
   ];
 }
 
-/** What to type to see one seed again. */
+/** The command line that replays one seed. */
 function replayCommand(subject: NamedSubject, seed: number): string {
   const { protocol, n, slow, replies, applications, changes, signers, intruder } = subject;
   const beside = slow === 0 ? "" : ` --slow ${slow}`;

@@ -1,7 +1,7 @@
 import { accessSync, constants } from "node:fs";
 import { delimiter, dirname, join, relative } from "node:path";
 
-/** Headings of the help, and which commands stand under each. */
+/** The headings of the help, each with its commands. */
 export const COMMAND_GROUPS = {
   "Run a cluster:": [
     "up",
@@ -37,16 +37,19 @@ export const COMMAND_GROUPS = {
 
 export type CommandName = (typeof COMMAND_GROUPS)[keyof typeof COMMAND_GROUPS][number];
 
-/** What tells how a user calls this program. */
+/** The facts from which follows how the user starts this program. */
 export interface Caller {
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Where the user is. */
+  /** The user's working directory. */
   readonly directory: string;
   readonly script: string;
 }
 
 const NAME = "destiny";
-/** Where npm puts the commands of a project: in the PATH of what npm runs, and not in its user's. */
+/**
+ * The folder where npm puts a project's commands. It is in the PATH of programs that npm runs, but not in the
+ * user's PATH.
+ */
 const PROJECT_COMMANDS = join("node_modules", ".bin");
 const MENTION = new RegExp(
   `(?<!npx )\\b${NAME} (?=(${Object.values(COMMAND_GROUPS).flat().join("|")}|help|COMMAND|--help|\\[options\\] \\[command)\\b(?!:))`,
@@ -56,8 +59,8 @@ const MENTION = new RegExp(
 let own: string | undefined;
 
 /**
- * The text as this user can follow it. Messages, help and tables name commands as `destiny up`; in a clone or a project the
- * shell finds that only as `npx destiny up`.
+ * Rewrites the commands in a text as this user must type them. Messages, help and tables say `destiny up`,
+ * but in a clone or a project the shell needs `npx destiny up`.
  */
 export function asTyped(text: string): string {
   own ??= commandNameOf({
@@ -77,7 +80,7 @@ export function commandNameOf({ env, directory, script }: Caller): string {
   return `node ${shellWord(near.startsWith("..") ? script : near)}`;
 }
 
-/** An argument as a shell takes it for one word. */
+/** Quotes an argument, if necessary, so that a shell takes it as one word. */
 export function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

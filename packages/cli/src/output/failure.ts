@@ -1,9 +1,14 @@
-/** What a person typed cannot be: one line says what is wrong and what to do. Exit status 2. */
+/**
+ * The command line is wrong. The message is one line that says what is wrong and what to do. Exit status 2.
+ */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
-/** It was asked for rightly and did not work, or a check found a violation: one line says why. Exit status 1. */
+/**
+ * A valid command has failed, or a check has found a violation. The message is one line that says why. Exit
+ * status 1.
+ */
 export class Failure extends Error {
   override readonly name = "Failure";
 }

@@ -6,8 +6,8 @@ import { EXIT, Failure } from "./failure.ts";
 let shared: AbortController | undefined;
 
 /**
- * Aborted by the first Ctrl-C, or another signal to stop, with a {@link Failure} as its reason; the second ends this
- * process and its children at once.
+ * A signal that the first Ctrl-C, or another request to stop, aborts with a {@link Failure}. A second request
+ * ends this process and its children at once.
  */
 export function interruption(): AbortSignal {
   if (shared !== undefined) return shared.signal;
@@ -15,13 +15,13 @@ export function interruption(): AbortSignal {
   shared = controller;
   onStopRequest(
     () => controller.abort(new Failure("interrupted")),
-    // Children are ended by the handlers of "exit".
+    // The handlers of "exit" end the child processes.
     () => process.exit(EXIT.failed),
   );
   return controller.signal;
 }
 
-/** Ends what goes on until {@link interruption}, as the first Ctrl-C does, for this reason. */
+/** Aborts the signal of {@link interruption} with this reason, as the first Ctrl-C does. */
 export function interrupt(reason: Failure): void {
   if (shared?.signal.aborted === false) shared.abort(reason);
 }
@@ -31,7 +31,7 @@ export async function aborted(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, "abort");
 }
 
-/** Waits; false if the signal aborted before. */
+/** Waits for `millis`. Returns false if the signal aborts first. */
 export function pause(millis: number, signal: AbortSignal): Promise<boolean> {
   return setTimeout(millis, true, { signal }).catch(() => false);
 }

@@ -1,6 +1,9 @@
 import { asTyped } from "./command-name.ts";
 
-/** Where results go: tables for people, or exactly one JSON value. Everything else goes to standard error. */
+/**
+ * Prints a line of a command's result to standard output. Everything that is not a result goes through {@link
+ * note}.
+ */
 export function printLine(line: string): void {
   process.stdout.write(`${asTyped(line)}\n`);
 }
@@ -9,12 +12,12 @@ export function printJson(value: unknown): void {
   process.stdout.write(`${JSON.stringify(value, undefined, 2)}\n`);
 }
 
-/** A line for people that is no result. */
+/** Prints a line that is not a result, such as progress or a warning, to standard error. */
 export function note(line: string): void {
   process.stderr.write(`${asTyped(line)}\n`);
 }
 
-/** Columns as wide as need be, numbers to the right. */
+/** Formats a table. Each column is as wide as its widest cell, and numbers are aligned right. */
 export function formatTable(
   headings: readonly string[],
   rows: readonly (readonly (string | number)[])[],
@@ -36,13 +39,13 @@ export function formatTable(
   return lines.join("\n");
 }
 
-/** Two columns: what, and how much. */
+/** Formats labels and values as two aligned columns. */
 export function formatPairs(rows: readonly (readonly [string, string])[]): string {
   const width = Math.max(...rows.map(([name]) => name.length));
   return rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`).join("\n");
 }
 
-/** A number with as many digits as it deserves. */
+/** Rounds a number to `digits` decimal places. */
 export function round(value: number, digits = 2): number {
   return Number(value.toFixed(digits));
 }

@@ -1,7 +1,10 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { note } from "./print.ts";
 
-/** How far long work is: one line that changes on a terminal, a line per stage elsewhere, always on standard error. */
+/**
+ * Shows the progress of long work on standard error: one changing line on a terminal, elsewhere a line for
+ * each stage.
+ */
 export class Progress {
   readonly #live: boolean;
   #shown = "";
@@ -15,22 +18,22 @@ export class Progress {
     else process.stderr.write(`${text}\n`);
   }
 
-  /** How far the stage is. Nothing where there is no terminal. */
+  /** Shows the progress within a stage, only on a terminal. */
   update(text: string): void {
     if (this.#live) this.#show(text);
   }
 
-  /** A line that stays. */
+  /** Prints a line that later progress does not overwrite. */
   line(text: string): void {
     this.clear();
     note(text);
   }
 
-  /** A replica has not started after so many seconds. */
+  /** Reports that a replica has not started after `seconds`. */
   readonly slow = (replica: ReplicaId, seconds: number): void =>
     this.line(`replica ${replica} has not started after ${seconds} s: waiting for it`);
 
-  /** Takes the changing line away. */
+  /** Erases the changing line. */
   clear(): void {
     if (this.#live && this.#shown !== "") process.stderr.write("\r\u001b[K");
     this.#shown = "";

@@ -1,25 +1,25 @@
 import type { RoleUse, RunResult } from "@destiny/experiments/run/run-result";
 import { formatPairs, formatTable, mebibytes, round } from "./print.ts";
 
-/** What a simulation showed, in the shape that `bench`, `load` and `sim` share, and more. */
+/** The results of a simulation, in the format that `bench`, `load` and `sim` share, with further fields. */
 export type SimulationReport = Omit<RunResult, "violations"> & {
   readonly protocol: string;
   readonly replicas: number;
   readonly seed: number;
-  /** Virtual seconds measured. */
+  /** The length of the measured window in virtual seconds. */
   readonly durationS: number;
-  /** Null in an open loop. */
+  /** The number of clients; null under open-loop load. */
   readonly clients: number | null;
   readonly bundle: number;
   readonly batch: number;
   readonly payloadBytes: number;
-  /** Virtual; clients are not modelled as machines. */
+  /** Processor time in virtual seconds. It is 0 for clients, which are not modelled as machines. */
   readonly cpuSeconds: { readonly replicas: number; readonly clients: number };
   readonly violations: number;
   readonly violationsFound: readonly string[];
 };
 
-/** Puts a report together. */
+/** Builds the report of a simulation. */
 export function simulationReport(outcome: RunResult, clients: number | null): SimulationReport {
   const { scenario, violations, roles } = outcome;
   const { protocol, replicas, seed, duration, warmUp, bundle, batch, payloadBytes } = scenario;
@@ -35,7 +35,7 @@ export function simulationReport(outcome: RunResult, clients: number | null): Si
   };
 }
 
-/** A report for people. */
+/** Formats the results of a simulation as tables. */
 export function describeSimulation(outcome: RunResult, clients: number | null): string {
   const { scenario, latencyMs, wall, bottleneck } = outcome;
   const { protocol, replicas, wan, profile, without, bundle, batch, payloadBytes } = scenario;

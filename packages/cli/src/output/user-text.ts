@@ -1,14 +1,17 @@
 import { isUtf8 } from "node:buffer";
 
-/** Control characters, but those that lay out text: a terminal would obey them. */
+/** The control characters that a terminal would obey, except tabs and line ends. */
 const CONTROL = /(?![\t\n\r])\p{Cc}/u;
 
-/** The text with every control character as an escape of JSON, so that the text is one line and a terminal obeys nothing in it. */
+/**
+ * Replaces every control character by its JSON escape, so that the text is one line and cannot control a
+ * terminal.
+ */
 export function printable(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** Text with an end of line; of other bytes, how many there are and how to get them. */
+/** A value for a terminal: its text with a line end, or else its size and advice on how to get the bytes. */
 export function forTerminal(value: Uint8Array): string {
   const bytes = Buffer.from(value);
   const text = bytes.toString("utf8");
@@ -16,12 +19,15 @@ export function forTerminal(value: Uint8Array): string {
   return `${bytes.length} bytes that are not text: send them to a file with > FILE\n`;
 }
 
-/** Writes to standard output, and resolves when the reader has room for more, or has gone. */
+/** Writes to standard output. Resolves when the reader can take more, or has closed the pipe. */
 export function write(output: string | Uint8Array): Promise<void> {
   return new Promise((written) => void process.stdout.write(output, () => written()));
 }
 
-/** Writes users' data as JSON, on one line unless `indent` is given. JSON itself leaves some control characters unescaped. */
+/**
+ * Writes users' data as JSON, on one line unless `indent` is given. Also escapes the control characters that
+ * JSON allows.
+ */
 export function writeJson(value: unknown, indent?: number): Promise<void> {
   return write(`${JSON.stringify(value, undefined, indent).replaceAll(/[\x7f-\x9f]/g, printable)}\n`);
 }

@@ -23,7 +23,7 @@ export function printable(value: unknown, indent = 0): string {
   );
 }
 
-/** A valid receipt in words. */
+/** Describes a valid receipt as text. */
 export function describeReceipt(receipt: VerifiedReceipt, cluster: ClusterDescription): string {
   const { caller, kind, name, args, outcome, time, seq } = receipt;
   const asked = name === "" ? `a ${kind} in the service's own format` : `the ${kind} ${printable(name)}`;
@@ -47,7 +47,7 @@ export function factsOfProof(proof: AnyProof): ProofFacts {
   return { caller, seq, result: isBase64 ? { base64: valueBase64 } : value };
 }
 
-/** A valid proof in words. */
+/** Describes a valid proof as text. */
 export function describeProof({ caller, seq, result }: ProofFacts, cluster: ClusterDescription): string {
   const rows = formatPairs([
     ["who", `the key ${caller}`],

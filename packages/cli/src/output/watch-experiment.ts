@@ -8,7 +8,10 @@ import type { Progress } from "./progress.ts";
 const KILO = 1_000;
 const PERCENT = 100;
 
-/** Tells how an experiment goes: on a terminal one line with an estimate of the end, elsewhere a line per run. */
+/**
+ * Shows an experiment's progress: on a terminal one line with the estimated time left, elsewhere a line for
+ * each run.
+ */
 export function watchExperiment(watched: {
   readonly figure: string;
   readonly courses: readonly Course[];
@@ -51,7 +54,10 @@ export function watchExperiment(watched: {
   };
 }
 
-/** The outcome comes from another process, with a copy of the scenario. */
+/**
+ * Finds the running scenario of an outcome by its contents, because the outcome's copy comes from another
+ * process.
+ */
 function runningAs(shares: ReadonlyMap<Scenario, unknown>, { scenario }: RunResult): Scenario {
   const text = JSON.stringify(scenario);
   return [...shares.keys()].find((each) => JSON.stringify(each) === text) ?? scenario;

@@ -123,7 +123,7 @@ function readSeed(file: string): Uint8Array {
 
 function checkCanSign(seeds: readonly Uint8Array[], file: string): void {
   if (seeds.length === 0) throw new UsageError("name an administrator's key with --key");
-  // A slip in `--out` must not destroy a key or a card.
+  // A mistyped `--out` must not overwrite a key or a card.
   try {
     if (isThere(file)) readApprovalFile(file);
   } catch {

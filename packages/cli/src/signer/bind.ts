@@ -36,7 +36,7 @@ interface BindOptions extends SourceOptions {
   readonly json?: true;
 }
 
-/** `destiny signer bind`: fixes a signer's cluster and host. */
+/** `destiny signer bind`: binds a signer to its cluster and its host. */
 export function bindCommand(): Command {
   const command = new Command("bind")
     .description("bind a signer to its cluster and its replica, once")

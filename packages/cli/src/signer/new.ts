@@ -25,7 +25,7 @@ interface NewOptions {
   readonly json?: true;
 }
 
-/** `destiny signer new`: has a signer draw its keys. */
+/** `destiny signer new`: generates a signer's keys. */
 export function newCommand(): Command {
   return new Command("new")
     .description("generate a signer's keys, and write its public card")

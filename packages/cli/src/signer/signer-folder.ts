@@ -9,7 +9,7 @@ import { UsageError } from "../output/failure.ts";
 
 const DEFAULT_PORT = 7_400;
 
-/** `--address`, as the signer's program takes it. */
+/** `--address`: where the replica reaches the signer, in the form that the signer's program takes. */
 export function addressOption(remark = ""): Option {
   return new Option(
     "--address <host[:port]>",
@@ -20,7 +20,7 @@ export function addressOption(remark = ""): Option {
   });
 }
 
-/** `--certificates`. */
+/** `--certificates`: the scheme of the signer's shares. */
 export function schemeOption(remark = ""): Option {
   return new Option(
     "--certificates <kind>",

@@ -20,7 +20,7 @@ interface StartOptions {
   readonly certificates?: SignerCard["scheme"];
 }
 
-/** `destiny signer start`: one signer in the foreground. */
+/** `destiny signer start`: runs one signer in the foreground. */
 export function startCommand(): Command {
   return new Command("start")
     .description("run a signer in the foreground, until Ctrl-C")

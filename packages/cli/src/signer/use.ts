@@ -69,7 +69,9 @@ async function use(path: string, { config, approval = [], json }: UseOptions): P
   printLine(`Start or restart the replica:  destiny start --config ${shellWord(config)}`);
 }
 
-/** The other members know the replica's present signer, and the epochs that the replica has missed. */
+/**
+ * Asks the other members, which know the replica's present signer and the epochs that the replica has missed.
+ */
 async function knownTo(folder: string): Promise<KnownSigners> {
   const epochs = readEpochs(folder);
   try {

@@ -10,14 +10,18 @@ import { admittedKey } from "./admitted-key.ts";
 
 /** A query that no service has. It fills a slot, changes nothing, and has the same result under any code. */
 const FILLER = encodeOperation(OperationKind.Query, new Uint8Array(0));
-/** Sent one after the other, so that each takes a slot, before the replicas are asked again. */
+/**
+ * How many fillers are sent between two polls of the replicas. They are sent one by one, so that each takes a
+ * slot.
+ */
 const FILLERS = 8;
 const DEADLINE_MILLIS = 20_000;
 const POLL_MILLIS = 20;
 
 /**
- * Before a cluster with a user's service stops: has a stable checkpoint cover all commands so far. The next start then executes none of
- * them again, so the service may be edited in between. Warns where that is not achieved.
+ * Makes a stable checkpoint cover all commands before a cluster with a user's service stops. The next start
+ * then executes no command again, so the service may be edited in between. Warns if no such checkpoint is
+ * reached.
  */
 export async function checkpointBeforeStop(
   cluster: LocalCluster,
@@ -34,7 +38,10 @@ export async function checkpointBeforeStop(
   else if (down.length > 0) warn(`destiny: replica ${down.join(", ")} missed the last checkpoint: ${advice}`);
 }
 
-/** Fills slots until every running replica has that checkpoint. Returns whether this succeeded in time. */
+/**
+ * Fills slots until every running replica has a stable checkpoint that covers all commands. Returns whether
+ * that happened in time.
+ */
 async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
   if (cluster.processes.size < cluster.description.faults.quorum) return false;
   const signal = AbortSignal.timeout(DEADLINE_MILLIS);

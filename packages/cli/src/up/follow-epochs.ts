@@ -10,15 +10,16 @@ import { pause } from "../output/interruption.ts";
 
 const PERIOD_MILLIS = 500;
 
-/** What {@link followEpochs} tells. */
+/** The callbacks of {@link followEpochs}. */
 export interface EpochListener {
   onEpoch(): void;
   say(line: string): void;
 }
 
 /**
- * Follows the changes that others make to a cluster that runs here, until the signal aborts: keeps `client.json` current, and starts
- * the machines in the cluster's folder that a pending change names and that nobody else has started.
+ * Follows the changes that other commands make to a local cluster, until the signal aborts. Keeps
+ * `client.json` current. Starts the machines in the cluster's folder that a pending change names and that are
+ * not running yet.
  */
 export async function followEpochs(
   cluster: LocalCluster,
@@ -47,7 +48,10 @@ export async function followEpochs(
   } while (await pause(PERIOD_MILLIS, signal));
 }
 
-/** Each machine is tried once for each change, so that one that cannot start is not started over and over. */
+/**
+ * Starts the new machines of the pending change. Each is tried only once for each change, in case it cannot
+ * start.
+ */
 async function startNamed(
   cluster: LocalCluster,
   { clientFile, tried, say }: { clientFile: string; tried: Set<string>; say: EpochListener["say"] },

@@ -5,14 +5,17 @@ import { HEARTBEAT_MILLIS } from "@destiny/node/gateway/backend/event-streams";
 import { CrossOrigin } from "@destiny/node/gateway/http/cross-origin";
 import { HttpError } from "@destiny/node/gateway/http/http-error";
 
-/** The paths by which the page uses a service of one's own. */
+/** The paths through which the page uses a user's service. */
 const SERVICE_PATH = /^\/(call|call\/[^?]+|events(\?.*)?|openapi\.json)$/;
 const PASSED_HEADERS = ["content-length", "content-type", "last-event-id"] as const;
-/** A stream that has missed its heartbeats comes from a frozen replica. The browser then opens another. */
+/**
+ * A stream that is silent for this long comes from a frozen replica, and is closed. The browser then opens
+ * another.
+ */
 const SILENCE_MILLIS = 2 * HEARTBEAT_MILLIS;
 const OWN_ORIGIN = new CrossOrigin([]);
 
-/** Whether a gateway answers the request, and not the page's server. */
+/** Whether the request is passed to a gateway, instead of being answered by the page's server. */
 export function isForGateway({ url = "" }: IncomingMessage): boolean {
   return SERVICE_PATH.test(url);
 }
@@ -23,7 +26,7 @@ export async function forward(
   response: ServerResponse,
   gateway: string | undefined,
 ): Promise<void> {
-  // The gateway does not get the browser's headers, so it cannot make this check itself.
+  // The origin is checked here, because the gateway does not get the browser's headers.
   OWN_ORIGIN.check(request);
   if (gateway === undefined) throw new HttpError(503, "down", "No replica with a gateway runs.");
   const passed = PASSED_HEADERS.filter((name) => name in request.headers);
@@ -39,6 +42,6 @@ export async function forward(
       : new HttpError(503, "down", "The replica did not answer.");
   })) as [IncomingMessage];
   response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
-  // A response that breaks off ends the page's connection too.
+  // If the gateway's response breaks off, the pipeline also closes the page's connection.
   await pipeline(answer, response).catch(() => undefined);
 }

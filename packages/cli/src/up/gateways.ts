@@ -5,11 +5,11 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 
 const TIMEOUT_MILLIS = 2_000;
-/** A replica that does not answer must not hold up what the others say. */
+/** How long {@link Gateways.live} waits, so that a silent replica does not delay the others' reports. */
 const PATIENCE_MILLIS = 300;
-/** For how long a replica's last word stands for it. */
+/** How long a replica's last report stays valid. */
 const FRESH_MILLIS = 2_500;
-/** However many pages ask, a replica is asked this often at most. */
+/** The shortest interval between two requests to a replica, however many pages are open. */
 const PERIOD_MILLIS = 400;
 
 interface Word {
@@ -17,7 +17,7 @@ interface Word {
   readonly live: ReplicaLive;
 }
 
-/** The gateways of a cluster on this machine, asked together. */
+/** Collects reports from the gateways of a cluster on this machine. */
 export class Gateways {
   readonly #urls: ReadonlyMap<ReplicaId, string>;
   readonly #words = new Map<ReplicaId, Word>();
@@ -28,7 +28,7 @@ export class Gateways {
     this.#urls = new Map(replicas.flatMap(({ id, http }) => (http === null ? [] : [[id, urlOf(http)]])));
   }
 
-  /** What the replicas say that have answered lately. Asks those that run. */
+  /** Asks the running replicas for their reports, and returns the reports that are recent. */
   async live(running: readonly ReplicaId[]): Promise<readonly ReplicaLive[]> {
     const now = performance.now();
     for (const replica of running) {
@@ -52,7 +52,7 @@ export class Gateways {
     return running.map((replica) => this.#urls.get(replica)).find((url) => url !== undefined);
   }
 
-  /** What they know of a slot of the global order. */
+  /** What the running replicas know of a slot of the global order. */
   async slot(running: readonly ReplicaId[], seq: number): Promise<Pick<SlotReport, "replicas">> {
     const reports = await Promise.all(
       running.map((replica) => this.#json<SlotReport>(replica, `/batches/${seq}`).catch(() => null)),
@@ -65,7 +65,7 @@ export class Gateways {
       const { replicas } = await this.#json<LiveReport>(replica, "/live");
       for (const live of replicas) this.#words.set(replica, { at: performance.now(), live });
     } catch {
-      // It is down, or does not answer: its last word grows old.
+      // The replica did not answer. Keep its last report, with its old time.
     } finally {
       this.#asking.delete(replica);
     }

@@ -5,7 +5,7 @@ import { guard } from "./guard.ts";
 const server = { port: 8080, key: "secret" };
 const host = "127.0.0.1:8080";
 
-/** The status that a request is refused with, or 200. */
+/** The HTTP status with which the guard refuses a request, or 200. */
 function judged(method: string, headers: Record<string, string>): number {
   try {
     guard({ method, headers }, server);

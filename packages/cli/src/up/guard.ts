@@ -3,27 +3,27 @@ import type { IncomingHttpHeaders } from "node:http";
 import { HttpError } from "@destiny/node/gateway/http/http-error";
 
 /**
- * The header that carries the secret of the page's address. A browser sends it for a page of another origin only if we had agreed
- * to it in answer to an OPTIONS request, and we never do.
+ * The header that carries the key from the page's address. A browser would send it from another origin only
+ * after this server had allowed that in answer to an OPTIONS request, which it never does.
  */
 const KEY_HEADER = "destiny-key";
 
-/** What a request is judged by. */
+/** The parts of a request that {@link guard} checks. */
 export interface Asked {
   readonly method?: string | undefined;
   readonly headers: IncomingHttpHeaders;
 }
 
-/** Where the page is served, and the key without which nobody may change anything. */
+/** The page's port, and the key that every request needs to change anything. */
 export interface PageAccess {
   readonly port: number;
   readonly key: string;
 }
 
 /**
- * Throws an {@link HttpError} unless a request comes from the page itself. It must name this machine, or a foreign page could
- * let its own name lead here and pass for ours. If it would change anything, it must come from our origin, and with the key that
- * the printed address holds: other users of this machine can reach the port, and do not know the key.
+ * Throws an {@link HttpError} unless a request comes from the page itself. The `Host` header must name this
+ * machine, which prevents DNS rebinding. A request that changes anything must also come from the page's
+ * origin and have the key from the printed address, because other users of this machine can reach the port.
  */
 export function guard({ method, headers }: Asked, { port, key }: PageAccess): void {
   const { host = "", origin } = headers;
@@ -48,7 +48,7 @@ export function namesThisMachine(host: string, port: number): boolean {
   return ["127.0.0.1", "localhost", "[::1]"].some((name) => host.toLowerCase() === `${name}:${port}`);
 }
 
-/** In a time that does not depend on where they differ. */
+/** Compares two texts in a time that does not depend on where they differ. */
 function sameText(given: string, expected: string): boolean {
   const [a, b] = [Buffer.from(given), Buffer.from(expected)];
   return a.length === b.length && timingSafeEqual(a, b);

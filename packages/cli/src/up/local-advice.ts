@@ -1,7 +1,10 @@
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { intruderAdviceOf } from "@destiny/node/genesis/survival";
 
-/** What `destiny up` adds to the sentence on what its cluster survives. No protocol separates replicas that run under one user. */
+/**
+ * The advice that `destiny up` prints after the faults that its cluster survives. No protocol separates
+ * replicas that run under one user.
+ */
 export function localAdviceOf(genesis: Genesis): string {
   return (
     intruderAdviceOf(genesis) ??

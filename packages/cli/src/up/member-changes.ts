@@ -22,7 +22,10 @@ export class MemberChanges {
     return this.#report;
   }
 
-  /** Returns false if another change is running. The replicas at the positions in `down` need not be ready. */
+  /**
+   * Starts a change, unless another is running, which returns false. The replicas at the positions in `down`
+   * need not be ready.
+   */
   begin(change: MemberChange, down: readonly number[]): boolean {
     if (this.#report?.state === "running") return false;
     const report = { command: commandOf(change), state: "running", difference: [], progress: [] } as const;
@@ -33,7 +36,7 @@ export class MemberChanges {
     const absent = this.#cluster.genesis.replicas.filter(({ id }) => down.includes(id)).map(memberOf);
     const options: ChangeOptions = {
       without: absent.filter((member) => change.type === "add" || member !== change.member),
-      // The page shows the new f, and its cluster is for trying things out.
+      // A lower f is accepted, because the page shows the new f and its cluster is only for experiments.
       lowerF: true,
       onProgress: (progress) =>
         update({ [progress.type === "drafted" ? "difference" : "progress"]: describeProgress(progress) }),

@@ -13,26 +13,34 @@ import { wallClock } from "@destiny/node/gateway/live/wall-clock";
 import { clientSeeds } from "../load/client-seeds.ts";
 import { note } from "../output/print.ts";
 
-/** Commands whose times are remembered: some seconds of traffic, so that any batch in the page's log can be followed. */
+/**
+ * For how many commands the times are kept. That is some seconds of traffic, enough for every batch in the
+ * page's log.
+ */
 const TIMES_MAX = 2_048;
 
-/** Long before so many replicas have come back, a command has its answer or has been given up. */
+/**
+ * How many replaced clients stay open. By the time that the oldest is closed, its commands have long ended.
+ */
 const REPLACED_MAX = 64;
 
-/** Where a command came to be in the global order. */
+/** The position of a command in the global order. */
 export interface OrderPosition {
   readonly seq: number;
   readonly entry: number;
 }
 
-/** The page's own clients, one for each replica to coordinate. They verify every reply, and outlive any replica. */
+/**
+ * The live page's clients, one for each coordinator. They verify every reply, and survive the loss of any
+ * replica.
+ */
 export class PageClients {
   #cluster: ClusterDescription;
   /** The epoch whose proofs the shared verifier checks. */
   readonly #firstEpoch: number | undefined;
   readonly #verifier: OpenProofVerifier;
   readonly #clients: Client[] = [];
-  /** Those that have been replaced: what they have under way goes on. */
+  /** The replaced clients, which stay open so that their pending commands can finish. */
   readonly #replaced: Client[] = [];
   readonly #times: (GatewayTimes & OrderPosition)[] = [];
   #turn = 0;
@@ -44,7 +52,7 @@ export class PageClients {
     this.#verifier = verifier;
   }
 
-  /** Rejects if no replica answers. */
+  /** Opens one client for each replica. Rejects if no replica answers. */
   static async open(cluster: ClusterDescription): Promise<PageClients> {
     const clients = new PageClients(cluster, await openProofVerifier(cluster, note));
     try {
@@ -60,7 +68,10 @@ export class PageClients {
     return this.#clients.length;
   }
 
-  /** Gives a replica that has come back a client again: its former one has gone to another. */
+  /**
+   * Opens a new client for a replica that has come back, because its former client has moved to another
+   * coordinator.
+   */
   async renew(replica: ReplicaId): Promise<void> {
     const seed = clientSeeds(randomUUID(), this.#cluster.replicas.length, this.#cluster.faults.n)[replica];
     if (seed === undefined) return;
@@ -74,14 +85,17 @@ export class PageClients {
     if (this.#replaced.length > REPLACED_MAX) await this.#replaced.shift()?.close();
   }
 
-  /** Gives the members of a later epoch their clients. The former clients follow by themselves, but not to new members. */
+  /**
+   * Opens clients for the members of a later epoch. Existing clients follow the epoch, but do not move to new
+   * members.
+   */
   async follow(cluster: ClusterDescription): Promise<void> {
     this.#cluster = cluster;
     for (const { id } of cluster.replicas) await this.renew(id);
     this.#replaced.push(...this.#clients.splice(cluster.replicas.length));
   }
 
-  /** Sets a key by each client in its turn. Rejects as {@link Client.submit}. */
+  /** Sets a key, using the clients in turn. Rejects like {@link Client.submit}. */
   async put(key: string, value: Uint8Array | string): Promise<OrderPosition> {
     this.#turn = (this.#turn + 1) % this.#clients.length;
     const client = this.#clients[this.#turn];

@@ -22,7 +22,7 @@ import { PageClients } from "./page-clients.ts";
 import { ACTIONS, type Action, type ReplicaSwitches } from "./replica-switches.ts";
 import { Traffic } from "./traffic.ts";
 
-/** Long enough that nobody guesses it. */
+/** The length of the page's key, which must be too long to guess. */
 const SECRET_BYTES = 18;
 const CONNECTIONS_MAX = 256;
 const REQUEST_TIMEOUT_MILLIS = 30_000;
@@ -36,8 +36,8 @@ interface Answer {
 const DONE: Answer = { status: 204, headers: {}, body: "" };
 
 /**
- * The live page of a cluster that runs on this machine, with switches for its replicas. It is served from beside them, so that
- * it survives any of them, and listens on loopback only.
+ * Serves the live page of a cluster on this machine, with switches for its replicas. The server runs outside
+ * the replicas, so it survives the loss of any of them. It listens on loopback only.
  */
 export class PageServer {
   readonly #cluster: LocalCluster;
@@ -61,7 +61,7 @@ export class PageServer {
     this.#server.maxConnections = CONNECTIONS_MAX;
   }
 
-  /** Listens on any free port. */
+  /** Starts the server on any free port. */
   static async open(
     cluster: LocalCluster,
     switches: ReplicaSwitches,
@@ -73,12 +73,15 @@ export class PageServer {
     return page;
   }
 
-  /** What to open in a browser. The part after # stays there: it is the key to the switches. */
+  /**
+   * The address to open in a browser. The fragment has the key for the switches, and is not sent as part of a
+   * URL.
+   */
   get url(): string {
     return `http://127.0.0.1:${this.#port}/#key=${this.#key}`;
   }
 
-  /** The cluster is in a later epoch. */
+  /** Called when the cluster has entered a later epoch. */
   onEpoch(): void {
     const { genesis, description } = this.#cluster;
     this.#gateways = new Gateways(genesis);
@@ -102,7 +105,7 @@ export class PageServer {
   }
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    response.on("error", () => undefined); // The user went away.
+    response.on("error", () => undefined); // The browser has closed the connection.
     const answer = await this.#answer(request, response).catch(failure);
     if (answer === null) return;
     response.writeHead(answer.status, {
@@ -115,7 +118,7 @@ export class PageServer {
     request.resume();
   }
 
-  /** Null if a gateway has written the response. */
+  /** The answer to a request; null if a gateway has already written the response. */
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<Answer | null> {
     guard(request, { port: this.#port, key: this.#key });
     refuseConditions(request);
@@ -225,7 +228,7 @@ export class PageServer {
     return { ...DONE, headers: { "Destiny-Seq": String(seq), "Destiny-Entry": String(entry) } };
   }
 
-  /** Opens the clients when somebody first needs them. */
+  /** Returns the page's clients, and opens them on first use. */
   async #connect(): Promise<PageClients> {
     if (this.#cluster.genesis.admission.type === "list") {
       throw new HttpError(
@@ -260,7 +263,7 @@ function keyOf(encoded: string): string {
     const key = decodeURIComponent(encoded);
     if (key !== "" && Buffer.byteLength(key) <= KEY_BYTES_MAX) return key;
   } catch {
-    // Not UTF-8 in percent-encoding.
+    // The key is not percent-encoded UTF-8.
   }
   throw new HttpError(400, "bad-key", `A key has 1 to ${KEY_BYTES_MAX} bytes.`);
 }

@@ -2,7 +2,7 @@ import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { expect, test } from "vitest";
 import { ACTIONS, type Action, ReplicaSwitches } from "./replica-switches.ts";
 
-/** A cluster whose processes are names in a list: what they were told. */
+/** Switches for a fake cluster, which lists the actions on its processes in `told`. */
 function bed(startReplica: () => Promise<void> = async () => undefined) {
   const told: string[] = [];
   const process = { freeze: () => told.push("freeze"), resume: () => told.push("resume") };

@@ -8,10 +8,10 @@ export const ACTIONS = ["stop", "kill", "freeze", "resume", "start"] as const;
 export type Action = (typeof ACTIONS)[number];
 
 type State = ProcessReport["state"];
-/** More than anybody presses in the minutes that the page shows. */
+/** How many events are kept: more than a user causes in the minutes that the page shows. */
 const EVENTS_MAX = 64;
 
-/** In which states each makes sense. */
+/** The states in which each action is allowed. */
 const POSSIBLE: Readonly<Record<Action, readonly State[]>> = {
   stop: ["running", "frozen"],
   kill: ["running", "frozen"],
@@ -20,14 +20,14 @@ const POSSIBLE: Readonly<Record<Action, readonly State[]>> = {
   start: ["stopped", "killed", "ended"],
 };
 
-/** The processes of a cluster on this machine, to be stopped and started one by one while the others go on. */
+/** Stops, freezes and starts single replicas of a cluster on this machine, and tracks their states. */
 export class ReplicaSwitches {
   readonly #cluster: LocalCluster;
   #genesis: Genesis;
   #states: Map<ReplicaId, ProcessReport>;
   #events: ProcessEvent[] = [];
 
-  /** For a cluster of which all replicas run. */
+  /** All replicas of the cluster must be running. */
   constructor(cluster: LocalCluster) {
     this.#cluster = cluster;
     this.#genesis = cluster.genesis;
@@ -45,12 +45,15 @@ export class ReplicaSwitches {
     return this.#events;
   }
 
-  /** A replica has ended that nobody had told to. */
+  /** Records that a replica has ended without being told to. */
   onLost(replica: ReplicaId): void {
     this.#enter(replica, "ended");
   }
 
-  /** Does it, and resolves when it is done. False if the replica is in no state for that. */
+  /**
+   * Performs an action, and resolves when it is done. Returns false if the replica's state does not allow the
+   * action.
+   */
   async act(replica: ReplicaId, action: Action): Promise<boolean> {
     this.#follow();
     const state = this.#states.get(replica)?.state;
@@ -77,7 +80,7 @@ export class ReplicaSwitches {
   async #start(replica: ReplicaId): Promise<void> {
     this.#enter(replica, "starting");
     try {
-      // One that was stopped a moment ago still holds its files.
+      // A replica that was just stopped holds its files until its process has exited.
       await this.#cluster.processes.get(replica)?.exited;
       await this.#cluster.startReplica(replica);
       this.#enter(replica, "running");
@@ -87,7 +90,10 @@ export class ReplicaSwitches {
     }
   }
 
-  /** In a later epoch, states and events move with their machines to the new positions. A new machine runs, as it has become ready. */
+  /**
+   * After a change of epoch, moves states and events to their machines' new positions. A new machine counts
+   * as running.
+   */
   #follow(): void {
     const [before, { genesis }] = [this.#genesis.replicas, this.#cluster];
     if (genesis === this.#genesis) return;

@@ -3,16 +3,18 @@ import type { TrafficReport } from "@destiny/node/gateway/live/live-report";
 import { pause } from "../output/interruption.ts";
 import type { PageClients } from "./page-clients.ts";
 
-/** What all clients send together, unless the cluster takes longer to answer. */
+/** The rate of all clients together, unless the cluster answers more slowly. */
 const COMMANDS_PER_SECOND = 200;
-/** Commands that each client has under way at most. */
+/** The most commands that each client has in flight. */
 const UNDER_WAY = 8;
-/** They are written again and again, so that the state does not grow. */
+/** The number of keys. They are overwritten in turn, so that the state does not grow. */
 const KEYS = 1_000;
-/** Without a page that asks, it ends. */
+/** The traffic stops when no page has asked for a report for this long. */
 const FORSAKEN_MILLIS = 10_000;
 
-/** Commands for show: what happens when a replica dies is only to be seen while there is something to do. */
+/**
+ * Sends demonstration commands for the live page, because the loss of a replica is visible only under load.
+ */
 export class Traffic {
   #running: AbortController | null = null;
   #answered = 0;
@@ -23,7 +25,7 @@ export class Traffic {
     return { on: this.#running !== null, answered: this.#answered, failed: this.#failed };
   }
 
-  /** Somebody looks on. */
+  /** Records that a viewer has the page open. */
   seen(): void {
     this.#seenAt = performance.now();
   }
@@ -48,7 +50,7 @@ export class Traffic {
     this.#running = null;
   }
 
-  /** One command in every period, none before the last one is answered. */
+  /** Sends one command in every period, but never before the previous command is answered. */
   async #write(clients: PageClients, period: number, signal: AbortSignal): Promise<void> {
     let next = performance.now();
     do {

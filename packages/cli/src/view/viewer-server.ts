@@ -11,7 +11,7 @@ const HEADERS = {
   "Content-Security-Policy": "frame-ancestors 'none'",
 };
 
-/** A server of one page. */
+/** A running server of the viewer's page. */
 export interface ViewerServer {
   readonly url: string;
   close(): void;

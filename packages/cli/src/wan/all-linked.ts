@@ -6,7 +6,10 @@ import { pause } from "../output/interruption.ts";
 const LOOK_MILLIS = 200;
 const LINKING_SECONDS_MAX = 30;
 
-/** Waits until the replicas that run here have links to each other. A link takes several round trips, and a message that is sent before is lost. */
+/**
+ * Waits until the replicas on this machine have links to each other. Opening a link takes several round
+ * trips, and a message that is sent earlier is lost.
+ */
 export async function allLinked(cluster: LocalCluster, signal: AbortSignal): Promise<void> {
   const end = performance.now() + LINKING_SECONDS_MAX * 1_000;
   while (await lacksLinks(cluster)) {

@@ -6,7 +6,7 @@ import { delayStream, HELD_BYTES_MAX } from "./delay-line.ts";
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "performance"] }));
 afterEach(() => void vi.useRealTimers());
 
-/** A delayed stream, and what has come out of it at which millisecond. */
+/** A delayed stream, with a list of its output and the millisecond at which each chunk came out. */
 function line(millis: number): { source: PassThrough; sink: Writable; out: [string, number][] } {
   const begun = performance.now();
   const out: [string, number][] = [];

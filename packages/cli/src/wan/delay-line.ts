@@ -1,25 +1,33 @@
 import type { Readable, Writable } from "node:stream";
 
-/** Bytes that one direction of a connection may hold, as a window of TCP does: 8 MiB. The sender then waits. */
+/**
+ * The most bytes that one direction of a connection holds, like a TCP window: 8 MiB. The sender then waits.
+ */
 export const HELD_BYTES_MAX = 8_388_608;
-/** What a chunk counts for beside its bytes, so that tiny chunks have a limit too. */
+/** The overhead that is counted for each chunk, so that the number of tiny chunks is limited too. */
 const CHUNK_BYTES = 256;
-/** Timers count whole milliseconds. A chunk leaves in the last one before it is due, because waking, reading and writing take time too. */
+/**
+ * Timers count whole milliseconds. A chunk leaves up to this much early, because waking, reading and writing
+ * also take time.
+ */
 const EARLY_MILLIS = 1;
 
 interface Held {
   readonly due: number;
-  /** Null for the end of the stream. */
+  /** The bytes to pass on; null for the end of the stream. */
   readonly chunk: Uint8Array | null;
 }
 
-/** Passes all bytes of `source` to `sink` in their order, each `millis` after its arrival. The sink closes that long after the source. */
+/**
+ * Passes all bytes of `source` to `sink` in order, each `millis` after its arrival. The sink closes `millis`
+ * after the source.
+ */
 export function delayStream(source: Readable, sink: Writable, millis: number): void {
   const held: Held[] = [];
   let bytes = 0;
 
   const write = (chunk: Uint8Array): void => {
-    // The callback also comes if the sink has closed.
+    // The callback is also called if the sink has closed.
     sink.write(chunk, () => {
       bytes -= chunk.length + CHUNK_BYTES;
       if (bytes < HELD_BYTES_MAX && source.isPaused()) source.resume();

@@ -21,7 +21,7 @@ export class LocalWan {
     relay.on("message", (call: Call) => relay.postMessage(this.#routeOrNull(call)));
   }
 
-  /** Starts the relay for the cluster in this folder. Nothing is written there. */
+  /** Starts the relay for the cluster in this folder, without writing to the folder. */
   static async open(placement: Placement, directory: string): Promise<LocalWan> {
     const machines = new ClusterMachines(directory);
     const relay = new Worker(new URL("./relay-main.js", import.meta.url));
@@ -34,7 +34,10 @@ export class LocalWan {
     await this.#relay.terminate();
   }
 
-  /** Any process of this machine can call the relay, and can send anything. */
+  /**
+   * Like `#route`, but returns null for a malformed call, because any process of this machine can call the
+   * relay.
+   */
   #routeOrNull(call: Call): Route | null {
     try {
       return this.#route(call);
@@ -43,7 +46,10 @@ export class LocalWan {
     }
   }
 
-  /** Null for an address that no member has, and for a gateway that dials its own replica. */
+  /**
+   * The delays for a call. Null for an address that no member has, and for a gateway that dials its own
+   * replica.
+   */
   #route({ from, host, port }: Call): Route | null {
     const target = this.#machines
       .epochs()

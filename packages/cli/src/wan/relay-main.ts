@@ -3,7 +3,8 @@ import { parentPort } from "node:worker_threads";
 import type { Route } from "@destiny/node/network/relay-protocol";
 import { createRelay } from "./relay.ts";
 
-// The relay's thread. It tells its port first, and then asks its parent for the route of each call. The answers come in the same order.
+// This file is the relay's thread. It sends its port to its parent, and then asks the parent for the route of
+// each call. The answers come in the order of the questions.
 
 const asking: ((route: Route | null) => void)[] = [];
 parentPort?.on("message", (route: Route | null) => asking.shift()?.(route));

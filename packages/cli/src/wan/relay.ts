@@ -9,7 +9,7 @@ const CALL_BYTES_MAX = 1_024;
 /** A server that connects each caller to its target and delays both directions. It dials only targets for which `routeOf` has a route. */
 export function createRelay(routeOf: (call: Call) => Promise<Route | null>): Server {
   const server = createServer({ noDelay: true }, (caller) => {
-    caller.on("error", () => undefined); // Close follows.
+    caller.on("error", () => undefined); // The event "close" follows.
     serve(caller, routeOf).catch(() => caller.destroy());
   });
   server.maxConnections = CONNECTIONS_MAX;
@@ -30,7 +30,7 @@ async function serve(caller: Socket, routeOf: (call: Call) => Promise<Route | nu
   delayStream(target, caller, route.back);
 }
 
-/** A caller sends nothing after this line until it has the answer. */
+/** Reads the caller's first line. The caller sends nothing more until it has the answer. */
 function firstLine(caller: Socket): Promise<string> {
   return new Promise((resolve, reject) => {
     let text = "";

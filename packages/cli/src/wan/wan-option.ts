@@ -9,7 +9,7 @@ export function wanOption(): Option {
   );
 }
 
-/** What the option means. Throws `ConfigurationError` if it names no WAN. */
+/** The placement for a value of `--wan`. Throws `ConfigurationError` if the value names no WAN. */
 export function placementOf(wan: string | undefined): Placement | undefined {
   return wan === undefined ? undefined : new Placement(wan);
 }

@@ -4,18 +4,21 @@ import type { Latencies, Tally } from "../load/tally.ts";
 import { formatPairs, formatTable } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 
-/** What `bench --wan` reports in addition. */
+/** The results that `bench` adds to its report with `--wan`. */
 export interface WanReport {
   readonly name: string;
   /** The region of each replica. */
   readonly replicas: readonly string[];
-  /** Null for HotStuff, in which every block has a view of its own. */
+  /** The number of view changes. Null for HotStuff, in which every block has a view of its own. */
   readonly viewChanges: number | null;
   /** The regions that have clients. */
   readonly regions: readonly {
     readonly region: string;
     readonly clients: number;
-    /** The replica that the clients chose. Where the protocol assigns the proposer, they send to that one instead. */
+    /**
+     * The replica that the clients chose. If the protocol assigns the proposer, they send to the proposer
+     * instead.
+     */
     readonly chosen: number;
     readonly latencyMs: Latencies;
   }[];
@@ -24,7 +27,7 @@ export interface WanReport {
 interface Seen {
   readonly clients: number;
   readonly tally: Tally;
-  /** One for each replica. */
+  /** The status of each replica. */
   readonly statuses: readonly (StatusReport | null)[];
 }
 
@@ -52,7 +55,7 @@ function viewChangesOf(statuses: readonly (StatusReport | null)[]): number | nul
   );
 }
 
-/** A report as tables for people. */
+/** Formats a WAN report as tables. */
 export function describeWan({ name, replicas, viewChanges, regions }: WanReport): string {
   const pairs = formatPairs([
     ["WAN", printable(name)],
