@@ -251,6 +251,23 @@ test("a client with many requests waits for its budget while another client is s
   expect(Array.from({ length: 1_025 }, () => scene.read(0, 60)).flat()).toEqual([ReadRefusal.Busy]);
 });
 
+test("a client without a budget does not hold up another client by asking the same first", () => {
+  const scene = new Scene();
+  scene.emit(...numbered(200));
+  for (let after = 0; after < 200; after += 1) scene.read(0, after);
+  const other = scene.read(0, 199, { client: digestOf(NOTHING) });
+  scene.world.run(150 * MILLI);
+  expect(scene.told(other)).toEqual(["200"]);
+});
+
+test("questions without an answer use up a peer's budget quickly", () => {
+  const scene = new Scene();
+  for (let byte = 100; byte < 200; byte += 1)
+    scene.inject(2, 1, new ReadAsk({ topic: ReadTopic.Events, question: Uint8Array.of(byte) }));
+  scene.world.run(40 * MILLI);
+  expect(scene.world.reports).toHaveLength(6);
+});
+
 test("only admitted and allowed clients read, also if the permission ends while they wait", () => {
   const listed = new Scene("destiny", { clientPolicy: { type: "list", clients: new Set() } });
   expect(listed.read(0, 0)).toEqual([ReadRefusal.Forbidden]);

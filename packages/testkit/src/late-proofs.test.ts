@@ -35,8 +35,13 @@ test.each(["dqpbft", "destiny"])(
   },
 );
 
-test("repeated requests for a receipt make a replica send only so many shares in a status period", () => {
+test("repeated requests for a receipt make a replica send only so many shares in a status period, and leave room for others", () => {
   const { cluster, client } = afterLostReply("dqpbft");
+  const other = cluster.addClient(1);
+  const lost = cluster.world.network.drop(({ to }) => to >= N);
+  other.submit([encodeOperation(OperationKind.Receipt, commandOf("beta"))]);
+  cluster.settle();
+  lost.lift();
   for (let i = 0; i < 16; i += 1) cluster.submit(2, `command ${i}`);
   cluster.settle();
   const before = cluster.count(MessageKind.ExecSig);
@@ -45,4 +50,7 @@ test("repeated requests for a receipt make a replica send only so many shares in
     cluster.settle();
   }
   expect(cluster.count(MessageKind.ExecSig) - before).toBe(LATE_PROOFS_MAX * (N - 1));
+  other.ask(0);
+  cluster.settle();
+  expect(cluster.count(MessageKind.ExecSig) - before).toBe((LATE_PROOFS_MAX + 1) * (N - 1));
 });

@@ -9,6 +9,7 @@ import type { Tally } from "../run/tally.ts";
 import { applyClocks } from "./clocks.ts";
 import { EventReader } from "./event-reader.ts";
 import { LyingEventSource } from "./lying-event-source.ts";
+import { lieInReads } from "./lying-read-signer.ts";
 
 /** The part of a run that a plan with applications adds: clocks, readers and their sources, and the checks at the end. */
 export class Applications {
@@ -31,10 +32,11 @@ export class Applications {
 
   start(): void {
     const [harness, tally] = [this.#harness, this.#tally];
-    applyClocks(harness, () => this.#oracles.time.round, tally);
+    applyClocks(harness, this.#oracles.time, tally);
     for (const decision of harness.plan.decisions) {
-      if (decision.kind === "lying-events")
-        this.#liars.set(decision.replica, new LyingEventSource(harness, decision.replica, decision.seed));
+      if (decision.kind !== "lying-events") continue;
+      this.#liars.set(decision.replica, new LyingEventSource(harness, decision.replica, decision.seed));
+      lieInReads(harness, decision.replica, decision.seed, tally);
     }
     const common = {
       harness: this.#newest,

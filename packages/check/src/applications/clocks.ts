@@ -1,18 +1,22 @@
 import { COUNTER_MAX, type Digest, type Micros, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { encodeReading } from "@destiny/core/wire/clock-reading";
 import { Forward } from "@destiny/core/wire/forward";
 import { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Harness } from "../harness/harness.ts";
-import type { ClockDecision, ClockLie, LyingClockDecision } from "../plan/decisions.ts";
+import type { ModelTime } from "../oracles/model-time.ts";
+import type { ClockDecision, ClockJumpDecision, ClockLie, LyingClockDecision } from "../plan/decisions.ts";
+import { encodeKeyed } from "../plan/operations.ts";
 import { oneOf } from "../plan/plan.ts";
 import type { Tally } from "../run/tally.ts";
 
 const HOUR_MILLIS = 3_600_000;
 /** A lie of this size lies within the tolerance of a right clock. */
 const SLIGHT_MILLIS = 900;
+const BURSTS = 20;
 const FORGERIES = 25;
 const FORGERY_PERIOD: Micros = 300_000;
 
@@ -24,20 +28,76 @@ const LIES: Readonly<Record<ClockLie, (now: number, random: Random) => number>> 
   "slightly behind": (now) => now - SLIGHT_MILLIS,
   erratic,
   forging: erratic,
+  "false steps": (now) => now,
+  bursting: (now) => now - HOUR_MILLIS,
 };
 
-/** Sets the clocks of correct replicas wrong, and lets those of faulty replicas lie. `round` gives the newest round of the agreed time. */
-export function applyClocks(harness: Harness, round: () => number, tally: Tally): void {
+/** The newest round and the newest agreed time. */
+type TimeSoFar = Pick<ModelTime, "round" | "now">;
+
+/** Sets the clocks of correct replicas wrong, and lets those of faulty replicas lie. */
+export function applyClocks(harness: Harness, time: TimeSoFar, tally: Tally): void {
   for (const decision of harness.plan.decisions) {
     if (decision.kind === "clock") setWrong(harness, decision, tally);
+    if (decision.kind === "clock-jump") jumpAhead(harness, decision, time, tally);
     if (decision.kind !== "lying-clock") continue;
-    const random = new Random(decision.seed);
-    harness.lyingClocks.set(decision.replica, () => {
-      tally.fault("lying clock");
-      return LIES[decision.lie](harness.world.wallTime, random);
-    });
-    if (decision.lie === "forging") forgeReadings(harness, decision, round, tally);
+    lie(harness, decision, time, tally);
+    if (decision.lie === "forging") forgeReadings(harness, decision, () => time.round, tally);
+    if (decision.lie === "bursting") sendBursts(harness, decision, tally);
   }
+}
+
+/** The monotonic clock follows the lies, so that the replica's code reports no steps. For false steps, it alone steps in each round. */
+function lie(
+  harness: Harness,
+  { replica, lie: kind, seed }: LyingClockDecision,
+  time: TimeSoFar,
+  tally: Tally,
+): void {
+  const random = new Random(seed);
+  const step =
+    kind === "false steps" ? oneOf([SLIGHT_MILLIS, -SLIGHT_MILLIS, 5_000, -HOUR_MILLIS], random) : 0;
+  harness.clocks.liars.set(replica, () => {
+    tally.fault("lying clock");
+    const clock = LIES[kind](harness.world.wallTime, random);
+    return { clock, monotonic: clock - step * time.round };
+  });
+}
+
+/** Replicas cannot judge a jump before their first agreed time, so the clocks jump only if there is one. */
+function jumpAhead(
+  { world, clocks }: Harness,
+  { from, until }: ClockJumpDecision,
+  time: TimeSoFar,
+  tally: Tally,
+): void {
+  world.engine.after(from, () => {
+    if (time.now === 0) return;
+    tally.fault("jump of all clocks");
+    clocks.jumpMillis = 24 * HOUR_MILLIS;
+  });
+  world.engine.after(until, () => {
+    clocks.jumpMillis = 0;
+  });
+}
+
+/** A client of the faulty replica sends more requests that read the time than may wait, as fast as that replica proposes them. */
+function sendBursts(harness: Harness, { replica, seed }: LyingClockDecision, tally: Tally): void {
+  const { world, plan, parameters } = harness;
+  // Byzantine clients exist only in the first epoch.
+  if (world.trust.preamble.configuration > 0) return;
+  const client = harness.addByzantineClient(replica);
+  const operations = [encodeOperation(OperationKind.Receipt, encodeKeyed({ type: "get", key: 1_000 }))];
+  let timestamp = 0;
+  world.engine.after(new Random(seed).below(plan.troubleMicros), () =>
+    client.every(plan.latency.max, BURSTS, () => {
+      tally.fault("burst of requests for the time");
+      for (let count = 0; count < parameters.pipeline; count += 1) {
+        timestamp += 1;
+        client.send(replica, { type: "submit", request: client.request(timestamp, operations) });
+      }
+    }),
+  );
 }
 
 function erratic(now: number, random: Random): number {
@@ -75,7 +135,11 @@ function forgeReadings(
     return present(result.type === "certified" ? result.certificate : undefined, "a host's signature");
   };
   const forge = (timestamp: number): void => {
-    const reading = { round: round() + random.below(4) - 1, clock: erratic(world.wallTime, random) };
+    const reading = {
+      round: round() + random.below(4) - 1,
+      clock: erratic(world.wallTime, random),
+      elapsed: random.chance(0.5) ? erratic(world.wallTime, random) : undefined,
+    };
     const request = Request.create(
       { client, timestamp, operations: [encodeReading(reading)] },
       digestOf,

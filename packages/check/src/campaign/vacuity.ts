@@ -34,8 +34,19 @@ const APPLICATION_COUNTS = [
   "event pages",
   "rejected pages",
   "expired cursors",
+  "agreed steps",
+  "released requests",
 ];
-const APPLICATION_FAULTS = ["wrong clock", "lying clock", "forged reading", "lying event source"];
+const APPLICATION_FAULTS = [
+  "wrong clock",
+  "lying clock",
+  "forged reading",
+  "lying event source",
+  "jump of all clocks",
+  "burst of requests for the time",
+  "lying read signer",
+  "flood of read questions",
+];
 
 /** What runs with applications ought to have seen and have not. */
 export function missingInApplications({ counts, faults }: Tally): readonly string[] {

@@ -31,6 +31,7 @@ export function planOfEpoch(plan: Plan, { number, members, now }: EpochStart): P
 }
 
 function clockFrom(now: Micros, decision: Decision): Decision[] {
+  if (decision.kind === "clock-jump" && now > 0) return [];
   if (decision.kind !== "clock") return [decision];
   const until = decision.until === null ? null : decision.until - now;
   return until !== null && until < 0 ? [] : [{ ...decision, from: Math.max(0, decision.from - now), until }];

@@ -39,7 +39,7 @@ export function runWithChanges({ plan, protocol, watchers }: RunOptions): RunRes
   const open = (harness: EpochHarness): void => {
     const others = [byMachine(harness, spanning?.observers ?? []), saboteurs.enter(harness)];
     watch(cluster, harness, [...others, ...(watchers?.(harness) ?? [])]);
-    if (spanning && harness.epoch.number > 0) applyClocks(harness, () => spanning.time.round, tally);
+    if (spanning && harness.epoch.number > 0) applyClocks(harness, spanning.time, tally);
   };
   const { finding } = findingOf(cluster.newest, () => {
     const operator = new Operator(cluster);

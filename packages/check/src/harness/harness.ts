@@ -24,6 +24,7 @@ import { Violation } from "../oracles/violation.ts";
 import { intrudersIn } from "../plan/decisions.ts";
 import type { Plan } from "../plan/plan.ts";
 import { createClient } from "./create-client.ts";
+import { MachineClocks } from "./machine-clocks.ts";
 import { type Observer, tellAll } from "./observer.ts";
 import type { SessionClient } from "./session-client.ts";
 import { Markers, watchedOrdering } from "./watched-ordering.ts";
@@ -66,8 +67,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
   readonly strangers: Set<ReplicaId> = new Set();
   /** By replica: how many trusted subsystems it has lost. */
   readonly #lost = new Map<ReplicaId, number>();
-  /** What the clocks of faulty replicas show in the place of their machines' clocks. */
-  readonly lyingClocks: Map<ReplicaId, () => number> = new Map();
+  readonly clocks: MachineClocks = new MachineClocks();
   /** Clients that do as they like. */
   readonly byzantineClients: ByzantineClient[] = [];
   /** Whether each client has a coordinator of its own, and only that one's batches count. */
@@ -297,14 +297,9 @@ export class Harness extends ReplicaCluster<KeyValue> {
     service: KeyValue,
   ): ReplicaParts<KeyValue> {
     const known = this.#readmits ? { identities } : {};
-    const time = { hostKeys: this.clockKeys, clock: () => this.#readClock(self) };
+    const clocks = this.clocks.of(this.world, self, (millis) => this.told.readClock(self, millis));
+    const time = { hostKeys: this.clockKeys, ...clocks };
     return { self, outbox, ...known, ...time, ...this.epochOptions(self, service), service };
-  }
-
-  #readClock(self: ReplicaId): number {
-    const millis = this.lyingClocks.get(self)?.() ?? this.world.clockOf(self);
-    this.told.readClock(self, millis);
-    return millis;
   }
 
   #tellingRestore(self: ReplicaId, replica: Replica): Driven {

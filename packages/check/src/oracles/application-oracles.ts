@@ -2,6 +2,7 @@ import type { Harness } from "../harness/harness.ts";
 import type { Observer } from "../harness/observer.ts";
 import type { ModelStore } from "./model-store.ts";
 import type { ModelTime } from "./model-time.ts";
+import { ReadBudgets } from "./read-budgets.ts";
 import { ScheduledCommands } from "./scheduled-commands.ts";
 import type { SequentialModel } from "./sequential-model.ts";
 import { TimeBounds } from "./time-bounds.ts";
@@ -30,6 +31,6 @@ export function setUpApplicationOracles(
         ?.calls.find(({ timestamps }) => timestamps.includes(timestamp))?.submittedAt,
   });
   const schedule = new ScheduledCommands(faulty);
-  const observers = [bounds, schedule, new Transactions(faulty, model)];
+  const observers = [bounds, schedule, new Transactions(faulty, model), new ReadBudgets(faulty)];
   return { observers, model, store: model.store, time: model.time, schedule };
 }

@@ -21,7 +21,7 @@ import { ModelKeys } from "./model-keys.ts";
 /** The outcome of bytes that are no operation. */
 export const MALFORMED: Uint8Array = Uint8Array.of(1, 2);
 /** The outcome of a refusal by the service. The checker's clusters do not explain failures. */
-const REFUSED: Uint8Array = Uint8Array.of(1, 1);
+export const REFUSED: Uint8Array = Uint8Array.of(1, 1);
 
 interface ModelLease {
   readonly owner: Digest;
@@ -29,7 +29,7 @@ interface ModelLease {
   expiresAt: number;
 }
 
-/** Who runs an operation, and the agreed time if the operation may read it. */
+/** Who runs an operation, and the elapsed time if the operation may read it. */
 interface Caller {
   readonly client: Digest;
   readonly time: number | null;

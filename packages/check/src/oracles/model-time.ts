@@ -1,13 +1,28 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { OperationKind } from "@destiny/core/service/operation";
-import { decodeOutcome, encodeOutcome } from "@destiny/core/wire/reply";
+import { decodeOutcome, encodeOutcome, OutcomeCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { MALFORMED, type ModelStore } from "./model-store.ts";
+import { MALFORMED, type ModelStore, REFUSED } from "./model-store.ts";
 import { u48, viewOf } from "./read-bytes.ts";
+import { demand } from "./violation.ts";
 
 const READING = 3;
 const READING_BYTES = 13;
+const WITH_ELAPSED_BYTES = 19;
+const NO_ROOM = encodeOutcome({
+  ok: false,
+  code: OutcomeCode.ServiceFailed,
+  text: "too many requests wait for the agreed time; try again later",
+});
+
+/** A time; null if the operation must wait for one, and "no room" if it cannot wait. */
+type Time = number | null | "no room";
+
+interface Reading {
+  readonly clock: number;
+  readonly offset: number;
+}
 
 /** The default of the parameter `clockTolerance`, which plans do not change. */
 export const TOLERANCE_MILLIS = 1_000;
@@ -32,24 +47,35 @@ export interface ModelTimeOptions {
   readonly hostKeys: readonly Digest[];
   /** f + 1. */
   readonly readingsNeeded: number;
+  /** How many requests of one client may wait; any number if absent. */
+  readonly pipeline?: number;
 }
 
-/** When each operation runs and which time it sees, restated from docs/adr/agreed-time.md. Plans stay below the limits on what may wait. */
+/** When each operation runs and which time it sees, restated from docs/adr/agreed-time.md for the newest feature level. Of the limits on what may wait, plans reach only `pipeline`. */
 export class ModelTime {
-  readonly counts: Record<"time rounds" | "deferred requests", number> = {
+  readonly counts: Record<
+    "time rounds" | "deferred requests" | "agreed steps" | "released requests",
+    number
+  > = {
     "time rounds": 0,
     "deferred requests": 0,
+    "agreed steps": 0,
+    "released requests": 0,
   };
   now = 0;
   round = 1;
+  #elapsed = 0;
+  #offset = 0;
   readonly #store: ModelStore;
   #options: ModelTimeOptions;
-  readonly #readings = new Map<ReplicaId, number>();
+  readonly #readings = new Map<ReplicaId, Reading>();
   /** The timestamp of each host's last reading. */
   readonly #timestamps = new Map<Digest, number>();
   #waiting: Waiting[] = [];
   /** Whether a request of the present entry has begun the round. */
   #isRoundNew = false;
+  /** Whether a request of any entry has begun the round. */
+  #isRoundRestarted = false;
   #operations = 0;
 
   constructor(store: ModelStore, options: ModelTimeOptions) {
@@ -82,32 +108,51 @@ export class ModelTime {
 
   isReading({ client, operations }: Request): boolean {
     const [operation] = operations;
-    const hasForm =
-      operations.length === 1 && operation?.length === READING_BYTES && operation[0] === READING;
+    const hasLength = [READING_BYTES, WITH_ELAPSED_BYTES].includes(operation?.length ?? 0);
+    const hasForm = operations.length === 1 && hasLength && operation?.[0] === READING;
     return hasForm && this.#options.hostKeys.includes(client);
   }
 
   /** Executes a request for which {@link isReading} holds. */
-  read({ client, timestamp, operations: [operation = MALFORMED] }: Request): void {
+  read(
+    { client, timestamp, operations: [operation = MALFORMED] }: Request,
+    faulty: ReadonlySet<ReplicaId>,
+  ): void {
     if (timestamp <= (this.#timestamps.get(client) ?? 0)) return;
     this.#timestamps.set(client, timestamp);
     const [round, clock] = [u48(viewOf(operation), 1), u48(viewOf(operation), 7)];
-    const isWanted = this.#waiting.length > 0 || clock >= this.#store.due;
-    if (round === this.round && isWanted) this.#readings.set(this.#options.hostKeys.indexOf(client), clock);
+    const replica = this.#options.hostKeys.indexOf(client);
+    demand(
+      round <= this.round || faulty.has(replica),
+      "L11 schedule",
+      () =>
+        `replica ${replica} is in round ${round}, not ${this.round}: requests have discarded its readings again`,
+    );
+    const elapsed = operation.length === READING_BYTES ? clock - this.#offset : u48(viewOf(operation), 13);
+    const isSetBack = this.#store.scheduled > 0 && this.#isSetBack(elapsed);
+    const isWanted = this.#waiting.length > 0 || elapsed >= this.#store.due || isSetBack;
+    if (round === this.round && isWanted) this.#readings.set(replica, { clock, offset: clock - elapsed });
   }
 
-  /** Runs a new request. Returns null if the request is deferred. */
-  run(request: Request): ModelRun | null {
+  /** Runs a new request. Returns the requests that end: none if the request is deferred. */
+  run(request: Request): readonly ModelRun[] {
     const run: ModelRun = { request, results: [], places: [] };
     const isFirst = this.lastDeferred(request.client) === 0;
-    if (isFirst && this.#proceed(run, null)) return run;
-    if (this.#waiting.length === 0) {
+    if (isFirst && this.#proceed(run, null)) return [run];
+    const earlier = this.#waiting.filter((each) => each.request.client === request.client);
+    if (earlier.length === this.#options.pipeline) {
+      this.#waiting = this.#waiting.filter((each) => !earlier.includes(each));
+      this.counts["released requests"] += earlier.length;
+      return [...earlier, run].filter((each) => this.#proceed(each, "no room"));
+    }
+    if (this.#waiting.length === 0 && !this.#isRoundRestarted) {
       this.#beginRound();
       this.#isRoundNew = true;
+      this.#isRoundRestarted = true;
     }
     this.#waiting.push({ ...run, round: this.#isRoundNew ? this.round : this.round + 1, hasAsked: isFirst });
     this.counts["deferred requests"] += 1;
-    return null;
+    return [];
   }
 
   /** Ends an entry. Returns the deferred requests that end in the entry. */
@@ -116,10 +161,16 @@ export class ModelTime {
     const agreed = this.#agreement();
     if (agreed === null) return [];
     const { round } = this;
-    this.now = Math.max(this.now, agreed);
+    this.now = Math.max(this.now, agreed.clock);
+    const offset = this.#isSetBack(agreed.clock - agreed.offset)
+      ? agreed.clock - this.#elapsed
+      : agreed.offset;
+    if (offset !== this.#offset) this.counts["agreed steps"] += 1;
+    this.#offset = offset;
+    this.#elapsed = Math.max(this.#elapsed, agreed.clock - offset);
     this.counts["time rounds"] += 1;
     this.#beginRound();
-    this.#store.runScheduled(this.now);
+    this.#store.runScheduled(this.#elapsed);
     const all = this.#waiting;
     this.#waiting = [];
     return all.filter((waiting) => {
@@ -133,20 +184,37 @@ export class ModelTime {
 
   #beginRound(): void {
     this.round += 1;
+    this.#isRoundRestarted = false;
     this.#readings.clear();
   }
 
-  /** The highest reading that has enough readings at most the tolerance above it, itself included. */
-  #agreement(): number | null {
-    const readings = [...this.#readings.values()];
-    const support = (lowest: number): number =>
-      readings.filter((other) => other >= lowest && other <= lowest + TOLERANCE_MILLIS).length;
-    const agreed = readings.filter((reading) => support(reading) >= this.#options.readingsNeeded);
-    return agreed.length === 0 ? null : Math.max(...agreed);
+  #isSetBack(elapsed: number): boolean {
+    return this.#elapsed - elapsed > 2 * TOLERANCE_MILLIS;
+  }
+
+  /** The highest clock that has enough readings with agreeing offsets at most the tolerance above it, itself included. */
+  #agreement(): Reading | null {
+    const { readingsNeeded } = this.#options;
+    const isNear = (value: number, lowest: number): boolean =>
+      value >= lowest && value <= lowest + TOLERANCE_MILLIS;
+    const readings = [...this.#readings.values()].sort((a, b) => b.clock - a.clock);
+    for (const [index, { clock }] of readings.entries()) {
+      const group = readings.slice(0, index + 1).filter((other) => isNear(other.clock, clock));
+      const offsets = group.map(({ offset }) => offset).sort((a, b) => a - b);
+      const agreeing = offsets
+        .map((lowest) => offsets.filter((other) => isNear(other, lowest)).slice(0, readingsNeeded))
+        .find(({ length }) => length === readingsNeeded);
+      if (agreeing === undefined) continue;
+      return {
+        clock,
+        offset: Math.min(Math.max(this.#offset, Math.min(...agreeing)), Math.max(...agreeing)),
+      };
+    }
+    return null;
   }
 
   /** Runs operations until one needs a time and has none. Returns whether all have run. */
-  #proceed({ request, results, places }: ModelRun, time: number | null): boolean {
+  #proceed({ request, results, places }: ModelRun, time: Time): boolean {
     for (const operation of request.operations.slice(results.length)) {
       const result = this.#execute(operation, request.client, time);
       if (result === null) return false;
@@ -157,12 +225,15 @@ export class ModelTime {
     return true;
   }
 
-  #execute(operation: Uint8Array, client: Digest, time: number | null): Uint8Array | null {
-    if (operation[0] !== OperationKind.Receipt) return this.#store.execute(operation, { client, time });
+  /** The store sees the elapsed time, and a receipt has the agreed time. */
+  #execute(operation: Uint8Array, client: Digest, time: Time): Uint8Array | null {
+    const caller = { client, time: typeof time === "number" ? this.#elapsed : null };
+    if (operation[0] !== OperationKind.Receipt)
+      return this.#store.execute(operation, caller) ?? (time === "no room" ? REFUSED : null);
     const inner = operation.subarray(1);
     if (inner[0] !== OperationKind.Command && inner[0] !== OperationKind.Query) return MALFORMED;
-    if (time === null) return null;
-    const outcome = this.#store.execute(inner, { client, time });
+    if (typeof time !== "number") return time === null ? null : NO_ROOM;
+    const outcome = this.#store.execute(inner, caller);
     return (
       outcome && encodeOutcome({ ...decodeOutcome(outcome), stamp: { operation: digestOf(inner), time } })
     );

@@ -134,7 +134,11 @@ function modelOf(
     isApproval: (approval, replacement) => isApproval(harness, approval, replacement),
     epoch: context?.epoch,
     previous: context?.previous?.model,
-    time: { hostKeys: harness.clockKeys, readingsNeeded: majorities.faulty + 1 },
+    time: {
+      hostKeys: harness.clockKeys,
+      readingsNeeded: majorities.faulty + 1,
+      pipeline: parameters.pipeline,
+    },
   });
 }
 

@@ -115,7 +115,7 @@ export class SequentialModel implements Observer {
       this.#request(batch, request);
       if (epoch?.hasEnded === true) return epoch.cut(requests.slice(index + 1));
     }
-    for (const run of this.time.endEntry()) this.#end(batch, run);
+    this.#endAll(batch, this.time.endEntry());
   }
 
   replied(replica: ReplicaId, reply: Reply): void {
@@ -175,7 +175,7 @@ export class SequentialModel implements Observer {
     if (request.valid !== true) return;
     if (this.time.isReading(request)) {
       this.#demandGenuine(batch, request);
-      return this.time.read(request);
+      return this.time.read(request, this.#options.faulty);
     }
     const { members, partitioned, epoch } = this.#options;
     if (epoch?.takeReady(request, batch.seq) === true) return;
@@ -190,7 +190,7 @@ export class SequentialModel implements Observer {
     this.#demandGenuine(batch, request);
     if (epoch?.takeChange(request) === true)
       return this.#end(batch, { request, results: [ACCEPTED], places: [] });
-    if (host === null || admission === null) return this.#end(batch, this.time.run(request));
+    if (host === null || admission === null) return this.#endAll(batch, this.time.run(request));
     this.#end(batch, { request, results: [this.#admit(host, admission, request, batch.seq)], places: [] });
   }
 
@@ -209,9 +209,12 @@ export class SequentialModel implements Observer {
     );
   }
 
-  /** Records a request whose last operation has run in this entry. A deferred request, which is null here, ends in a later entry. */
-  #end({ seq, entry }: LogEntry & { type: "batch" }, run: ModelRun | null): void {
-    if (run === null) return;
+  #endAll(batch: LogEntry & { type: "batch" }, runs: readonly ModelRun[]): void {
+    for (const run of runs) this.#end(batch, run);
+  }
+
+  /** Records a request whose last operation has run in this entry. */
+  #end({ seq, entry }: LogEntry & { type: "batch" }, run: ModelRun): void {
     const { request, results, places } = run;
     const { client, timestamp, operations } = request;
     this.#clients.set(client, { ...this.#client(client), last: timestamp });

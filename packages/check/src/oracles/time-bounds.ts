@@ -13,6 +13,10 @@ export interface TimeBoundsOptions {
   readonly submittedAt: (client: Digest, timestamp: number) => Micros | undefined;
 }
 
+/** A replica may ignore a jump ahead of more than this for a minute. */
+const JUMP_MILLIS = 10_000;
+const IGNORED_MICROS: Micros = 62_000_000;
+
 /** An agreed time, and the entry in which an operation saw it. */
 interface Stamp {
   readonly seq: number;
@@ -22,13 +26,19 @@ interface Stamp {
 
 /**
  * S15: the agreed time never goes back, is never ahead of all correct clocks, and is at most the tolerance behind what a correct clock showed
- * after the call was made. The oracle sees clocks, receipts and services, and knows nothing of rounds.
+ * after the call was made. The elapsed time, by which leases expire, differs from the clocks by no more than these have stepped. The oracle sees clocks, receipts and services, and knows nothing of rounds.
  */
 export class TimeBounds implements Observer {
   readonly #options: TimeBoundsOptions;
   /** Everything that correct replicas have read from their clocks. */
   readonly #shown: { readonly at: Micros; readonly millis: number }[] = [];
   #highest = Number.NEGATIVE_INFINITY;
+  /** By replica: its clock minus the virtual time, in milliseconds, when it last read its clock. */
+  readonly #leads = new Map<ReplicaId, number>();
+  /** The sizes of all steps of correct clocks, added up. */
+  #stepped = 0;
+  /** By replica: the lead before its last large jump ahead, and until when the replica may keep that lead. */
+  readonly #ignored = new Map<ReplicaId, { readonly lead: number; readonly until: Micros }>();
   readonly #stamps = new Map<string, Stamp>();
   /** By replica: the last time that its service has seen since the replica started. */
   readonly #lastSeen = new Map<ReplicaId, number>();
@@ -39,7 +49,17 @@ export class TimeBounds implements Observer {
 
   readClock(replica: ReplicaId, millis: number): void {
     if (this.#options.faulty.has(replica)) return;
-    this.#shown.push({ at: this.#options.now(), millis });
+    const at = this.#options.now();
+    const lead = millis - Math.floor(at / 1_000);
+    const before = this.#leads.get(replica) ?? this.#leads.values().next().value ?? lead;
+    this.#leads.set(replica, lead);
+    this.#stepped += Math.abs(lead - before);
+    if (lead - before > JUMP_MILLIS) this.#ignored.set(replica, { lead: before, until: at + IGNORED_MICROS });
+    const ignored = this.#ignored.get(replica);
+    // The lead that a replica keeps may be from before smaller steps.
+    if (ignored !== undefined && at < ignored.until)
+      this.#shown.push({ at, millis: millis - lead + ignored.lead - JUMP_MILLIS });
+    this.#shown.push({ at, millis });
     this.#highest = Math.max(this.#highest, millis);
   }
 
@@ -56,7 +76,7 @@ export class TimeBounds implements Observer {
       () => `the time at replica ${replica} goes back by ${last - time} ms`,
     );
     this.#lastSeen.set(replica, time);
-    this.#checkNotAhead(time);
+    this.#checkNotAhead(time - this.#stepped);
   }
 
   replied(replica: ReplicaId, reply: Reply): void {

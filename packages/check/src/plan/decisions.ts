@@ -15,6 +15,7 @@ export type Decision =
   | StandstillDecision
   | SkewDecision
   | ClockDecision
+  | ClockJumpDecision
   | ReaderDecision
   | ByzantineClientDecision
   | LossDecision
@@ -123,7 +124,15 @@ export interface ClockDecision {
   readonly offsetMillis: number;
 }
 
-/** How the clock of a faulty replica can lie. A forging replica also sends readings for other rounds. */
+/** All clocks are a day ahead, for a shorter time than a replica needs to believe that. */
+export interface ClockJumpDecision extends Span {
+  readonly kind: "clock-jump";
+}
+
+/**
+ * How the clock of a faulty replica can lie. A forging replica also sends readings for other rounds. A bursting replica proposes bursts
+ * of requests that read the time.
+ */
 export const CLOCK_LIES = [
   "far ahead",
   "far behind",
@@ -131,6 +140,8 @@ export const CLOCK_LIES = [
   "slightly behind",
   "erratic",
   "forging",
+  "false steps",
+  "bursting",
 ] as const;
 export type ClockLie = (typeof CLOCK_LIES)[number];
 
@@ -202,7 +213,7 @@ export type FaultyDecision =
   | IntruderDecision
   | LyingClockDecision
   | SabotageDecision
-  /** The replica lies to readers of events. */
+  /** The replica lies to readers of events, and to the peers that serve them. */
   | { readonly kind: "lying-events"; readonly replica: ReplicaId; readonly seed: number }
   | {
       readonly kind: "byzantine";

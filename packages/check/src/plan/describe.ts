@@ -57,11 +57,16 @@ function describeOther(
     | NetworkDecision
     | EpochDecision
     | SabotageDecision
-    | Extract<Decision, { kind: "clock" | "lying-clock" | "lying-events" | "reader" | "intruder" }>,
+    | Extract<
+        Decision,
+        { kind: "clock" | "clock-jump" | "lying-clock" | "lying-events" | "reader" | "intruder" }
+      >,
 ): string {
   switch (decision.kind) {
     case "clock":
       return describeClock(decision);
+    case "clock-jump":
+      return `${at(decision.from)} to ${at(decision.until)} all clocks are a day ahead`;
     case "lying-clock":
       return `replica ${decision.replica} has a lying clock: ${decision.lie} (faulty)`;
     case "lying-events":

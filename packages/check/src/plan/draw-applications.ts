@@ -10,6 +10,7 @@ const STREAM = 2_000;
 /** Two clocks that are so far off in different directions still lie within the tolerance. */
 const DRIFT_MILLIS_MAX = 400;
 const STEP_MILLIS_MAX = 3_000;
+const JUMP_MICROS_MAX = 8_000_000;
 const HOUR_MILLIS = 3_600_000;
 
 /** The plan with all its faults, and with clocks, readers of events, transactions, leases and proven replies added. */
@@ -42,7 +43,7 @@ function drawLiars(random: Random, plan: Plan, maxFaulty: number): Decision[] {
   });
 }
 
-/** Clocks of correct replicas: a little off for good, each far off for a while, or all set back together. */
+/** Clocks of correct replicas: a little off for good, each far off for a while, all set back together, or all far ahead for a moment. */
 function drawClocks(random: Random, { n, troubleMicros }: Plan): Decision[] {
   const replicas: ReplicaId[] = Array.from({ length: n }, (_, replica) => replica);
   const around = (millis: number): number => random.below(2 * millis + 1) - millis;
@@ -54,11 +55,15 @@ function drawClocks(random: Random, { n, troubleMicros }: Plan): Decision[] {
   const stepping = random.chance(0.4) ? replicas.filter(() => random.chance(0.6)) : [];
   const setBack = random.chance(0.3) ? replicas : [];
   const together = { ...span(), offsetMillis: -oneOf([STEP_MILLIS_MAX, HOUR_MILLIS], random) };
-  return [
+  const wrong = [
     ...drifting.map((replica) => ({ replica, from: 0, until: null, offsetMillis: around(DRIFT_MILLIS_MAX) })),
     ...stepping.map((replica) => ({ replica, ...span(), offsetMillis: around(STEP_MILLIS_MAX) })),
     ...setBack.map((replica) => ({ replica, ...together })),
-  ].map((fields) => ({ kind: "clock", ...fields }));
+  ].map((fields): Decision => ({ kind: "clock", ...fields }));
+  // A replica that ignores a jump also ignores other steps of its clock, which the oracles would count.
+  if (stepping.length + setBack.length > 0 || random.chance(0.3)) return wrong;
+  const { from, until } = span();
+  return [...wrong, { kind: "clock-jump", from, until: Math.min(until, from + JUMP_MICROS_MAX) }];
 }
 
 /** Readers of all events, of a prefix and of one key. Some begin late, when their first events may have expired. */

@@ -29,6 +29,12 @@ const FIRST_LEVEL = {
   applications: 3,
   /** No replica lets a command change a built-in, so a replay need not expect such a command. The built-ins are frozen at every level. */
   frozenBuiltIns: 4,
+  /** Leases measure elapsed time, which steps of the clocks do not change. A restored cluster forgets the agreed time of its export. */
+  elapsedTime: 4,
+  /** Requests restart a round of clock readings at most once, and readings execute after an entry's results have reached their limit. */
+  protectedRounds: 4,
+  /** One client may use only a share of the room for scheduled commands and deferred requests. */
+  clientShares: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

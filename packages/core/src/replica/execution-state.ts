@@ -3,6 +3,8 @@ import type { FaultModel } from "../kernel/fault-model.ts";
 import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
 import type { Parameters } from "../parameters.ts";
+import { KEY_VALUE } from "../service/key-value.ts";
+import type { Service } from "../service/service.ts";
 import { ClientTable } from "./client-table.ts";
 import { EpochState, type EpochStateOptions } from "./epochs/epoch-state.ts";
 import { EventLog } from "./events/event-log.ts";
@@ -66,7 +68,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const members = new Membership({ self, hash, identities, administrators, push });
   const epoch = new EpochState({ ...options, members });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
-  const time = new AgreedTime({ faults, parameters, hash, hostKeys });
+  const time = new AgreedTime({ faults, parameters, hash, hostKeys, isForLeases: isKeyValue(service) });
   // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`
   // below.
   const events = new EventLog(parameters);
@@ -82,7 +84,14 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const enterEpoch = (restore: () => void): void => {
     epoch.enter(restore);
     time.enterEpoch();
+    // Only a cluster that was made of an export has slots before its first epoch.
+    if (epoch.number === 0 && epoch.slotsBefore > 0) time.forgetAgreedTime();
   };
   const parts = { clients, members: epoch, service: service.state, direct: [events, time] };
   return { ...parts, roster: members, time, executor, sources, enterEpoch };
+}
+
+/** The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */
+function isKeyValue({ id }: Service): boolean {
+  return id?.name === KEY_VALUE.name && id.version === KEY_VALUE.version;
 }

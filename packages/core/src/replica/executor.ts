@@ -214,10 +214,8 @@ export class Executor {
     // Latest timestamp of each client within this batch. A batch of one request needs no such map.
     const lastInBatch = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {
-      // The results of one entry are limited, as small requests can have large results. The rest can be
-      // ordered again.
-      if (entry.bytes >= LIMITS.entryResultsBytesMax || this.#hasEnded) break;
-      if (this.#executeHostRequest(request, delivery.seq)) continue;
+      if (this.#hasEnded) break;
+      if (this.#isBeyondLimit(request, entry) || this.#executeHostRequest(request, delivery.seq)) continue;
       const last = lastInBatch?.get(request.client) ?? lastOrdered(request.client, clients, time);
       if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
       lastInBatch?.set(request.client, request.timestamp);
@@ -225,6 +223,16 @@ export class Executor {
     }
     if (!this.#hasEnded) this.#runner.endEntry(entry);
     return entry.executed;
+  }
+
+  /**
+   * Whether the request is skipped because the entry's results have reached their limit: small requests can have large results. The
+   * request can be ordered again. A reading is not skipped, or a primary could stop the agreed time with large results.
+   */
+  #isBeyondLimit(request: Request, entry: RunningEntry): boolean {
+    if (entry.bytes < LIMITS.entryResultsBytesMax) return false;
+    const { parameters = {}, time } = this.#options;
+    return !(hasFeature(parameters, "protectedRounds") && time?.isReading(request) === true);
   }
 
   get #hasEnded(): boolean {

@@ -2,6 +2,7 @@ import type { Jobs } from "../effects/jobs.ts";
 import type { Port } from "../effects/port.ts";
 import { ShareCollection } from "../effects/share-collection.ts";
 import { BoundedMap } from "../kernel/bounded-map.ts";
+import { isWithinShare } from "../kernel/fair-share.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
@@ -13,11 +14,10 @@ import type { Hash } from "../wire/value.ts";
 import type { Answered } from "./executor.ts";
 import type { KeptReply } from "./kept-replies.ts";
 
-/**
- * Limits both the repeated requests that a replica serves per status period and the entries that it
- * remembers.
- */
+/** The repeated requests of one client that a replica serves per status period. */
 export const LATE_PROOFS_MAX = 256;
+/** Limits the repeated requests of all clients in a status period, and the entries that a replica remembers. */
+const ALL_LATE_PROOFS_MAX = 2 * LATE_PROOFS_MAX;
 
 export interface LateProofsOptions {
   readonly self: ReplicaId;
@@ -49,8 +49,9 @@ interface LateProof {
  */
 export class LateProofs {
   readonly #options: LateProofsOptions;
-  readonly #proofs = new BoundedMap<string, LateProof>(LATE_PROOFS_MAX);
-  #remainingProofs = LATE_PROOFS_MAX;
+  readonly #proofs = new BoundedMap<string, LateProof>(ALL_LATE_PROOFS_MAX);
+  readonly #askedByClient = new Map<Digest, number>();
+  #asked = 0;
   #hasStartedAnyProof = false;
 
   constructor(options: LateProofsOptions) {
@@ -59,13 +60,16 @@ export class LateProofs {
 
   /** Resets the budget at the start of a status period. */
   renew(): void {
-    this.#remainingProofs = LATE_PROOFS_MAX;
+    this.#askedByClient.clear();
+    this.#asked = 0;
   }
 
   ask(client: Digest, kept: KeptReply): void {
-    if (this.#remainingProofs === 0) return;
+    const own = (this.#askedByClient.get(client) ?? 0) + 1;
+    if (!isWithinShare(own, this.#asked + 1, ALL_LATE_PROOFS_MAX)) return;
 
-    this.#remainingProofs -= 1;
+    this.#askedByClient.set(client, own);
+    this.#asked += 1;
     const { timestamp } = kept;
     const late = this.#proofs.get(keyOf(kept)) ?? this.#beginProof(client, kept);
     const request = { client, timestamp, reply: null };

@@ -5,6 +5,7 @@ import { Writer } from "./writer.ts";
 /** First byte of a reading. It differs from the first bytes of all other operations. */
 const READING = 3;
 const READING_BYTES = 13;
+const WITH_ELAPSED_BYTES = 19;
 
 /**
  * The time on one replica's clock, for one round of the agreed time. The replica sends it as a request under
@@ -14,18 +15,22 @@ export interface ClockReading {
   readonly round: number;
   /** Milliseconds since 1970. */
   readonly clock: number;
+  /** The replica's elapsed time, from feature level 4. Absent if it is the clock minus the agreed offset. */
+  readonly elapsed?: number | undefined;
 }
 
 /** Encodes a reading as an operation. */
-export function encodeReading({ round, clock }: ClockReading): Uint8Array {
-  return new Writer(READING_BYTES).u8(READING).u48(round).u48(clock).finish();
+export function encodeReading({ round, clock, elapsed }: ClockReading): Uint8Array {
+  const out = new Writer(WITH_ELAPSED_BYTES).u8(READING).u48(round).u48(clock);
+  return (elapsed === undefined ? out : out.u48(elapsed)).finish();
 }
 
 /** The reading that is a request's only operation; null for any other request. */
 export function readingOf({ operations }: Request): ClockReading | null {
   const operation = operations[0];
-  if (operation?.[0] !== READING || operation.length !== READING_BYTES || operations.length !== 1)
-    return null;
+  if (operation?.[0] !== READING || operations.length !== 1) return null;
+  if (operation.length !== READING_BYTES && operation.length !== WITH_ELAPSED_BYTES) return null;
   const input = new Reader(operation.subarray(1));
-  return { round: input.u48(), clock: input.u48() };
+  const reading = { round: input.u48(), clock: input.u48() };
+  return input.remaining === 0 ? reading : { ...reading, elapsed: input.u48() };
 }

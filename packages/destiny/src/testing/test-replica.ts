@@ -39,7 +39,7 @@ export class TestReplica {
   readonly #runner: OperationRunner;
   readonly #founding: Json | undefined;
   #service: Service;
-  readonly #schedule = new Schedule(entriesInMemory());
+  readonly #schedule = new Schedule(entriesInMemory(), true);
   readonly #names = new Map<Digest, string>();
   /** The built-ins as they were before the running call. */
   #builtIns: SavedBuiltIns | undefined;
@@ -68,7 +68,7 @@ export class TestReplica {
       hash: digestOf,
       events: { append: (event) => this.events.push(event) },
       schedule: {
-        refusal: (count, bytes) => this.#schedule.refusal(count, bytes),
+        refusal: (demand) => this.#schedule.refusal(demand),
         add: (scheduled) => this.#add(scheduled),
       },
     });

@@ -66,6 +66,7 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
       epoch: epoch?.(this.world),
       hostKeys: identities?.genesis.map(({ hostKey }) => hostKey),
       clock: () => this.world.clockOf(self),
+      monotonicClock: () => this.world.monotonicClockOf(self),
       ...(clientPolicy !== undefined && { clientPolicy }),
       ...(readmission === true && { identities }),
     });

@@ -218,7 +218,12 @@ export class World {
 
   /** What the clock of a replica's machine shows now, in milliseconds since 1970. */
   clockOf(replica: ReplicaId): number {
-    return millisAt(this.network.engineOf(replica).now) + (this.#clockOffsets.get(replica) ?? 0);
+    return this.monotonicClockOf(replica) + (this.#clockOffsets.get(replica) ?? 0);
+  }
+
+  /** What the monotonic clock of a replica's machine shows now, in milliseconds. */
+  monotonicClockOf(replica: ReplicaId): number {
+    return millisAt(this.network.engineOf(replica).now);
   }
 
   /**

@@ -11,6 +11,7 @@ import { Diary, diaryCommands, textsOf } from "./diary.ts";
 
 const SECOND = 1_000_000;
 const HOUR_MILLIS = 3_600_000;
+const DAY_MILLIS = 24 * HOUR_MILLIS;
 const TOLERANCE_MILLIS = 1_000;
 
 type Cluster = Simulation<Diary>;
@@ -116,6 +117,8 @@ describe("wrong clocks", () => {
         deferred: 1,
         scheduled: 0,
         clocksDisagree: true,
+        aheadMillis: 0,
+        jumpMillis: 0,
       });
       expect(statuses(cluster)[2]?.executed).toBeLessThan(45);
 
@@ -137,7 +140,65 @@ describe("wrong clocks", () => {
   });
 });
 
+describe.each([3, 4])("jumps of all clocks at feature level %i", (featureLevel) => {
+  const setAll = ({ world }: Cluster, offset: number): void => {
+    for (const self of [0, 1, 2]) world.setClockOffset(self, offset);
+  };
+
+  test("a short jump ahead is ignored, and the status names it", () => {
+    const cluster = start("destiny", { parameters: { featureLevel } });
+    readTime(cluster, 0);
+    setAll(cluster, DAY_MILLIS);
+    cluster.world.run(30 * SECOND);
+    readTime(cluster, 1);
+    expect(statuses(cluster)[0]?.time).toMatchObject({ jumpMillis: DAY_MILLIS, aheadMillis: 0 });
+    setAll(cluster, 0);
+    readTime(cluster, 2);
+    expect(statuses(cluster)[0]?.time).toMatchObject({ jumpMillis: 0, aheadMillis: 0 });
+  });
+
+  test("a jump that lasts is believed, and after its correction the status says that the agreed time is ahead", () => {
+    const cluster = start("destiny", { parameters: { featureLevel } });
+    readTime(cluster, 0);
+    setAll(cluster, DAY_MILLIS);
+    cluster.world.run(62 * SECOND);
+    cluster.addClient(0).submit(diaryCommands("now b"));
+    cluster.world.run(SECOND);
+    setAll(cluster, 0);
+    cluster.world.run(SECOND);
+    for (const { time } of statuses(cluster)) expect(time.aheadMillis).toBeGreaterThan(DAY_MILLIS - 3_000);
+  });
+
+  test.each([
+    ["were down for a day reach the right time", DAY_MILLIS],
+    ["start with clocks that are ahead for a moment keep the right time", 0],
+  ])("replicas that %s", (_, lasting) => {
+    const cluster = start("destiny", { parameters: { featureLevel }, retryMicros: SECOND });
+    const { world } = cluster;
+    readTime(cluster, 0);
+    for (const self of [0, 1, 2]) cluster.crash(self);
+    setAll(cluster, DAY_MILLIS);
+    for (const self of [0, 1, 2]) cluster.restart(self);
+    const waiting = cluster.addClient(0).submit(diaryCommands("now b"));
+    world.run(5 * SECOND);
+    setAll(cluster, lasting);
+    world.run(7 * SECOND);
+    expect(Math.abs(Number(textsOf(waiting.results)[0]) - world.wallTime - lasting)).toBeLessThan(7_000);
+  });
+});
+
 describe("readings", () => {
+  test("a reading has a higher timestamp than the readings of earlier epochs, which a primary could order in its place", () => {
+    const epoch = () => ({ number: 2, slotsBefore: 0, administrators: { keys: [], threshold: 1 } });
+    const cluster = start("single-pbft", { epoch });
+    const timestamps: number[] = [];
+    cluster.world.network.watch((parcel) => {
+      if (isReading(parcel)) timestamps.push((parcel.content as Forward).request.timestamp);
+    });
+    readTime(cluster, 0);
+    expect(new Set(timestamps)).toEqual(new Set([2 * 2 ** 32 + 1]));
+  });
+
   test("a primary that leaves out the reading of one correct replica loses its view", () => {
     const cluster = start("single-linear-hybster");
     const { world } = cluster;

@@ -6,7 +6,7 @@ import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 
 /**
  * A service that notes each command in a line. `now NAME` also notes and returns the time; `at MILLIS COMMAND` schedules a command;
- * `again` schedules itself in the past; `fail` throws; any other command is noted as it is.
+ * `again` schedules itself in the past; `fail` throws; `bytes N` returns N bytes; any other command is noted as it is.
  */
 export class Diary implements Service {
   lines: string[] = [];
@@ -23,6 +23,7 @@ export class Diary implements Service {
     const text = decodeUtf8(operation);
     const [verb, at, ...rest] = text.split(" ");
     if (verb === "fail") throw new Error("as asked");
+    if (verb === "bytes") return new Uint8Array(Number(at));
     const result = verb === "now" ? String(invocation?.now()) : "";
     if (verb === "at") invocation?.schedule(Number(at), encodeUtf8(rest.join(" ")));
     else if (verb === "again") invocation?.schedule(0, operation);

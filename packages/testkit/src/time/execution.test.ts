@@ -1,76 +1,14 @@
-import { FaultModel } from "@destiny/core/kernel/fault-model";
-import { defaultParameters, type Parameters } from "@destiny/core/parameters";
-import { createExecutionState, type ExecutionState } from "@destiny/core/replica/execution-state";
 import { TIME_LIMITS } from "@destiny/core/replica/time/limits";
-import { TreeForm } from "@destiny/core/replica/tree-form";
-import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
-import { MemoryNodes } from "@destiny/core/state-tree/node-store";
-import { encodeBatch } from "@destiny/core/wire/batch";
-import { encodeReading } from "@destiny/core/wire/clock-reading";
-import { Request } from "@destiny/core/wire/request";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { LIMITS } from "@destiny/core/wire/limits";
+import type { Request } from "@destiny/core/wire/request";
 import { describe, expect, test } from "vitest";
-import { Diary, diaryCommands, textsOf } from "./diary.ts";
+import { diaryCommands } from "./diary.ts";
+import { keyOf, request, Stage } from "./stage.ts";
 
-const keyOf = (name: string): string => name.padEnd(32, ".");
-const HOSTS = ["host 0", "host 1", "host 2"];
 const TOO_MANY = "error: too many requests wait for the agreed time; try again later";
-
-function request(name: string, timestamp: number, operations: readonly Uint8Array[]): Request {
-  const made = Request.create(
-    { client: keyOf(name), timestamp, operations },
-    digestOf,
-    () => new Uint8Array(64),
-  );
-  made.valid = true;
-  return made;
-}
 
 const of = (name: string, timestamp: number, ...commands: string[]): Request =>
   request(name, timestamp, diaryCommands(...commands));
-
-/** The execution state of a cluster of three, without replicas. */
-class Stage {
-  readonly diary = new Diary();
-  readonly failures: string[] = [];
-  readonly state: ExecutionState;
-  readonly form: TreeForm;
-  #seq = 0;
-  #timestamp = 0;
-
-  constructor(parameters: Partial<Parameters> = {}, clientsMax = 100_000) {
-    this.state = createExecutionState({
-      ...{ self: 0, replies: "plain", hash: digestOf, service: this.diary, explainsFailures: true },
-      faults: FaultModel.hybrid(3),
-      parameters: defaultParameters(3, parameters),
-      clientPolicy: { type: "anyone", clientsMax },
-      hostKeys: HOSTS.map(keyOf),
-      isPartitioned: () => false,
-      push: () => undefined,
-      onScheduledFailure: (_, outcome) => void this.failures.push(outcome.ok ? "" : (outcome.text ?? "")),
-    });
-    this.form = new TreeForm(new HotNodes(digestOf, new MemoryNodes()), this.state);
-  }
-
-  /** Executes an entry, and returns the texts of the replies in it. */
-  run(...requests: Request[]): string[][] {
-    this.#seq += 1;
-    const delivery = { seq: this.#seq, entry: 0, coordinator: 0, value: encodeBatch(requests, digestOf) };
-    return (this.state.executor.execute(delivery)?.answered ?? []).map(({ reply }) =>
-      textsOf(reply?.results),
-    );
-  }
-
-  reading(name: string, clock: number, round = this.state.time.round): Request {
-    this.#timestamp += 1;
-    return request(name, this.#timestamp, [encodeReading({ round, clock })]);
-  }
-
-  /** Ends the round with two readings. */
-  agree(clock: number): string[][] {
-    return this.run(this.reading("host 0", clock), this.reading("host 1", clock));
-  }
-}
 
 describe("readings", () => {
   test("the time is the lowest of f + 1 readings within the tolerance", () => {
@@ -92,7 +30,10 @@ describe("readings", () => {
     );
     expect(stage.run(stage.reading("b", 5_000))).toEqual([["error: undefined"]]);
     expect(
-      stage.run(stage.reading("host 1", 5_000, round - 1), stage.reading("host 2", 5_000, round + 1)),
+      stage.run(
+        stage.reading("host 1", 5_000, { round: round - 1 }),
+        stage.reading("host 2", 5_000, { round: round + 1 }),
+      ),
     ).toEqual([]);
     expect(stage.run(old, stage.reading("host 1", 5_000))).toEqual([["5000"]]);
   });
@@ -134,7 +75,7 @@ describe("deferred requests", () => {
   });
 
   test("a request runs once although its client is evicted while it waits", () => {
-    const stage = new Stage({}, 2);
+    const stage = new Stage({}, { clientsMax: 2 });
     const waiting = of("a", 2, "one", "now two");
     stage.run(of("a", 1, "first"), waiting);
     for (const name of ["b", "c", "d"]) stage.run(of(name, 10, "fail"));
@@ -154,14 +95,12 @@ describe("deferred requests", () => {
   });
 
   test("beyond the limit on bytes a command fails, and a checkpoint holds the waiting requests", () => {
-    const stage = new Stage();
+    const stage = new Stage({ featureLevel: 3 });
     const large = `now ${"x".repeat(500_000)}`;
     const fitting = Math.floor(TIME_LIMITS.deferredBytesMax / 500_200);
     for (let index = 0; index < fitting; index += 1) expect(stage.run(of(`c${index}`, 1, large))).toEqual([]);
     expect(stage.run(of("last", 1, large))).toEqual([[TOO_MANY]]);
-    const saved = stage.form.take(new Uint8Array(0)).advance(Number.POSITIVE_INFINITY)?.saved.pages ?? [];
-    stage.form.restore(saved.map(({ bytes }) => bytes));
-    expect(stage.state.time.deferred.size).toBe(fitting);
+    expect(new Stage({ featureLevel: 3 }, { after: stage }).state.time.deferred.size).toBe(fitting);
   });
 });
 
@@ -189,5 +128,76 @@ describe("scheduled commands", () => {
     expect(stage.agree(10)).toEqual([]);
     expect(stage.agree(20)[0]?.at(-1)).toBe("10");
     expect(stage.state.time.scheduled).toBe(count);
+  });
+});
+
+describe.each([3, 4])("at feature level %i", (featureLevel) => {
+  const isProtected = featureLevel === 4;
+
+  test("bursts of requests before the readings stop the time only at level 3, also across a restart", () => {
+    let stage = new Stage({ featureLevel, pipeline: 2 });
+    stage.run(of("a", 1, "at 1000 due"));
+    let timestamp = 0;
+    const burst = (): Request[] => Array.from({ length: 3 }, () => of("b", ++timestamp, "now x"));
+    for (let second = 1; second <= 2; second += 1) {
+      const readings = stage.readings(second * 1_000);
+      stage = new Stage({ featureLevel, pipeline: 2 }, { after: stage });
+      stage.run(...burst(), ...readings);
+    }
+    expect(stage.diary.names.includes("due")).toBe(isProtected);
+  });
+
+  test("a request behind a burst gets no time from readings that may be older than the request", () => {
+    const stage = new Stage({ featureLevel, pipeline: 1 });
+    stage.run(of("a", 1, "at 1000 due"), of("b", 1, "now x"), of("b", 2, "now x"));
+    const old = stage.readings(1_000);
+    stage.run(of("a", 2, "now y"));
+    expect(stage.run(...old)).toEqual([]);
+    expect(stage.agree(9_000)).toEqual([["9000"]]);
+  });
+
+  test("large results before the readings stop the time only at level 3", () => {
+    const stage = new Stage({ featureLevel });
+    stage.run(of("a", 1, "at 1000 due"));
+    const count = Math.ceil(LIMITS.entryResultsBytesMax / 250_000);
+    const large = Array.from({ length: count }, (_, index) => of("b", index + 1, "bytes 250000"));
+    stage.execute(...large, ...stage.readings(1_000));
+    expect(stage.diary.names.includes("due")).toBe(isProtected);
+  });
+
+  test("one client can use up the room for deferred requests only at level 3", () => {
+    const stage = new Stage({ featureLevel, pipeline: 64 });
+    const large = `now ${"x".repeat(500_000)}`;
+    const fitting = Math.floor(TIME_LIMITS.deferredBytesMax / 500_200);
+    for (let index = 1; index <= fitting; index += 1) expect(stage.run(of("a", index, large))).toEqual([]);
+    expect(stage.run(of("b", 1, large))).toEqual(isProtected ? [] : [[TOO_MANY]]);
+    expect(stage.run(of("a", fitting + 1, large)).at(-1)).toEqual([TOO_MANY]);
+  });
+
+  test("one client can use up the scheduled commands only at level 3, and its repeating command goes on", () => {
+    const stage = new Stage({ featureLevel });
+    const large = `at 9000 ${"x".repeat(65_536)}`;
+    stage.run(of("a", 1, "again"));
+    let timestamp = 1;
+    let refusal = "";
+    while (refusal === "") refusal = stage.run(of("a", ++timestamp, large))[0]?.[0] ?? "";
+    expect(timestamp - 1).toBe(TIME_LIMITS.scheduledBytesMax / 65_536);
+    expect(refusal).toContain(
+      isProtected ? "this client has used up its share" : "all scheduled commands together",
+    );
+    expect(stage.run(of("b", 1, large, large, large))[0]?.[2] === "").toBe(isProtected);
+    stage.agree(10);
+    expect([stage.state.time.now, stage.failures]).toEqual([10, []]);
+  });
+
+  test("a restored cluster keeps a time that is ahead only at level 3, and a new epoch always keeps it", () => {
+    for (const number of [0, 1]) {
+      const old = new Stage({ featureLevel: 3 });
+      old.run(of("a", 1, "now x"));
+      old.agree(90_000);
+      const stage = new Stage({ featureLevel }, { after: old, epoch: { number, slotsBefore: 2 } });
+      stage.run(of("a", 2, "now y"));
+      expect(stage.agree(5_000)).toEqual([[isProtected && number === 0 ? "5000" : "90000"]]);
+    }
   });
 });

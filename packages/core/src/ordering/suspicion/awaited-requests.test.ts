@@ -59,6 +59,19 @@ test("progress for a client gives what still waits its full time", () => {
   expect(starts).toEqual(["a", "a"]);
 });
 
+test("a request that has executed, or a forged one, does not restart the wait", () => {
+  const { awaited, starts, running } = new Stage();
+  awaited.expect("a", 5);
+  awaited.expect("a", 7);
+  awaited.served("a", 5);
+  for (const requests of [of(3), of(5), [{ client: "a", timestamp: 9, valid: false } as Request]]) {
+    awaited.onProposed(requests);
+    expect([...running]).toEqual(["a"]);
+    awaited.onExecuted(requests);
+  }
+  expect(starts).toEqual(["a"]);
+});
+
 test("what was served is not waited for, what came later is", () => {
   const { awaited, running } = new Stage();
   awaited.expect("a", 5);

@@ -18,6 +18,11 @@ export class AwaitedRequests {
    * window.
    */
   readonly #proposedTimestamps = new Map<Digest, number>();
+  /**
+   * For each awaited client, the timestamp up to which a proposed request is no progress. A coordinator could otherwise restart the
+   * stopwatch for ever by proposing requests that have executed long ago.
+   */
+  readonly #staleTimestamps = new Map<Digest, number>();
 
   /**
    * A wait expires by time, or when the coordinator has made `slotsMax` proposals without the request. The second
@@ -35,6 +40,7 @@ export class AwaitedRequests {
   expect(client: Digest, timestamp: number): void {
     const before = this.#expectedTimestamps.get(client);
     if (before === undefined && this.#expectedTimestamps.size >= ITEMS_MAX) return;
+    if (before === undefined) this.#staleTimestamps.set(client, timestamp - 1);
     this.#expectedTimestamps.set(client, Math.max(before ?? 0, timestamp));
     this.#updateStopwatch(client);
   }
@@ -48,7 +54,11 @@ export class AwaitedRequests {
   served(client: Digest, timestamp: number): void {
     const expected = this.#expectedTimestamps.get(client);
     if (expected === undefined) return;
-    if (expected > timestamp) return this.#updateStopwatch(client);
+    if (expected > timestamp) {
+      this.#staleTimestamps.set(client, Math.max(this.#staleTimestamps.get(client) ?? 0, timestamp));
+      return this.#updateStopwatch(client);
+    }
+    this.#staleTimestamps.delete(client);
     this.#expectedTimestamps.delete(client);
     this.#watch.stop(Duty.Proposal, client);
   }
@@ -56,10 +66,10 @@ export class AwaitedRequests {
   /** Records the requests of a proposal in the current view. */
   onProposed(requests: readonly Request[]): void {
     this.#watch.count(Duty.Proposal);
-    for (const { client, timestamp } of requests) {
-      if (timestamp <= (this.#proposedTimestamps.get(client) ?? 0)) continue;
+    for (const { client, timestamp, valid } of requests) {
+      if (valid === false || timestamp <= (this.#proposedTimestamps.get(client) ?? 0)) continue;
       this.#proposedTimestamps.set(client, timestamp);
-      if (!this.#expectedTimestamps.has(client)) continue;
+      if (timestamp <= (this.#staleTimestamps.get(client) ?? timestamp)) continue;
       this.#watch.stop(Duty.Proposal, client); // Progress restarts the stopwatch for later requests.
       this.#updateStopwatch(client);
     }

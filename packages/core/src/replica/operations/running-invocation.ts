@@ -18,10 +18,19 @@ export interface ScheduledCommand {
   readonly command: Uint8Array;
 }
 
+/** What one command wants to schedule: `count` commands of `bytes` bytes in total. */
+export interface ScheduleDemand {
+  readonly caller: Digest;
+  readonly count: number;
+  readonly bytes: number;
+  /** The size of the running command, if that command was scheduled and has just left the schedule. */
+  readonly replacedBytes?: number | undefined;
+}
+
 /** Takes the commands that a command has scheduled. */
 export interface ScheduleSink {
-  /** The reason why `count` more commands of `bytes` bytes in total cannot be scheduled; null if they can. */
-  refusal(count: number, bytes: number): string | null;
+  /** The reason why the commands cannot be scheduled; null if they can. */
+  refusal(demand: ScheduleDemand): string | null;
   add(scheduled: ScheduledCommand): void;
 }
 
@@ -43,6 +52,10 @@ export interface Occasion {
   readonly seq: SequenceNumber;
   readonly entry: number;
   readonly time: TimeAnswer;
+  /** What `now()` returns in place of a numeric `time`: the elapsed time, for the key-value store. */
+  readonly serviceTime?: number | undefined;
+  /** The size of a scheduled command. */
+  readonly scheduledBytes?: number | undefined;
 }
 
 export interface InvocationOptions {
@@ -127,8 +140,8 @@ export class RunningInvocation implements Invocation {
   }
 
   now(): number {
-    const { time } = this.#occasion;
-    if (typeof time === "number") return time;
+    const { time, serviceTime } = this.#occasion;
+    if (typeof time === "number") return serviceTime ?? time;
     if (time !== null) throw new Error(time);
     this.#needsTime = true;
     throw TIME_NEEDED;
@@ -167,10 +180,12 @@ export class RunningInvocation implements Invocation {
     if (this.#scheduled.length >= schedulesMax)
       throw new Error(`a command can schedule at most ${schedulesMax} commands`);
     const bytes = this.#scheduledBytes + command.length;
-    const refusal = schedule === undefined ? NO_TIME : schedule.refusal(this.#scheduled.length + 1, bytes);
+    const { caller, scheduledBytes: replacedBytes } = this.#occasion;
+    const demand = { caller, count: this.#scheduled.length + 1, bytes, replacedBytes };
+    const refusal = schedule === undefined ? NO_TIME : schedule.refusal(demand);
     if (refusal !== null) throw new Error(refusal);
 
     this.#scheduledBytes = bytes;
-    this.#scheduled.push({ at: Math.ceil(at), caller: this.caller, command: new Uint8Array(command) });
+    this.#scheduled.push({ at: Math.ceil(at), caller, command: new Uint8Array(command) });
   }
 }

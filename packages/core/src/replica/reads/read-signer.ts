@@ -19,6 +19,8 @@ const PEER_UNITS_PER_TICK = 192;
  */
 const WAITING_PER_PEER_MAX = 128;
 const WAITING_TICKS_MAX = 40;
+/** The cost of a question without an answer. A source may have walked through a whole page to find that out. */
+const UNANSWERABLE_UNITS = 32;
 const SHARES_KEPT = 1_024;
 
 export interface ReadSignerOptions {
@@ -95,7 +97,7 @@ export class ReadSigner {
     const answer = unlessMalformed(() => source.answer(question));
     if (answer === "later") return false;
     if (answer === null || answer === "unknown") {
-      this.#budget.spend(peer, 1);
+      this.#budget.spend(peer, UNANSWERABLE_UNITS);
       if (answer === null) port.report(peer, Misbehaviour.BadValue);
       return true;
     }

@@ -150,9 +150,8 @@ export class WaitingReads {
 
   #resolve(group: Group): void {
     const { source, request, reads } = group;
-    const [payer] = reads;
-    if (payer === undefined) return;
-    if (!this.#clientBudget.allows(payer.client)) return void this.#overBudgetGroups.add(group);
+    const payer = this.#payerAmong(reads);
+    if (payer === undefined) return void this.#overBudgetGroups.add(group);
     const resolved = unlessMalformed(() => ({ question: source.resolve(request) }));
     if (resolved === null) return this.#endAll(group, ReadRefusal.Malformed);
     if (resolved.question === null) return;
@@ -162,6 +161,12 @@ export class WaitingReads {
     const units = this.#collector.certify(source, resolved.question, done);
     this.#totalBudget.spend(null, units);
     this.#clientBudget.spend(payer.client, units);
+  }
+
+  /** Any reader with a budget pays. Otherwise a client could stop the reads of others by asking the same first. */
+  #payerAmong(reads: Iterable<ClientRead>): ClientRead | undefined {
+    for (const read of reads) if (this.#clientBudget.allows(read.client)) return read;
+    return undefined;
   }
 
   #endAll({ source, request, reads }: Group, outcome: CertifiedRead | ReadRefusal): void {

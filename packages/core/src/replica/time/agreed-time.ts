@@ -1,4 +1,5 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
+import { hasFeature } from "../../kernel/features.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { CLOCK_TOLERANCE, type Parameters } from "../../parameters.ts";
@@ -8,18 +9,34 @@ import { Reader } from "../../wire/reader.ts";
 import type { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
-import { NO_TIME, type ScheduledCommand, type ScheduleSink } from "../operations/running-invocation.ts";
+import {
+  NO_TIME,
+  type ScheduleDemand,
+  type ScheduledCommand,
+  type ScheduleSink,
+} from "../operations/running-invocation.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
+import { agreementOf, type CountedReading } from "./agreement.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
+import { ElapsedTime } from "./elapsed-time.ts";
 import { Schedule } from "./schedule.ts";
-import { readRecord, writeRecord } from "./time-record.ts";
+import {
+  readByReplica,
+  readRecord,
+  readSigned,
+  writeByReplica,
+  writeRecord,
+  writeSigned,
+} from "./time-record.ts";
 
 export interface AgreedTimeOptions {
   readonly faults: FaultModel;
-  readonly parameters: Pick<Parameters, "pipeline" | "clockTolerance">;
+  readonly parameters: Pick<Parameters, "pipeline" | "clockTolerance" | "featureLevel">;
   readonly hash: Hash;
   /** The public host key of each replica, indexed by replica id. Empty in a cluster without agreed time. */
   readonly hostKeys: readonly Digest[];
+  /** Whether the service needs the time only for leases. From feature level 4, such a service reads and schedules by the elapsed time. */
+  readonly isForLeases: boolean;
 }
 
 /**
@@ -33,6 +50,10 @@ export interface AgreedTimeOptions {
  */
 export class AgreedTime implements DirectPart, ScheduleSink {
   readonly part: Part = Part.Time;
+  readonly elapsed: ElapsedTime;
+  readonly toleranceMillis: number;
+  /** Whether the service reads the elapsed time, and readings may name one. */
+  readonly hasElapsedTime: boolean;
   readonly #options: AgreedTimeOptions;
   /**
    * This part's entries in the state tree; null until the state is a tree, and in a cluster without host
@@ -48,7 +69,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   /** The number of commands scheduled since the genesis. It gives each scheduled command a unique number. */
   #scheduledCount = 0;
   /** The newest reading of each replica in this round. */
-  readonly #readings = new Map<ReplicaId, number>();
+  readonly #readings = new Map<ReplicaId, CountedReading>();
   /** The timestamp of each replica's last executed reading, of any round. */
   readonly #timestamps = new Map<ReplicaId, number>();
   #changeCount = 0;
@@ -58,11 +79,17 @@ export class AgreedTime implements DirectPart, ScheduleSink {
    * its clock for this round yet, so further requests of the entry can join the round.
    */
   #isRoundNew = false;
+  /** Whether a deferred request has begun the current round, and so has discarded the readings of the round before. */
+  #isRoundRestarted = false;
   #hasNewReading = false;
+  #lastAgreement = { round: 0, clock: 0 };
 
   constructor(options: AgreedTimeOptions) {
     this.#options = options;
-    this.#deferred = new DeferredRequests(options.hash, options.parameters.pipeline);
+    this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
+    this.elapsed = new ElapsedTime(this.toleranceMillis);
+    this.hasElapsedTime = options.isForLeases && hasFeature(options.parameters, "elapsedTime");
+    this.#deferred = this.#noDeferredRequests();
   }
 
   /** Whether the cluster has an agreed time: false without host keys, and while the state is not a tree. */
@@ -73,6 +100,16 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   /** The agreed time in milliseconds since 1970; 0 until the first round has ended. */
   get now(): number {
     return this.#now;
+  }
+
+  /** The time that the service reads, and by which its commands are scheduled. */
+  get serviceTime(): number {
+    return this.hasElapsedTime ? this.elapsed.now : this.#now;
+  }
+
+  /** The last round whose end this replica has executed, and the clock on which that round has agreed. It is not replicated. */
+  get lastAgreement(): { readonly round: number; readonly clock: number } {
+    return this.#lastAgreement;
   }
 
   get round(): number {
@@ -86,7 +123,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#agreedRound;
   }
 
-  get readings(): ReadonlyMap<ReplicaId, number> {
+  get readings(): ReadonlyMap<ReplicaId, CountedReading> {
     return this.#readings;
   }
 
@@ -103,16 +140,13 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#schedule?.size ?? 0;
   }
 
-  /**
-   * The earliest clock value for which a reading is useful: 0 if requests are deferred, otherwise the time of
-   * the first scheduled command, or infinity if there is none.
-   */
-  get wantedFrom(): number {
-    return this.#deferred.size > 0 ? 0 : this.#nextDueTime;
+  /** Whether a request or a scheduled command waits for the time. */
+  get isAwaited(): boolean {
+    return this.#deferred.size > 0 || this.scheduled > 0;
   }
 
   get hasDueCommand(): boolean {
-    return this.#nextDueTime <= this.#now;
+    return this.#nextDueTime <= this.serviceTime;
   }
 
   /** A number that grows with every change of this state. It is not replicated. */
@@ -126,7 +160,9 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   /** Whether the request is a reading under a replica's host key. Client limits and coordinators do not apply to such a request. */
   isReading(request: Request): boolean {
-    return readingOf(request) !== null && this.isAvailable && this.#options.hostKeys.includes(request.client);
+    const reading = readingOf(request);
+    if (reading === null || (reading.elapsed !== undefined && !this.hasElapsedTime)) return false;
+    return this.isAvailable && this.#options.hostKeys.includes(request.client);
   }
 
   /**
@@ -137,25 +173,38 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#timestamps.size === 0 ? 0 : (this.#timestamps.get(this.#options.hostKeys.indexOf(key)) ?? 0);
   }
 
+  /** How long it takes until a reading of this clock is useful: at most 0 if it is useful now, and infinite if nothing waits. */
+  millisUntilWanted({ clock, offset }: CountedReading): number {
+    if (this.#deferred.size > 0) return 0;
+    if (!this.hasElapsedTime) return this.#nextDueTime - clock;
+    return this.scheduled > 0 && this.elapsed.isSetBack(clock - offset)
+      ? 0
+      : this.#nextDueTime - (clock - offset);
+  }
+
   /** Executes an authentic request for which {@link isReading} holds. */
   executeReading(request: Request): void {
     if (request.timestamp <= this.lastReading(request.client)) return;
     const replica = this.#options.hostKeys.indexOf(request.client);
-    const { round, clock } = readingOf(request) as ClockReading;
+    const { round, clock, elapsed } = readingOf(request) as ClockReading;
     this.#timestamps.set(replica, request.timestamp);
     this.#changeCount += 1;
-    if (round !== this.#round || clock < this.wantedFrom) return;
+    const reading = { clock, offset: elapsed === undefined ? this.elapsed.offset : clock - elapsed };
+    if (round !== this.#round || this.millisUntilWanted(reading) > 0) return;
 
-    this.#readings.set(replica, clock);
+    this.#readings.set(replica, reading);
     this.#hasNewReading = true;
   }
 
   /** Defers a request until the end of a round whose readings are all taken after the current entry. */
   defer(request: Request, results: readonly Uint8Array[], needsTime: boolean): void {
-    if (this.#deferred.size === 0) {
+    // A client can empty the deferred requests at will, by exceeding its limit. If every restart were allowed, no round would end.
+    const mayRestart = !(this.#isRoundRestarted && hasFeature(this.#options.parameters, "protectedRounds"));
+    if (this.#deferred.size === 0 && mayRestart) {
       // A new round begins, because readings taken for a scheduled command may be older than this request.
       this.#beginRound();
       this.#isRoundNew = true;
+      this.#isRoundRestarted = true;
     }
     const round = this.#isRoundNew ? this.#round : this.#round + 1;
     this.#deferred.add({ request, round, results, needsTime });
@@ -167,8 +216,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#changeCount += 1;
   }
 
-  refusal(count: number, bytes: number): string | null {
-    return this.#schedule === null ? NO_TIME : this.#schedule.refusal(count, bytes);
+  refusal(demand: ScheduleDemand): string | null {
+    return this.#schedule === null ? NO_TIME : this.#schedule.refusal(demand);
   }
 
   /**
@@ -176,7 +225,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
    * schedules itself cannot block other commands.
    */
   add(scheduled: ScheduledCommand): void {
-    const at = Math.min(Math.max(scheduled.at, this.#now + 1), COUNTER_MAX);
+    const at = Math.min(Math.max(scheduled.at, this.serviceTime + 1), COUNTER_MAX);
     this.#scheduledCount += 1;
     present(this.#schedule, "the schedule must exist").add({ ...scheduled, at }, this.#scheduledCount);
     this.#changeCount += 1;
@@ -192,17 +241,33 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#isRoundNew = false;
     if (!this.#hasNewReading) return false;
     this.#hasNewReading = false;
-    const agreed = this.#agreedReading();
-    if (agreed === null) return false;
+    const agreed = this.agreement();
+    if (agreed === null || agreed === "offsets differ") return false;
 
     // The agreed time does not advance until all commands and requests that are due at the current time have
     // run. That backlog is finite.
     if (!this.#hasBacklog()) {
-      this.#now = Math.max(this.#now, agreed);
+      this.#now = Math.max(this.#now, agreed.clock);
+      if (this.hasElapsedTime) this.elapsed.advance(agreed);
       this.#agreedRound = this.#round;
+      this.#lastAgreement = { round: this.#round, clock: agreed.clock };
     }
     this.#beginRound();
     return true;
+  }
+
+  /** What the readings of the current round agree on. */
+  agreement(): ReturnType<typeof agreementOf> {
+    const { readingsNeeded: needed, toleranceMillis } = this;
+    return agreementOf(this.#readings.values(), { needed, toleranceMillis, offset: this.elapsed.offset });
+  }
+
+  /** Lets a restored cluster take its time from its own clocks, even if the time of its export was ahead. Leases keep their elapsed time. */
+  forgetAgreedTime(): void {
+    if (!hasFeature(this.#options.parameters, "elapsedTime") || this.#now === 0) return;
+    this.#now = 0;
+    this.#agreedRound = 0;
+    this.#changeCount += 1;
   }
 
   /** Discards the readings of the previous epoch, because replica ids may differ in the new epoch. */
@@ -214,11 +279,11 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   open(entries: Entries): void {
-    const { hash, parameters, hostKeys } = this.#options;
+    const { parameters, hostKeys } = this.#options;
     if (hostKeys.length === 0) return;
     this.#entries = entries;
-    this.#schedule = new Schedule(entries);
-    this.#deferred = new DeferredRequests(hash, parameters.pipeline);
+    this.#schedule = new Schedule(entries, hasFeature(parameters, "clientShares"));
+    this.#deferred = this.#noDeferredRequests();
     const record = readRecord(entries);
     // A tree without the record is from before the first use of the time, so the fields keep their initial
     // values.
@@ -226,9 +291,17 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     const input = new Reader(record);
     [this.#now, this.#round, this.#agreedRound] = [input.u48(), input.u48(), input.u48()];
     this.#scheduledCount = input.u48();
-    readByReplica(input, this.#readings);
+    const clocks = new Map<ReplicaId, number>();
+    readByReplica(input, clocks);
     readByReplica(input, this.#timestamps);
     this.#deferred.read(input);
+    // A record of feature level 3 ends here.
+    const isOld = input.remaining === 0;
+    this.#isRoundRestarted = !isOld && input.u8() === 1;
+    this.elapsed.load(isOld ? this.#now : input.u48(), isOld ? 0 : readSigned(input));
+    this.#readings.clear();
+    for (const [replica, clock] of clocks)
+      this.#readings.set(replica, { clock, offset: isOld ? 0 : readSigned(input) });
     input.end();
     this.#changeCount += 1;
     this.#flushedChanges = this.#changeCount;
@@ -246,14 +319,26 @@ export class AgreedTime implements DirectPart, ScheduleSink {
       .u48(this.#round)
       .u48(this.#agreedRound)
       .u48(this.#scheduledCount);
-    writeByReplica(out, this.#readings);
+    const readings = [...this.#readings].sort(([a], [b]) => a - b);
+    writeByReplica(out, new Map(readings.map(([replica, { clock }]) => [replica, clock])));
     writeByReplica(out, this.#timestamps);
     this.#deferred.write(out);
+    if (hasFeature(this.#options.parameters, "elapsedTime")) {
+      out.u8(Number(this.#isRoundRestarted)).u48(this.elapsed.now);
+      writeSigned(out, this.elapsed.offset);
+      for (const [, { offset }] of readings) writeSigned(out, offset);
+    }
     writeRecord(this.#entries, out.finish());
+  }
+
+  #noDeferredRequests(): DeferredRequests {
+    const { hash, parameters } = this.#options;
+    return new DeferredRequests(hash, parameters.pipeline, hasFeature(parameters, "clientShares"));
   }
 
   #beginRound(): void {
     this.#round += 1;
+    this.#isRoundRestarted = false;
     this.#readings.clear();
   }
 
@@ -261,25 +346,4 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     const [oldest] = this.#deferred.all();
     return this.hasDueCommand || (oldest !== undefined && oldest.round <= this.#agreedRound);
   }
-
-  /** The lowest of `oneCorrect` readings that lie within the tolerance, from the highest such group; null if there is no such group. */
-  #agreedReading(): number | null {
-    const tolerance = (this.#options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
-    const descending = [...this.#readings.values()].sort((a, b) => b - a);
-    for (const [index, highest] of descending.entries()) {
-      const lowest = descending[index + this.readingsNeeded - 1];
-      if (lowest !== undefined && highest - lowest <= tolerance) return lowest;
-    }
-    return null;
-  }
-}
-
-function writeByReplica(out: Writer, values: ReadonlyMap<ReplicaId, number>): void {
-  out.u16(values.size);
-  for (const [replica, value] of [...values].sort(([a], [b]) => a - b)) out.u16(replica).u48(value);
-}
-
-function readByReplica(input: Reader, values: Map<ReplicaId, number>): void {
-  values.clear();
-  for (let left = input.u16(); left > 0; left -= 1) values.set(input.u16(), input.u48());
 }

@@ -2,11 +2,13 @@ import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import type { Parameters } from "../../parameters.ts";
-import { encodeReading } from "../../wire/clock-reading.ts";
+import { type ClockReading, encodeReading } from "../../wire/clock-reading.ts";
 import type { Hash } from "../../wire/value.ts";
 import { signHostRequest } from "../host-request.ts";
 import { TIME_TIMER } from "../root-timers.ts";
 import type { AgreedTime } from "./agreed-time.ts";
+import type { CountedReading } from "./agreement.ts";
+import { LocalClock, withinRange } from "./local-clock.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
 
 const FIRST_PERIOD_MILLIS = 1_000;
@@ -15,11 +17,22 @@ const FIRST_PERIOD_MILLIS = 1_000;
  * is then suspected before the next reading replaces that one.
  */
 const SUSPICION_DELAYS = 4;
+/** After this many readings of one round, a replica gives up an offset that too few others share. A censoring primary is replaced earlier. */
+const OFFSET_READINGS_MAX = 3;
+/**
+ * The timestamps of readings begin at the epoch's number times this value. A signature stays valid in later epochs, so a primary could
+ * otherwise replace each new reading, unnoticed, by one of an earlier epoch with the same timestamp.
+ */
+const TIMESTAMPS_PER_EPOCH = 4_294_967_296;
 
-/** The clock and the callback that a driver gives a replica for the agreed time. */
+/** The clocks and the callbacks that a driver gives a replica for the agreed time. */
 export interface ClockOptions {
-  /** Milliseconds since 1970 on this machine. Called only while requests or scheduled commands wait for the time. */
+  /** Milliseconds since 1970 on this machine. Called in every status period, and while commands wait for the time. */
   readonly clock?: (() => number) | undefined;
+  /** Milliseconds on a clock that nobody sets. Without it, the replica notices no steps of `clock`. */
+  readonly monotonicClock?: (() => number) | undefined;
+  /** Called when `aheadMillis` or `jumpMillis` of the status has become 0, or has ceased to be 0. */
+  readonly onTimeStatus?: ((status: TimeStatus) => void) | undefined;
   /**
    * Called at most once per round, when enough readings are ordered but differ by more than the tolerance
    * even after they were repeated.
@@ -36,6 +49,7 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly time: AgreedTime;
+  readonly epoch?: { readonly number: number } | undefined;
   /** Whether this replica is catching up with its peers. It then submits no readings. */
   readonly isBehind: () => boolean;
 }
@@ -50,6 +64,13 @@ export interface TimeStatus {
   readonly scheduled: number;
   /** Whether commands wait because too few clocks lie within the tolerance. */
   readonly clocksDisagree: boolean;
+  /**
+   * How far the agreed time is ahead of this replica's clock; 0 up to twice the tolerance. The agreed time stands still while it is ahead
+   * of the clocks. Absent before version 0.4.0.
+   */
+  readonly aheadMillis?: number;
+  /** How far this replica's clock has jumped ahead, while the replica ignores the jump; otherwise 0. Absent before version 0.4.0. */
+  readonly jumpMillis?: number;
 }
 
 /**
@@ -60,6 +81,7 @@ export class ClockReader {
   readonly #options: ClockReaderOptions;
   /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
   readonly #time: AgreedTime;
+  readonly #clock: LocalClock | null;
   #seenChanges = 0;
   #round = 0;
   /** The number of readings that this replica has taken in the round `#round`. */
@@ -68,16 +90,24 @@ export class ClockReader {
   #timestamp = 0;
   #isTimerSet = false;
   #disagreedRound = 0;
+  /** This replica's clock minus its elapsed time; null until the replica first reads its clock or sees a step. */
+  #offset: number | null = null;
+  /** The newest reading, until its round has ended. */
+  #lastReading: (CountedReading & { readonly round: number }) | null = null;
+  #aheadMillis = 0;
+  #jumpMillis = 0;
 
   constructor(options: ClockReaderOptions) {
     this.#options = options;
     this.#time = options.time;
+    this.#clock = options.clock === undefined ? null : new LocalClock(options.clock, options.monotonicClock);
   }
 
   get status(): TimeStatus {
-    const { now: agreed, deferred, scheduled, round, wantedFrom } = this.#options.time;
-    const clocksDisagree = this.#disagreedRound === round && Number.isFinite(wantedFrom);
-    return { agreed, deferred: deferred.size, scheduled, clocksDisagree };
+    const { now: agreed, deferred, scheduled, round, isAwaited } = this.#options.time;
+    const clocksDisagree = this.#disagreedRound === round && isAwaited;
+    const [aheadMillis, jumpMillis] = [this.#aheadMillis, this.#jumpMillis];
+    return { agreed, deferred: deferred.size, scheduled, clocksDisagree, aheadMillis, jumpMillis };
   }
 
   /** To be called after events. Does nothing unless the replicated time has changed. */
@@ -90,11 +120,16 @@ export class ClockReader {
    * in every status period, because an operator can set the machine's clock at any moment.
    */
   tick(): void {
-    const { time, clock, isBehind } = this.#options;
+    const { time, isBehind } = this.#options;
+    const clock = this.#clock;
     this.#seenChanges = time.changes;
-    if (clock === undefined || !Number.isFinite(time.wantedFrom) || isBehind()) return this.#cancelTimer();
-    const now = Math.min(Math.max(Math.floor(clock()) || 0, 0), COUNTER_MAX);
-    if (now < time.wantedFrom) return this.#setTimer(time.wantedFrom - now);
+    if (clock === null || !time.isAvailable) return;
+    this.#learnFromRound(clock);
+    this.#sample(clock);
+    if (!time.isAwaited || !clock.isUsable || isBehind()) return this.#cancelTimer();
+    const { now } = clock;
+    const wait = time.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset });
+    if (wait > 0) return this.#setTimer(wait);
     if (this.#round !== time.round) [this.#round, this.#readingCount] = [time.round, 0];
 
     const wasSetBack = this.#nextReadingAt - now > 2 * this.#readingInterval;
@@ -104,6 +139,29 @@ export class ClockReader {
       this.#nextReadingAt = Math.ceil(now / this.#readingInterval + 0.5) * this.#readingInterval;
     }
     this.#setTimer(this.#nextReadingAt - now);
+  }
+
+  #sample(clock: LocalClock): void {
+    const { time, onTimeStatus } = this.#options;
+    const step = clock.sample(time.now);
+    if (step !== 0) this.#offset = (this.#offset ?? time.elapsed.offset) + step;
+    const ahead = time.now - clock.now;
+    const aheadMillis = ahead > 2 * time.toleranceMillis ? ahead : 0;
+    const hasChanged =
+      aheadMillis > 0 !== this.#aheadMillis > 0 || clock.ignoredMillis > 0 !== this.#jumpMillis > 0;
+    [this.#aheadMillis, this.#jumpMillis] = [aheadMillis, clock.ignoredMillis];
+    if (hasChanged) onTimeStatus?.(this.status);
+  }
+
+  /** If a round has agreed with this replica's reading, adopts the round's offset, and keeps only the steps since that reading. */
+  #learnFromRound(clock: LocalClock): void {
+    const { lastAgreement, elapsed, toleranceMillis } = this.#time;
+    const reading = this.#lastReading;
+    if (reading?.round !== lastAgreement.round) return;
+    this.#lastReading = null;
+    if (Math.abs(reading.clock - lastAgreement.clock) > toleranceMillis) return;
+    this.#offset = elapsed.offset + ((this.#offset ?? reading.offset) - reading.offset);
+    clock.confirm();
   }
 
   /** Milliseconds between two readings. Doubles with each reading of a round. */
@@ -124,14 +182,15 @@ export class ClockReader {
   }
 
   #submitReading(clock: number): void {
-    const { self, hostKeys, time } = this.#options;
+    const { self, hostKeys, time, epoch } = this.#options;
     const client = hostKeys?.[self];
     if (client === undefined) return;
     const repeats = this.#readingCount;
     this.#readingCount += 1;
     if (repeats > 1) this.#noteDisagreement();
-    this.#timestamp = Math.min(Math.max(this.#timestamp, time.lastReading(client)) + 1, COUNTER_MAX);
-    const operations = [encodeReading({ round: time.round, clock })];
+    const floor = (epoch?.number ?? 0) * TIMESTAMPS_PER_EPOCH;
+    this.#timestamp = Math.min(Math.max(this.#timestamp, time.lastReading(client), floor) + 1, COUNTER_MAX);
+    const operations = [encodeReading(this.#takeReading(clock))];
     const fields = { client, timestamp: this.#timestamp, operations };
     signHostRequest(this.#options, fields, (request) => {
       request.valid = true;
@@ -139,11 +198,23 @@ export class ClockReader {
     });
   }
 
+  #takeReading(clock: number): ClockReading {
+    const time = this.#time;
+    const { round, elapsed } = time;
+    // Replicas that have started since a step do not know of the step. If they are needed, the elapsed time follows the clocks.
+    const givesUp = this.#readingCount > OFFSET_READINGS_MAX && time.agreement() === "offsets differ";
+    if (this.#offset === null || givesUp || !time.hasElapsedTime) this.#offset = elapsed.offset;
+    const offset = this.#offset;
+    this.#lastReading = { round, clock, offset };
+    return { round, clock, elapsed: offset === elapsed.offset ? undefined : withinRange(clock - offset) };
+  }
+
   #noteDisagreement(): void {
     const { time, onClocksDisagree } = this.#options;
     if (time.readings.size < time.readingsNeeded || this.#disagreedRound === time.round) return;
+    if (time.agreement() !== null) return;
     this.#disagreedRound = time.round;
-    onClocksDisagree?.(time.readings);
+    onClocksDisagree?.(new Map([...time.readings].map(([replica, { clock }]) => [replica, clock])));
   }
 
   /**

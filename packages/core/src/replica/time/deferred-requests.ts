@@ -5,7 +5,7 @@ import { Reader } from "../../wire/reader.ts";
 import { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
-import { TIME_LIMITS } from "./limits.ts";
+import { fits, TIME_LIMITS } from "./limits.ts";
 
 /**
  * An ordered request that waits for the agreed time, or for an earlier deferred request of the same client.
@@ -29,13 +29,15 @@ const NO_REQUESTS: readonly Deferred[] = [];
 export class DeferredRequests {
   readonly #hash: Hash;
   readonly #perClientMax: number;
+  readonly #hasShares: boolean;
   readonly #requests = new Set<Deferred>();
   readonly #byClient = new Map<Digest, Deferred[]>();
   #bytes = 0;
 
-  constructor(hash: Hash, perClientMax: number) {
+  constructor(hash: Hash, perClientMax: number, hasShares: boolean) {
     this.#hash = hash;
     this.#perClientMax = perClientMax;
+    this.#hasShares = hasShares;
   }
 
   get size(): number {
@@ -61,7 +63,7 @@ export class DeferredRequests {
   hasRoom(request: Request, results: readonly Uint8Array[]): boolean {
     if (this.size >= TIME_LIMITS.deferredMax || this.of(request.client).length >= this.#perClientMax)
       return false;
-    return this.#bytes + request.bytes.length + bytesOf(results) <= TIME_LIMITS.deferredBytesMax;
+    return this.#hasRoomFor(request.client, request.bytes.length + bytesOf(results));
   }
 
   add(deferred: Deferred): void {
@@ -76,9 +78,9 @@ export class DeferredRequests {
    * stores nothing, if the deferred requests would then exceed their size limit.
    */
   advance(deferred: Deferred, results: readonly Uint8Array[]): boolean {
-    const bytes = this.#bytes + bytesOf(results) - bytesOf(deferred.results);
-    if (bytes > TIME_LIMITS.deferredBytesMax) return false;
-    this.#bytes = bytes;
+    const added = bytesOf(results) - bytesOf(deferred.results);
+    if (added > 0 && !this.#hasRoomFor(deferred.request.client, added)) return false;
+    this.#bytes += added;
     deferred.results = results;
     deferred.needsTime = true;
     return true;
@@ -110,6 +112,12 @@ export class DeferredRequests {
       const results = Array.from({ length }, () => input.bytes(input.remaining).slice());
       this.#insert({ request, round, results, needsTime });
     }
+  }
+
+  #hasRoomFor(client: Digest, added: number): boolean {
+    let own = added;
+    for (const { request, results } of this.of(client)) own += request.bytes.length + bytesOf(results);
+    return fits({ own, total: this.#bytes + added }, TIME_LIMITS.deferredBytesMax, this.#hasShares);
   }
 
   #insert(deferred: Deferred): void {

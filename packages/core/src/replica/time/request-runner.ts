@@ -152,7 +152,7 @@ export class RequestRunner {
     const { seq, entry } = delivery;
     return this.#operations.run(
       operations,
-      { caller, origin, isScheduled: false, seq, entry, time },
+      { caller, origin, isScheduled: false, seq, entry, time, serviceTime: this.#options.time?.serviceTime },
       results,
     );
   }
@@ -162,7 +162,10 @@ export class RequestRunner {
     const scheduled = time.takeDueCommand();
     // These bytes are shorter than any request, so no request has this digest.
     const origin = hash(new Writer(32).raw(SCHEDULED_PREFIX).u48(scheduled.number).finish());
-    const occasion = { caller: scheduled.caller, origin, isScheduled: true, seq, entry, time: time.now };
+    const occasion = {
+      ...{ caller: scheduled.caller, origin, isScheduled: true, scheduledBytes: scheduled.command.length },
+      ...{ seq, entry, time: time.now, serviceTime: time.serviceTime },
+    };
     const operation = encodeOperation(OperationKind.Command, scheduled.command);
     const outcome = this.#operations.runOne(operation, occasion, 0);
     if (outcome?.ok === false) onScheduledFailure?.(scheduled, outcome);

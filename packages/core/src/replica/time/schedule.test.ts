@@ -15,19 +15,42 @@ function mapEntries(): Entries {
   };
 }
 
+const [ANN, BOB, EVE] = ["a".repeat(32), "b".repeat(32), "e".repeat(32)];
+const demand = (caller: string, count: number, bytes: number) => ({ caller, count, bytes });
+
 test("a schedule that is read from its entries has the same order and the same room, and a command that runs makes room", () => {
   const entries = mapEntries();
-  const first = new Schedule(entries);
+  const first = new Schedule(entries, false);
   for (const [number, at] of [9, 3, 7, 3].entries())
-    first.add({ at, caller: "c".repeat(32), command: new Uint8Array(10) }, number);
+    first.add({ at, caller: ANN, command: new Uint8Array(10) }, number);
 
-  for (const schedule of [first, new Schedule(entries)]) {
-    expect(schedule.refusal(scheduledMax - 4, scheduledBytesMax - 40)).toBeNull();
-    expect(schedule.refusal(scheduledMax - 3, 0)).toContain(`at most ${scheduledMax} commands`);
-    expect(schedule.refusal(1, scheduledBytesMax - 39)).toContain(`at most ${scheduledBytesMax} bytes`);
+  for (const schedule of [first, new Schedule(entries, false)]) {
+    expect(schedule.refusal(demand(BOB, scheduledMax - 4, scheduledBytesMax - 40))).toBeNull();
+    expect(schedule.refusal(demand(BOB, scheduledMax - 3, 0))).toContain(`at most ${scheduledMax} commands`);
+    expect(schedule.refusal(demand(BOB, 1, scheduledBytesMax - 39))).toContain(
+      `at most ${scheduledBytesMax} bytes`,
+    );
   }
-  const loaded = new Schedule(entries);
+  const loaded = new Schedule(entries, false);
   expect(Array.from({ length: 4 }, () => loaded.take().number)).toEqual([1, 3, 2, 0]);
-  expect(loaded.refusal(scheduledMax, scheduledBytesMax)).toBeNull();
+  expect(loaded.refusal(demand(BOB, scheduledMax, scheduledBytesMax))).toBeNull();
   expect([...entries.entries()]).toEqual([]);
+});
+
+test("with shares a client may hold as much as stays free, also after the schedule is read again", () => {
+  const entries = mapEntries();
+  const first = new Schedule(entries, true);
+  for (const number of [1, 2, 3, 4]) first.add({ at: 1, caller: ANN, command: new Uint8Array(10) }, number);
+
+  for (const schedule of [first, new Schedule(entries, true)]) {
+    expect(schedule.refusal(demand(ANN, scheduledMax - 4, scheduledBytesMax - 40))).toBeNull();
+    expect(schedule.refusal(demand(ANN, scheduledMax - 3, 0))).toContain(
+      "its share of the scheduled commands, with 4 ",
+    );
+    expect(schedule.refusal(demand(ANN, 1, scheduledBytesMax - 39))).toContain("with 40 bytes");
+    expect(schedule.refusal(demand(EVE, scheduledMax - 2, scheduledBytesMax - 20))).toBeNull();
+    expect(schedule.refusal(demand(EVE, scheduledMax - 1, 0))).not.toBeNull();
+  }
+  first.take();
+  expect(first.refusal(demand(ANN, scheduledMax - 3, scheduledBytesMax - 30))).toBeNull();
 });

@@ -1,10 +1,10 @@
-import { DIGEST_BYTES } from "../../kernel/ids.ts";
+import { DIGEST_BYTES, type Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import type { ScheduledCommand } from "../operations/running-invocation.ts";
-import { TIME_LIMITS } from "./limits.ts";
+import type { ScheduleDemand, ScheduledCommand } from "../operations/running-invocation.ts";
+import { fits, TIME_LIMITS } from "./limits.ts";
 
 /** First byte of the key of a scheduled command. */
 const SCHEDULED = 1;
@@ -19,20 +19,31 @@ interface Place {
   readonly number: number;
 }
 
+/** The number and the size of one client's scheduled commands. */
+interface Held {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+const NOTHING_HELD: Held = { count: 0, bytes: 0 };
+
 /** The scheduled commands: one entry of the tree for each, and their order in memory. */
 export class Schedule {
   readonly #entries: Entries;
   /** A binary heap with the first command at index 0. */
   readonly #heap: Place[] = [];
+  readonly #hasShares: boolean;
+  readonly #byCaller = new Map<Digest, Held>();
   #bytes = 0;
 
-  constructor(entries: Entries) {
+  constructor(entries: Entries, hasShares: boolean) {
     this.#entries = entries;
+    this.#hasShares = hasShares;
     for (const { key, value } of entries.entries()) {
       if (key[0] !== SCHEDULED) continue;
       const input = new Reader(key.subarray(1));
       this.#push({ at: input.u48(), number: input.u48() });
-      this.#bytes += value.length - DIGEST_BYTES;
+      this.#account(new Reader(value).digest(), 1, value.length - DIGEST_BYTES);
     }
   }
 
@@ -45,20 +56,32 @@ export class Schedule {
     return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The reason why `count` more commands of `bytes` bytes in total cannot be scheduled; null if they can. */
-  refusal(count: number, bytes: number): string | null {
+  /** The reason why the commands cannot be scheduled; null if they can. */
+  refusal({ caller, count, bytes, replacedBytes }: ScheduleDemand): string | null {
     const { scheduledMax, scheduledBytesMax } = TIME_LIMITS;
-    if (this.size + count > scheduledMax)
-      return `at most ${scheduledMax} commands can be scheduled at a time`;
-    if (this.#bytes + bytes <= scheduledBytesMax) return null;
-    return `all scheduled commands together can have at most ${scheduledBytesMax} bytes`;
+    const own = this.#byCaller.get(caller) ?? NOTHING_HELD;
+    // A scheduled command may pass its own room on, even if other clients have since reduced its caller's share. Otherwise they could
+    // end a command that repeats itself, such as the check of a lease.
+    const needsCount = replacedBytes === undefined || count > 1;
+    const needsBytes = replacedBytes === undefined || bytes > replacedBytes;
+    const counted = { own: own.count + count, total: this.size + count };
+    if (needsCount && !fits(counted, scheduledMax, this.#hasShares)) {
+      return this.#hasShares
+        ? `this client has used up its share of the scheduled commands, with ${own.count} that have not run`
+        : `at most ${scheduledMax} commands can be scheduled at a time`;
+    }
+    const sized = { own: own.bytes + bytes, total: this.#bytes + bytes };
+    if (!needsBytes || fits(sized, scheduledBytesMax, this.#hasShares)) return null;
+    return this.#hasShares
+      ? `this client has used up its share of the scheduled commands, with ${own.bytes} bytes that have not run`
+      : `all scheduled commands together can have at most ${scheduledBytesMax} bytes`;
   }
 
   add({ at, caller, command }: ScheduledCommand, number: number): void {
     const value = new Writer(DIGEST_BYTES + command.length).digest(caller).raw(command).finish();
     this.#entries.put(keyOf({ at, number }), value);
     this.#push({ at, number });
-    this.#bytes += command.length;
+    this.#account(caller, 1, command.length);
   }
 
   /** Removes and returns the first command. */
@@ -67,8 +90,16 @@ export class Schedule {
     const key = keyOf(place);
     const value = new Uint8Array(present(this.#entries.get(key), "the entry of a scheduled command"));
     this.#entries.delete(key);
-    this.#bytes -= value.length - DIGEST_BYTES;
-    return { caller: new Reader(value).digest(), command: value.subarray(DIGEST_BYTES), ...place };
+    const [caller, command] = [new Reader(value).digest(), value.subarray(DIGEST_BYTES)];
+    this.#account(caller, -1, -command.length);
+    return { caller, command, ...place };
+  }
+
+  #account(caller: Digest, count: number, bytes: number): void {
+    const held = this.#byCaller.get(caller) ?? NOTHING_HELD;
+    if (held.count + count === 0) this.#byCaller.delete(caller);
+    else this.#byCaller.set(caller, { count: held.count + count, bytes: held.bytes + bytes });
+    this.#bytes += bytes;
   }
 
   #push(place: Place): void {

@@ -1,4 +1,6 @@
+import type { ReplicaId } from "../../kernel/ids.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
+import type { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 
 /**
@@ -27,6 +29,28 @@ export function readRecord(entries: Entries): Uint8Array | null {
     if (bytes === undefined) return piece === 0 ? null : out.finish();
     out.raw(bytes);
   }
+}
+
+/** Writes a number for each of some replicas, in the order of their ids. */
+export function writeByReplica(out: Writer, values: ReadonlyMap<ReplicaId, number>): void {
+  out.u16(values.size);
+  for (const [replica, value] of [...values].sort(([a], [b]) => a - b)) out.u16(replica).u48(value);
+}
+
+/** Replaces `values` by what {@link writeByReplica} has written. */
+export function readByReplica(input: Reader, values: Map<ReplicaId, number>): void {
+  values.clear();
+  for (let left = input.u16(); left > 0; left -= 1) values.set(input.u16(), input.u48());
+}
+
+/** Writes a sign and 48 bits. */
+export function writeSigned(out: Writer, value: number): void {
+  out.u8(Number(value < 0)).u48(Math.abs(value));
+}
+
+/** Reads what {@link writeSigned} has written. */
+export function readSigned(input: Reader): number {
+  return input.u8() === 1 ? -input.u48() : input.u48();
 }
 
 function keyOf(piece: number): Uint8Array {

@@ -15,8 +15,8 @@ export interface Lease {
   readonly owner: Digest;
   readonly ttlMillis: number;
   /**
-   * The agreed time at which the lease was granted, in milliseconds since 1970. `expiresAt` has the same
-   * unit.
+   * When the lease was granted, in milliseconds of the elapsed time, or of the agreed time below feature level 4. `expiresAt` has the
+   * same unit.
    */
   readonly grantedAt: number;
   readonly expiresAt: number;

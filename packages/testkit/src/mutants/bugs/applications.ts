@@ -14,8 +14,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "takes the highest of all readings once a round ends: one lying clock moves the time ahead",
     source: TIME,
     file: AGREED_TIME,
-    find: "Math.max(this.#now, agreed);",
-    replace: "Math.max(this.#now, ...this.#readings.values());",
+    find: "Math.max(this.#now, agreed.clock);",
+    replace: "Math.max(this.#now, ...[...this.#readings.values()].map(({ clock }) => clock));",
     oracle: "S15 agreed time",
   },
   "applications-time-stale": {
@@ -30,8 +30,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "lets the time follow clocks back by up to a second",
     source: TIME,
     file: AGREED_TIME,
-    find: "Math.max(this.#now, agreed);",
-    replace: "Math.max(this.#now - 1_000, agreed);",
+    find: "Math.max(this.#now, agreed.clock);",
+    replace: "Math.max(this.#now - 1_000, agreed.clock);",
     oracle: "S15 agreed time",
   },
   "applications-scheduled-twice": {
@@ -53,8 +53,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "reads the clock only for requests: in an idle cluster no lease expires",
     source: TIME,
     file: "packages/core/src/replica/time/clock-reader.ts",
-    find: "!Number.isFinite(time.wantedFrom) || isBehind()",
-    replace: "time.wantedFrom > 0 || isBehind()",
+    find: "!time.isAwaited || !clock.isUsable",
+    replace: "time.deferred.size === 0 || !clock.isUsable",
     oracle: "L11 schedule",
   },
   "applications-page-after-gap": {

@@ -10,8 +10,7 @@ const SIMULATED = plant("single-hybster", 3, {
     title: "executes the requests that follow the last Ready in its batch",
     source: "E1",
     file: "packages/core/src/replica/executor.ts",
-    find: " || this.#hasEnded) break;",
-    replace: ") break;",
+    find: "if (this.#hasEnded) break;",
   },
   "epoch-state-not-final": {
     title: "signs a handover of the newest saved state, also if that is not the final one",

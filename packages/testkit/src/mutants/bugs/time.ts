@@ -1,34 +1,39 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const AGREED_TIME = "packages/core/src/replica/time/agreed-time.ts";
+const AGREEMENT = "packages/core/src/replica/time/agreement.ts";
+const CLOCK_READER = "packages/core/src/replica/time/clock-reader.ts";
+const LOCAL_CLOCK = "packages/core/src/replica/time/local-clock.ts";
+const LEASES = "packages/testkit/src/time/leases.test.ts";
+const READS = "docs/adr/certified-reads.md";
 const SOURCE = "docs/adr/agreed-time.md";
 const CLUSTERS = "packages/testkit/src/time/agreed-time.test.ts";
 const EXECUTION = "packages/testkit/src/time/execution.test.ts";
 
-/** The agreed time, deferred requests and scheduled commands. */
+/** The agreed time, deferred requests and scheduled commands; peers that lie in certified reads. */
 export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "time-of-highest-reading": {
     title: "takes the highest of the agreeing readings: a faulty replica moves the time ahead",
     source: SOURCE,
-    file: AGREED_TIME,
-    find: "highest - lowest <= tolerance) return lowest;",
-    replace: "highest - lowest <= tolerance) return highest;",
+    file: AGREEMENT,
+    find: "return { clock, offset };",
+    replace: "return { clock: (descending[first] as CountedReading).clock, offset };",
     test: [CLUSTERS, "f clocks that are 900 ms ahead"],
   },
   "time-without-tolerance": {
     title: "takes any f + 1 readings: a faulty replica holds the time back",
     source: SOURCE,
-    file: AGREED_TIME,
-    find: " && highest - lowest <= tolerance",
-    replace: " && highest - lowest <= tolerance * Number.MAX_VALUE",
+    file: AGREEMENT,
+    find: ".clock - clock > rule.toleranceMillis)",
+    replace: ".clock - clock > Number.MAX_VALUE)",
     test: [CLUSTERS, "f clocks that are -3600000 ms ahead"],
   },
   "time-goes-back": {
     title: "lets the time follow clocks that were set back",
     source: SOURCE,
     file: AGREED_TIME,
-    find: "this.#now = Math.max(this.#now, agreed);",
-    replace: "this.#now = agreed;",
+    find: "this.#now = Math.max(this.#now, agreed.clock);",
+    replace: "this.#now = agreed.clock;",
     test: [CLUSTERS, "the time does not go back"],
   },
   "time-of-running-round": {
@@ -61,5 +66,75 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "if (repeats > 0) return port.broadcast(new Forward(request));",
     test: [CLUSTERS, "a primary that leaves out the reading"],
     protocol: "single-linear-hybster",
+  },
+  "time-restarted-by-bursts": {
+    title: "lets every burst of requests restart the round: a faulty primary stops the time",
+    source: SOURCE,
+    file: AGREED_TIME,
+    find: "this.#deferred.size === 0 && mayRestart",
+    replace: "this.#deferred.size === 0",
+    oracle: "L11 schedule",
+  },
+  "time-jump-believed": {
+    title: "follows a large jump of the clock at once",
+    source: SOURCE,
+    file: LOCAL_CLOCK,
+    find: "isSuspect ? jump : 0;",
+    replace: "0;",
+    oracle: "S15 agreed time",
+  },
+  "time-offset-of-one-replica": {
+    title:
+      "takes the lowest of the agreeing offsets: a faulty replica ends leases early, a little more in each round",
+    source: SOURCE,
+    file: AGREEMENT,
+    find: "return Math.min(Math.max(rule.offset, lowest), highest);",
+    replace: "return lowest;",
+    oracle: "S15 agreed time",
+  },
+  "time-steps-not-reported": {
+    title: "reports no steps of the clock: leases end when the clocks jump ahead",
+    source: SOURCE,
+    file: CLOCK_READER,
+    find: "if (step !== 0) this.#offset = (this.#offset ?? time.elapsed.offset) + step;",
+    test: [LEASES, "leases keep their time when all clocks step by 86400000"],
+  },
+  "time-stops-after-set-back": {
+    title: "lets the elapsed time wait for clocks that were set back while the replicas were down",
+    source: SOURCE,
+    file: "packages/core/src/replica/time/elapsed-time.ts",
+    find: "this.isSetBack(clock - offset) ? clock - this.#now : offset;",
+    replace: "offset;",
+    test: [LEASES, "the pending leases of a cluster of level 3"],
+  },
+  "time-offset-never-given-up": {
+    title: "insists on a step that too few replicas have seen: no round ends",
+    source: SOURCE,
+    file: CLOCK_READER,
+    find: " || givesUp",
+    test: [LEASES, "the time goes on if only one"],
+  },
+  "reading-delayed-by-replays": {
+    title: "takes a replayed request for progress: a primary leaves out a reading for ever",
+    source: SOURCE,
+    file: "packages/core/src/ordering/suspicion/awaited-requests.ts",
+    find: "timestamp <= (this.#staleTimestamps.get(client) ?? timestamp)",
+    replace: "!this.#expectedTimestamps.has(client)",
+    test: ["packages/core/src/ordering/suspicion/awaited-requests.test.ts", "a request that has executed"],
+  },
+  "read-share-without-budget": {
+    title: "answers any number of a peer's questions",
+    source: READS,
+    file: "packages/core/src/replica/reads/read-signer.ts",
+    find: "if (!this.#budget.allows(peer)) return false;",
+    oracle: "L8 amplification",
+  },
+  "read-share-vetoes": {
+    title: "gives up a read when a peer names another answer: one liar stops all readers",
+    source: READS,
+    file: "packages/core/src/replica/reads/read-collector.ts",
+    find: "return this.#options.port.report(from, Misbehaviour.WrongResult);",
+    replace: "return this.#endCollection(collection, null);",
+    oracle: "L12 readers",
   },
 }).map((bug) => ({ ...bug, applications: true }));

@@ -1,0 +1,210 @@
+import { findProtocol } from "@destiny/core/catalogue";
+import { present } from "@destiny/core/kernel/invariant";
+import { KeyValue } from "@destiny/core/service/key-value";
+import { encodeRequest, type StoreRequest } from "@destiny/core/service/key-value/requests";
+import { decodeResult } from "@destiny/core/service/key-value/results";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { decodeOutcome } from "@destiny/core/wire/reply";
+import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
+import { describe, expect, test } from "vitest";
+import { request, Stage } from "./stage.ts";
+
+const SECOND = 1_000_000;
+const HOUR = 3_600_000;
+const DAY = 24 * HOUR;
+const START = 1_000 * DAY;
+
+const commandOf = (body: StoreRequest): Uint8Array[] => [
+  encodeOperation(OperationKind.Command, encodeRequest(body)),
+];
+
+/** The id and the remaining time of the lease in a reply; null if the store has refused. */
+function leaseIn(
+  results: readonly Uint8Array[] | null | undefined,
+): { lease: number; remainingMillis: number } | null {
+  const outcome = decodeOutcome(present(results?.[0], "a reply"));
+  const result = outcome.ok ? decodeResult(outcome.result) : null;
+  return result?.type === "lease" ? result : null;
+}
+
+/** Simulated replicas of the key-value store. */
+class Cluster extends Simulation<KeyValue> {
+  constructor(options: Partial<SimulationOptions<KeyValue>> = {}) {
+    const protocol = present(findProtocol("destiny"), "a protocol");
+    super({ protocol, n: 3, seed: 1, service: () => new KeyValue(), retryMicros: SECOND, ...options });
+    this.world.run(SECOND / 2);
+  }
+
+  call(body: StoreRequest): ReturnType<typeof leaseIn> {
+    const { engine } = this.world;
+    const submission = (this.clients[0] ?? this.addClient(0)).submit(commandOf(body));
+    engine.run(engine.now + 30 * SECOND, () => submission.results !== null);
+    return leaseIn(submission.results);
+  }
+
+  grant(ttlMillis: number): number {
+    return present(this.call({ type: "grant", ttlMillis }), "a lease").lease;
+  }
+
+  remaining(lease: number): number | undefined {
+    return this.call({ type: "timeToLive", lease })?.remainingMillis;
+  }
+
+  setClocks(offset: number): void {
+    for (const { self } of this.world.hosts) this.world.setClockOffset(self, offset);
+  }
+
+  /** Checks that a lease has about the time left that a stopwatch gives. */
+  expectOnTime(lease: number, endsAt: number): void {
+    const remaining = this.remaining(lease) ?? Number.NaN;
+    expect(Math.abs(endsAt - this.world.wallTime - remaining)).toBeLessThan(1_000);
+  }
+}
+
+describe("in a cluster", () => {
+  test.each([DAY, -DAY, 5_000, -5_000])(
+    "leases keep their time when all clocks step by %i ms and return",
+    (offset) => {
+      const cluster = new Cluster();
+      const [lease, endsAt] = [cluster.grant(HOUR), cluster.world.wallTime + HOUR];
+      for (const each of [offset, 0]) {
+        cluster.setClocks(each);
+        cluster.world.run(65 * SECOND);
+        cluster.expectOnTime(lease, endsAt);
+        const short = cluster.grant(3_000);
+        cluster.world.run(2 * SECOND);
+        expect(cluster.replica(0).status().time.scheduled).toBe(2);
+        cluster.world.run(1.2 * SECOND);
+        expect(cluster.replica(0).status().time.scheduled).toBe(1);
+        expect(cluster.remaining(short)).toBeUndefined();
+      }
+    },
+  );
+
+  test("leases keep their time when the clocks step one after the other", () => {
+    const cluster = new Cluster({ protocol: present(findProtocol("dqpbft"), "a protocol"), n: 4 });
+    const [lease, endsAt] = [cluster.grant(HOUR), cluster.world.wallTime + HOUR];
+    for (const self of [3, 2, 1, 0]) {
+      cluster.world.setClockOffset(self, -DAY);
+      for (let count = 0; count < 3; count += 1) {
+        cluster.world.run(2 * SECOND);
+        cluster.expectOnTime(lease, endsAt);
+      }
+    }
+  });
+
+  test("a step survives a state transfer, and a restart of all replicas", () => {
+    const cluster = new Cluster({
+      parameters: { checkpointPeriod: 4, orderWindow: 8, disseminationWindow: 16 },
+    });
+    cluster.crash(2);
+    const [lease, endsAt] = [cluster.grant(HOUR), cluster.world.wallTime + HOUR];
+    cluster.setClocks(-DAY);
+    for (let count = 0; count < 20; count += 1) cluster.expectOnTime(lease, endsAt);
+    for (const self of [0, 1]) cluster.crash(self);
+    for (const self of [0, 1, 2]) cluster.restart(self);
+    cluster.world.run(10 * SECOND);
+    expect(cluster.replica(2).status().transfers).toBe(1);
+    cluster.crash(1);
+    for (let count = 0; count < 5; count += 1) cluster.expectOnTime(lease, endsAt);
+    const [first, , third] = [0, 1, 2].map((self) => cluster.replica(self).status());
+    expect(third?.checkpoint).toEqual(first?.checkpoint);
+  });
+
+  test.each([DAY, -DAY])(
+    "a lease ends in an idle cluster whose clocks have moved by %i ms while it was down",
+    (offset) => {
+      const cluster = new Cluster();
+      cluster.grant(5_000);
+      for (const self of [0, 1, 2]) cluster.crash(self);
+      cluster.setClocks(offset);
+      for (const self of [0, 1, 2]) cluster.restart(self);
+      cluster.world.run(12 * SECOND);
+      expect(cluster.replica(0).status().time.scheduled).toBe(0);
+    },
+  );
+
+  test("the time goes on if only one of the running replicas has seen a step", () => {
+    const cluster = new Cluster();
+    const lease = cluster.grant(HOUR);
+    for (const self of [1, 2]) cluster.crash(self);
+    cluster.setClocks(-DAY);
+    cluster.restart(1);
+    expect(cluster.remaining(lease)).toBeGreaterThan(HOUR - 30_000);
+    expect(cluster.replica(0).status().time.clocksDisagree).toBe(false);
+  });
+});
+
+describe("in the replicated state", () => {
+  let timestamp = 0;
+  const storeOf = (featureLevel: number, options: ConstructorParameters<typeof Stage>[1] = {}): Stage =>
+    new Stage({ featureLevel }, { ...options, service: new KeyValue() });
+
+  function call(stage: Stage, body: StoreRequest, clock: number): ReturnType<typeof leaseIn> {
+    timestamp += 1;
+    const [refused] = stage.execute(request("a", timestamp, commandOf(body)));
+    return leaseIn(refused ?? stage.execute(...stage.readings(clock))[0]);
+  }
+
+  test.each([900, -900])("a faulty replica cannot move the elapsed time by %i ms in each round", (lie) => {
+    const stage = storeOf(4);
+    const { lease } = present(call(stage, { type: "grant", ttlMillis: HOUR }, START), "a lease");
+    for (let second = 1; second <= 20; second += 1) {
+      timestamp += 1;
+      stage.execute(request("a", timestamp, commandOf({ type: "timeToLive", lease })));
+      const clock = START + second * 1_000;
+      const elapsed = clock - stage.state.time.elapsed.offset + lie;
+      const [reply] = stage.execute(
+        stage.reading("host 0", clock),
+        stage.reading("host 1", clock, { elapsed }),
+      );
+      expect(leaseIn(reply)?.remainingMillis).toBe(HOUR - second * 1_000);
+    }
+  });
+
+  test("a faulty replica cannot hide a step, and its reading keeps its meaning across a restart", () => {
+    const before = storeOf(4);
+    const { lease } = present(call(before, { type: "grant", ttlMillis: HOUR }, START), "a lease");
+    before.execute(request("b", 1, commandOf({ type: "timeToLive", lease })));
+    const stepped = { elapsed: START + 2_000 };
+    const readings = [before.reading("host 0", START + DAY, stepped), before.reading("host 1", START + DAY)];
+    expect(before.execute(...readings)).toEqual([]);
+    const stage = storeOf(4, { after: before });
+    const [reply] = stage.execute(stage.reading("host 2", START + DAY, stepped));
+    expect(leaseIn(reply)?.remainingMillis).toBe(HOUR - 2_000);
+  });
+
+  test("at level 3 a reading with an elapsed time is a malformed command", () => {
+    const stage = storeOf(3);
+    expect(stage.run(stage.reading("host 0", START, { elapsed: 1 }))).toEqual([["error: undefined"]]);
+  });
+
+  test.each([
+    ["raised to level 4", 1],
+    ["restored", 0],
+  ])(
+    "the pending leases of a cluster of level 3 whose time is ahead end in time once it is %s",
+    (_, number) => {
+      const old = storeOf(3);
+      call(old, { type: "grant", ttlMillis: 1_000 }, START + DAY);
+      const { lease } = present(call(old, { type: "grant", ttlMillis: 3_000 }, START), "a lease");
+      expect(call(old, { type: "timeToLive", lease }, START + 9_000)?.remainingMillis).toBe(3_000);
+      old.execute(request("b", 1, commandOf({ type: "timeToLive", lease })));
+
+      let stage = storeOf(4, { after: old, epoch: { number, slotsBefore: 9 } });
+      expect(leaseIn(stage.execute(...stage.readings(START + 10_000))[0])?.remainingMillis).toBe(3_000);
+      stage = storeOf(4, { after: stage });
+      stage.agree(START + 12_999);
+      expect(stage.state.time.scheduled).toBe(1);
+      stage.agree(START + 13_000);
+      expect(call(stage, { type: "timeToLive", lease }, START + 13_000)).toBeNull();
+    },
+  );
+
+  test("leases of a cluster with the right time keep their end when it is raised to level 4", () => {
+    const old = storeOf(3);
+    const { lease } = present(call(old, { type: "grant", ttlMillis: HOUR }, START), "a lease");
+    const stage = storeOf(4, { after: old, epoch: { number: 1, slotsBefore: 2 } });
+    expect(call(stage, { type: "timeToLive", lease }, START + 60_000)?.remainingMillis).toBe(HOUR - 60_000);
+  });
+});

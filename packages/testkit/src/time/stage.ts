@@ -1,0 +1,108 @@
+import { FaultModel } from "@destiny/core/kernel/fault-model";
+import { present } from "@destiny/core/kernel/invariant";
+import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import { createExecutionState, type ExecutionState } from "@destiny/core/replica/execution-state";
+import { TreeForm } from "@destiny/core/replica/tree-form";
+import type { Service } from "@destiny/core/service/service";
+import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { MemoryNodes } from "@destiny/core/state-tree/node-store";
+import { encodeBatch } from "@destiny/core/wire/batch";
+import { type ClockReading, encodeReading } from "@destiny/core/wire/clock-reading";
+import type { Epoch } from "@destiny/core/wire/handover";
+import { Request } from "@destiny/core/wire/request";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { Diary, textsOf } from "./diary.ts";
+
+/** The key of the client or host with this name. */
+export const keyOf = (name: string): string => name.padEnd(32, ".");
+
+/** An authentic request of the client with this name. */
+export function request(name: string, timestamp: number, operations: readonly Uint8Array[]): Request {
+  const made = Request.create(
+    { client: keyOf(name), timestamp, operations },
+    digestOf,
+    () => new Uint8Array(64),
+  );
+  made.valid = true;
+  return made;
+}
+
+interface StageOptions {
+  readonly clientsMax?: number;
+  /** The stage's diary if absent. */
+  readonly service?: Service;
+  /** The stage whose state this one continues, and the epoch that begins. Without an epoch, the state is loaded as after a restart. */
+  readonly after?: Stage;
+  readonly epoch?: Pick<Epoch, "number" | "slotsBefore">;
+}
+
+/** The execution state of a cluster of three, without replicas. The hosts are named `host 0` to `host 2`. */
+export class Stage {
+  readonly diary: Diary = new Diary();
+  readonly failures: string[] = [];
+  readonly state: ExecutionState;
+  readonly #nodes: HotNodes;
+  readonly #form: TreeForm;
+  #seq = 0;
+  #timestamp = 0;
+
+  constructor(parameters: Partial<Parameters> = {}, options: StageOptions = {}) {
+    const { clientsMax = 100_000, service = this.diary, after, epoch } = options;
+    this.state = createExecutionState({
+      ...{ self: 0, replies: "plain", hash: digestOf, service, explainsFailures: true },
+      faults: FaultModel.hybrid(3),
+      parameters: defaultParameters(3, parameters),
+      clientPolicy: { type: "anyone", clientsMax },
+      hostKeys: ["host 0", "host 1", "host 2"].map(keyOf),
+      epoch: epoch && { ...epoch, administrators: { keys: [], threshold: 1 } },
+      isPartitioned: () => false,
+      push: () => undefined,
+      onScheduledFailure: (_, outcome) => void this.failures.push(outcome.ok ? "" : (outcome.text ?? "")),
+    });
+    this.#nodes = after === undefined ? new HotNodes(digestOf, new MemoryNodes()) : after.#nodes;
+    this.#form = new TreeForm(this.#nodes, this.state);
+    if (after === undefined) return;
+    [this.#seq, this.#timestamp] = [after.#seq, after.#timestamp];
+    const restore = (): void => void this.#form.restore(after.checkpoint().pages);
+    if (epoch === undefined) restore();
+    else this.state.enterEpoch(restore);
+  }
+
+  /** Takes a checkpoint. */
+  checkpoint(): { readonly root: string; readonly pages: Uint8Array[] } {
+    const taken = present(
+      this.#form.take(new Uint8Array(0)).advance(Number.POSITIVE_INFINITY),
+      "a checkpoint",
+    );
+    return { root: taken.root, pages: taken.saved.pages.map(({ bytes }) => bytes) };
+  }
+
+  /** Executes an entry, and returns the results of each reply in it. */
+  execute(...requests: Request[]): (readonly Uint8Array[])[] {
+    this.#seq += 1;
+    const delivery = { seq: this.#seq, entry: 0, coordinator: 0, value: encodeBatch(requests, digestOf) };
+    return (this.state.executor.execute(delivery)?.answered ?? []).map(({ reply }) => reply?.results ?? []);
+  }
+
+  /** Executes an entry, and returns the texts of the replies in it. */
+  run(...requests: Request[]): string[][] {
+    return this.execute(...requests).map(textsOf);
+  }
+
+  reading(name: string, clock: number, fields: Partial<ClockReading> = {}): Request {
+    this.#timestamp += 1;
+    return request(name, this.#timestamp, [
+      encodeReading({ round: this.state.time.round, clock, ...fields }),
+    ]);
+  }
+
+  /** Two equal readings, which end the round. */
+  readings(clock: number, elapsed?: number): Request[] {
+    return ["host 0", "host 1"].map((host) => this.reading(host, clock, { elapsed }));
+  }
+
+  /** Ends the round. */
+  agree(clock: number): string[][] {
+    return this.run(...this.readings(clock));
+  }
+}
