@@ -275,6 +275,26 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyAgreedTimeAhead fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_agreed_time_ahead_seconds{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyAgreedTimeAhead",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyAgreedTimeAhead stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_agreed_time_ahead_seconds{job="destiny",instance="a"}', values: 0x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyAgreedTimeAhead",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyChangeStuck fires
     interval: 1m
     input_series:

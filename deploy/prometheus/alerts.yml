@@ -93,6 +93,13 @@ groups:
         annotations:
           summary: Commands wait for an agreed time
           description: Too few clocks of replicas agree. Check NTP on every machine.
+      - alert: DestinyAgreedTimeAhead
+        expr: destiny_agreed_time_ahead_seconds > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The agreed time is ahead of a replica's clock
+          description: Check that clock. If it is right, the agreed time stands still. See docs/troubleshooting.md.
       - alert: DestinyChangeStuck
         expr: max by (job) (destiny_change_pending) == 1
         for: 20m

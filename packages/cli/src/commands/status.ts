@@ -4,6 +4,7 @@ import { failuresOf } from "@destiny/node/gateway/live/cluster-view";
 import { divergences } from "@destiny/node/gateway/live/divergences";
 import { epochNumberOf, isGuest } from "@destiny/node/gateway/live/epoch-of-status";
 import { obstaclesOf } from "@destiny/node/gateway/live/obstacles";
+import { timeWarningsOf } from "@destiny/node/gateway/live/time-warnings";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
@@ -55,7 +56,8 @@ With external signers, a third table has a line for each signer:
               only. The signer reports its own tier, which is no proof
 
 Below the tables are what the cluster survives, who approves a new signer, the epoch, a
-pending change with who is not ready and why, and the machines that join or leave.
+pending change with who is not ready and why, the machines that join or leave, and
+warnings about clocks and the agreed time.
 
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
 have waited for 10 s while nothing has executed.`;
@@ -95,6 +97,7 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
     printLine(
       `${tableOf(genesis, statuses)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`,
     );
+    for (const warning of timeWarningsOf(statuses.filter((each) => each !== null))) printLine(warning);
   }
   if (genesis.replicas.every((replica) => statusAddressOf(replica) === null)) {
     throw new Failure(

@@ -47,6 +47,16 @@ const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
     "1 while commands wait because too few clocks of replicas lie within the tolerance",
     ({ time }) => Number(time.clocksDisagree),
   ],
+  [
+    "agreed_time_ahead_seconds",
+    "How far the agreed time is ahead of this replica's clock; 0 up to twice the tolerance",
+    ({ time }) => (time.aheadMillis ?? 0) / 1_000,
+  ],
+  [
+    "clock_jump_seconds",
+    "How far this replica's clock has jumped ahead, while the replica ignores the jump",
+    ({ time }) => (time.jumpMillis ?? 0) / 1_000,
+  ],
 ];
 
 const INSTANCE_READINGS: readonly Reading<InstanceStatus>[] = [

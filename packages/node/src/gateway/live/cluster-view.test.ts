@@ -56,6 +56,20 @@ test("a replica whose new external signer lacks approvals says so", () => {
   );
 });
 
+test("wrong clocks and an agreed time that is ahead are named, and make no replica unready", () => {
+  const time = { agreed: 1, deferred: 0, scheduled: 0, clocksDisagree: false };
+  const statuses = [
+    status(0, { time: { ...time, aheadMillis: 86_400_000, clocksDisagree: true } }),
+    status(1, { time: { ...time, aheadMillis: 86_400_000 } }),
+    status(2, { time: { ...time, jumpMillis: 600_000 } }),
+  ];
+  const { says } = view({ statuses });
+  expect(says).toContain("The clocks disagree");
+  expect(says).toContain("The agreed time is 24 h ahead of the clock of replicas 0 and 1.");
+  expect(says).toContain("The clock of replica 2 has jumped 10 min ahead.");
+  expect(statuses.flatMap(unreadinessOf)).toEqual([]);
+});
+
 test("a cluster that is well says how many may fail", () => {
   const { remarks, replicas } = view({});
   expect(remarks).toEqual([{ level: "good", text: "All 3 replicas work. Any one of them may fail." }]);

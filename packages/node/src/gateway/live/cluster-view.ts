@@ -5,6 +5,8 @@ import { divergences } from "./divergences.ts";
 import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
 import { type Obstacle, obstaclesOf, SILENT_SECONDS } from "./obstacles.ts";
+import { timeWarningsOf } from "./time-warnings.ts";
+import { formatDuration, formatReplicaNames } from "./wording.ts";
 
 /**
  * A replica's condition: participating, recovering by itself, running but unable to execute, or unreachable.
@@ -216,6 +218,7 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
     ...hindered.map(({ member, state }) =>
       noticeRemark(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
     ),
+    ...timeWarningsOf(statuses).map(noticeRemark),
     ...pendingChangeRemarks(statuses),
     ...complaintRemarks(sight),
     ...absentCoordinatorRemarks(sight),
@@ -354,19 +357,4 @@ function absentCoordinatorRemarks({ replicas, instances }: RemarkInput): Remark[
 
 function noticeRemark(text: string): Remark {
   return { level: "notice", text };
-}
-
-/** Names replicas in a sentence: "Replica 2", "Replicas 0 and 3", "Replicas 0, 3 and 4". */
-function formatReplicaNames(ids: readonly number[]): string {
-  const sorted = [...ids].sort((a, b) => a - b);
-  const last = sorted.pop();
-  return sorted.length === 0 ? `Replica ${last}` : `Replicas ${sorted.join(", ")} and ${last}`;
-}
-
-/** Formats a duration in seconds, minutes or hours, with a non-breaking space before the unit. */
-function formatDuration(seconds: number): string {
-  if (seconds < 120) return `${seconds}\u00A0s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 120) return `${minutes}\u00A0min`;
-  return `${Math.floor(minutes / 60)}\u00A0h`;
 }

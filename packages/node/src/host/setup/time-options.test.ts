@@ -39,3 +39,16 @@ test("clocks that disagree are logged with each reading, also with the highest t
     "replica 0: 1970-01-01T00:00:00.000Z, replica 1: +010889-08-02T05:31:50.655Z",
   ]);
 });
+
+test("a jump of the clock and an agreed time that is ahead are logged, and so is their end", () => {
+  const events: string[] = [];
+  const options = timeOptionsOf((level, event) => void events.push(`${level}: ${event}`));
+  const status = { agreed: 0, deferred: 0, scheduled: 0, clocksDisagree: false };
+  for (const more of [{ jumpMillis: 20_000 }, { aheadMillis: 20_000 }, {}])
+    options.onTimeStatus?.({ ...status, ...more });
+  expect(events).toEqual([
+    "warn: the clock has jumped ahead",
+    "warn: the agreed time is ahead of the clock",
+    "info: the clock is in use and not behind the agreed time",
+  ]);
+});

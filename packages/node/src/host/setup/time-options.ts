@@ -1,4 +1,6 @@
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
+import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
+import { CLOCK_LIMITS } from "@destiny/core/replica/time/local-clock";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { HostLog } from "../../observability/host-log.ts";
 import { shortenForMessage } from "../replay/replay-check.ts";
@@ -11,16 +13,21 @@ const LOGGED_FAILURES_PER_SECOND = 10;
 /** The bytes of a command that are decoded for a log line. This is more than the line shows. */
 const COMMAND_BYTES = 512;
 
-type TimeOptions = Pick<ReplicaOptions, "clock" | "onClocksDisagree" | "onScheduledFailure">;
+type TimeOptions = Pick<
+  ReplicaOptions,
+  "clock" | "monotonicClock" | "onTimeStatus" | "onClocksDisagree" | "onScheduledFailure"
+>;
 
 /**
- * The replica's options for the agreed time: this machine's clock, and callbacks that log what no client is
- * told, namely disagreeing clocks and failed scheduled commands.
+ * The replica's options for the agreed time: this machine's clocks, and callbacks that log what no client is
+ * told, namely wrong clocks and failed scheduled commands.
  */
 export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): TimeOptions {
   let [second, logged, omitted] = [0, 0, 0];
   return {
     clock,
+    monotonicClock: () => performance.now(),
+    onTimeStatus: (status) => logTimeStatus(log, status),
     onClocksDisagree: (readings) => {
       const shownReadings = [...readings].map(
         ([replica, millis]) => `replica ${replica}: ${formatDate(millis)}`,
@@ -49,6 +56,19 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       omitted = 0;
     },
   };
+}
+
+function logTimeStatus(log: HostLog, { agreed, aheadMillis = 0, jumpMillis = 0 }: TimeStatus): void {
+  if (jumpMillis > 0) {
+    const advice = `check NTP: the replica follows the jump once it has lasted for ${CLOCK_LIMITS.jumpWaitMillis / 1_000} s`;
+    log("warn", "the clock has jumped ahead", { seconds: Math.round(jumpMillis / 1_000), advice });
+  }
+  if (aheadMillis > 0) {
+    const advice = "check this clock; if it is right, see docs/troubleshooting.md";
+    log("warn", "the agreed time is ahead of the clock", { agreed: formatDate(agreed), advice });
+  }
+  if (jumpMillis === 0 && aheadMillis === 0)
+    log("info", "the clock is in use and not behind the agreed time", {});
 }
 
 function formatDate(millis: number): string {
