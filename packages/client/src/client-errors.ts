@@ -94,7 +94,7 @@ export class CursorTooOldError extends Error {
   override readonly name = "CursorTooOldError";
 
   constructor(after: number, expired: number) {
-    super(`the events ${after + 1} to ${expired} are no longer kept`);
+    super(`the events ${after + 1} to ${expired} are no longer kept, or are from before a restore`);
   }
 }
 

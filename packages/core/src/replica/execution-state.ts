@@ -12,6 +12,7 @@ import { EventSource } from "./events/event-source.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
 import { type Identities, Membership } from "./membership.ts";
 import type { ReadSource } from "./reads/read-source.ts";
+import { numberAtRestore } from "./restore-numbers.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
 import type { StateParts } from "./tree-form.ts";
 
@@ -86,6 +87,10 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time.enterEpoch();
     // Only a cluster that was made of an export has slots before its first epoch.
     if (epoch.number === 0 && epoch.slotsBefore > 0) time.forgetAgreedTime();
+    const restoredAt = options.epoch?.restoredAt;
+    if (restoredAt === undefined) return;
+    events.renumberAfter(numberAtRestore(restoredAt, events.count));
+    time.skipScheduledNumbers(events.restoreMark);
   };
   const parts = { clients, members: epoch, service: service.state, direct: [events, time] };
   return { ...parts, roster: members, time, executor, sources, enterEpoch };

@@ -30,6 +30,11 @@ export interface Invocation {
   readonly callerName?: string | undefined;
   /** Whether the replica runs the operation because an earlier command scheduled it. */
   readonly isScheduled: boolean;
+  /**
+   * In a cluster that was made from an export: the number of the newest event directly after the restore,
+   * which is above every number that the exported cluster gave out. Otherwise 0 or absent.
+   */
+  readonly restoreMark?: number | undefined;
   /** An id of 32 bytes that is unique among all operations of this cluster. */
   id(): Digest;
   /**

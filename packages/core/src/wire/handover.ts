@@ -75,6 +75,8 @@ export interface Epoch {
    */
   readonly slotsBefore: SequenceNumber;
   readonly administrators: Administrators;
+  /** In the first epoch of a cluster that was made from an export: the time of the restore, in milliseconds since 1970. */
+  readonly restoredAt?: number | undefined;
 }
 
 /** Whether a handover ends this epoch. The driver must have verified the {@link handoverChecks} first. */

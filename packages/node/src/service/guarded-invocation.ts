@@ -59,6 +59,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
     return this.#inner.isScheduled;
   }
 
+  get restoreMark(): number | undefined {
+    return this.#inner.restoreMark;
+  }
+
   id(): Digest {
     return inScope("replica", () => this.#inner.id());
   }

@@ -14,8 +14,8 @@ const PIECE_BYTES = 65_536;
 /** An event's first entry begins with the log's size before and after the event. */
 const HEADER_BYTES = 12;
 /**
- * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`. The first event
- * creates the entry.
+ * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore also
+ * `#shift` and `#restoreMark`. The first event or a restore creates the entry.
  */
 const MARKS_KEY = new Uint8Array(0);
 /**
@@ -42,6 +42,9 @@ export class EventLog implements DirectPart {
   #end = LOG_START;
   #expiredUpTo = LOG_START;
   #deletedUpTo = LOG_START;
+  /** An event's number minus the number in the keys of its entries. Only restores raise the shift. */
+  #shift = 0;
+  #restoreMark = 0;
   /**
    * The keys of the newest events, indexed by event number modulo `RECENT_KEYS`. A key is truncated to one
    * byte more than the longest filter, so filters match as they would on the whole key.
@@ -76,6 +79,11 @@ export class EventLog implements DirectPart {
     return this.#deletedUpTo.count;
   }
 
+  /** The number of the newest event directly after the last restore; 0 if the log was never restored. */
+  get restoreMark(): number {
+    return this.#restoreMark;
+  }
+
   /** An estimate of how many events the retention covers, if their sizes stay as they are. */
   get capacity(): number {
     const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expiredUpTo.bytes];
@@ -90,7 +98,24 @@ export class EventLog implements DirectPart {
     const input = marks === undefined ? null : new Reader(marks);
     const read = (): Mark => (input === null ? LOG_START : { count: input.u48(), bytes: input.u48() });
     [this.#end, this.#expiredUpTo, this.#deletedUpTo] = [read(), read(), read()];
+    [this.#shift, this.#restoreMark] = input?.remaining ? [input.u48(), input.u48()] : [0, 0];
     this.#openedAt = this.count;
+  }
+
+  /**
+   * Gives the stored events the numbers that follow `last`, which must be above {@link count}. Every lower
+   * number then counts as expired, so a reader cannot continue from a position of the exported cluster.
+   */
+  renumberAfter(last: number): void {
+    const step = last - this.deleted;
+    const moved = ({ count, bytes }: Mark): Mark => ({ count: count + step, bytes });
+    this.#end = moved(this.#end);
+    this.#expiredUpTo = moved(this.#expiredUpTo);
+    this.#deletedUpTo = moved(this.#deletedUpTo);
+    this.#shift += step;
+    this.#restoreMark = this.count;
+    this.#openedAt = this.count;
+    this.#writeMarks(present(this.#entries, "a restored state is a tree"));
   }
 
   append(event: ServiceEvent): void {
@@ -102,14 +127,11 @@ export class EventLog implements DirectPart {
     const out = new Writer(HEADER_BYTES + encoded.length).u48(before.bytes).u48(this.#end.bytes);
     const record = out.raw(encoded).finish();
     for (let at = 0; at < record.length; at += PIECE_BYTES) {
-      entries.put(keyOf(this.count, at / PIECE_BYTES), record.subarray(at, at + PIECE_BYTES));
+      entries.put(this.#keyOf(this.count, at / PIECE_BYTES), record.subarray(at, at + PIECE_BYTES));
     }
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
     this.#trim(entries);
-    const marks = new Writer(36);
-    for (const { count, bytes } of [this.#end, this.#expiredUpTo, this.#deletedUpTo])
-      marks.u48(count).u48(bytes);
-    entries.put(MARKS_KEY, marks.finish());
+    this.#writeMarks(entries);
   }
 
   /** The key of an event, if the key is in memory. */
@@ -133,13 +155,22 @@ export class EventLog implements DirectPart {
     return out.finish();
   }
 
+  #writeMarks(entries: Entries): void {
+    const marks = new Writer(48);
+    for (const { count, bytes } of [this.#end, this.#expiredUpTo, this.#deletedUpTo])
+      marks.u48(count).u48(bytes);
+    if (this.#restoreMark > 0) marks.u48(this.#shift).u48(this.#restoreMark);
+    entries.put(MARKS_KEY, marks.finish());
+  }
+
   #trim(entries: Entries): void {
     while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit))
       this.#expiredUpTo = this.#markAfter(this.#expiredUpTo);
     while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) {
       const next = this.#markAfter(this.#deletedUpTo);
       const length = HEADER_BYTES + next.bytes - this.#deletedUpTo.bytes;
-      for (let at = 0; at < length; at += PIECE_BYTES) entries.delete(keyOf(next.count, at / PIECE_BYTES));
+      for (let at = 0; at < length; at += PIECE_BYTES)
+        entries.delete(this.#keyOf(next.count, at / PIECE_BYTES));
       this.#deletedUpTo = next;
     }
   }
@@ -162,10 +193,13 @@ export class EventLog implements DirectPart {
   }
 
   #readPiece(number: number, piece: number): Uint8Array {
-    return present(this.#entries?.get(keyOf(number, piece)), "an event that the log stores");
+    return present(this.#entries?.get(this.#keyOf(number, piece)), "an event that the log stores");
   }
-}
 
-function keyOf(number: number, piece: number): Uint8Array {
-  return new Writer(7).u48(number).u8(piece).finish();
+  #keyOf(number: number, piece: number): Uint8Array {
+    return new Writer(7)
+      .u48(number - this.#shift)
+      .u8(piece)
+      .finish();
+  }
 }

@@ -7,6 +7,8 @@ import { INVOCATION_LIMITS } from "./limits.ts";
 
 /** Takes the events of each command that has returned, in the order of execution. */
 export interface EventSink {
+  /** The value of `Invocation.restoreMark`. */
+  readonly restoreMark?: number;
   /** The event is within {@link INVOCATION_LIMITS}, and its arrays belong to the sink. Must not throw. */
   append(event: ServiceEvent): void;
 }
@@ -96,6 +98,10 @@ export class RunningInvocation implements Invocation {
 
   get isScheduled(): boolean {
     return this.#occasion.isScheduled;
+  }
+
+  get restoreMark(): number {
+    return this.#options.events?.restoreMark ?? 0;
   }
 
   /** Whether `now` has thrown {@link TimeNeeded} in this operation. */

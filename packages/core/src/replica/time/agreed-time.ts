@@ -278,6 +278,12 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#changeCount += 1;
   }
 
+  /** Gives later scheduled commands numbers above `last`, and so ids that no command had before a restore. */
+  skipScheduledNumbers(last: number): void {
+    this.#scheduledCount = Math.max(this.#scheduledCount, last);
+    this.#changeCount += 1;
+  }
+
   open(entries: Entries): void {
     const { parameters, hostKeys } = this.#options;
     if (hostKeys.length === 0) return;

@@ -3,11 +3,6 @@ import { Writer } from "../../wire/writer.ts";
 import { type Revisions, readRevisions, writeRevisions } from "./results.ts";
 
 /**
- * The revisions that are reported for a key that was last written before the store began to keep revisions.
- */
-export const OLDER: Revisions = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
-
-/**
  * The index has a copy of each value up to this size. The state tree places keys by their digests, so without the copy a range would read
  * one page for each key, from the disk if the state is larger than the cache.
  */
@@ -28,10 +23,13 @@ export function encodeIndexEntry(value: Uint8Array, revisions: Revisions | null)
   return (isCopied ? out.raw(value) : out).finish();
 }
 
-/** A key's revisions, and a view of its value if the index has a copy. */
-export function decodeIndexEntry(bytes: Uint8Array): { revisions: Revisions; copy: Uint8Array | undefined } {
+/** The inverse of {@link encodeIndexEntry}. `copy` is a view of the key's value, if the index has a copy. */
+export function decodeIndexEntry(bytes: Uint8Array): {
+  revisions: Revisions | null;
+  copy: Uint8Array | undefined;
+} {
   const input = new Reader(bytes);
   const flags = input.u8();
-  const revisions = (flags & HAS_REVISIONS) === 0 ? OLDER : readRevisions(input);
+  const revisions = (flags & HAS_REVISIONS) === 0 ? null : readRevisions(input);
   return { revisions, copy: (flags & HAS_VALUE) === 0 ? undefined : input.raw(input.remaining) };
 }

@@ -37,8 +37,11 @@ export class Leases {
   readonly #writes: PendingWrites;
   /** An ordered set with one member for each attached key: the id of the key's lease, followed by the key. */
   readonly #attachedKeys: OrderedKeys;
+  readonly #restoreMark: number;
 
-  constructor(writes: PendingWrites) {
+  /** The leases with ids up to `restoreMark` were granted before a restore. */
+  constructor(writes: PendingWrites, restoreMark: number) {
+    this.#restoreMark = restoreMark;
     this.#writes = writes;
     this.#attachedKeys = new OrderedKeys(writes, RecordKind.LeaseKeysNode);
   }
@@ -52,10 +55,15 @@ export class Leases {
   }
 
   /**
-   * Returns a lease. Throws a `StoreRefusal` if the lease does not exist, or if `owner` is given and does not
-   * own it.
+   * Returns a lease. Throws a `StoreRefusal` if the lease does not exist or was granted before a restore, or if
+   * `owner` is given and does not own it.
    */
   get(id: number, owner?: Digest): Lease {
+    // The exported cluster may have ended the lease after the export, so the lease can only run out.
+    if (id <= this.#restoreMark && id > 0) {
+      const reason = `the lease ${id} is from before the cluster was restored: take a new lease`;
+      throw new StoreRefusal("LEASE_NOT_FOUND", reason);
+    }
     const lease = this.find(id);
     if (lease === undefined) throw leaseNotFound(id);
     if (owner === undefined || owner === lease.owner) return lease;
@@ -72,7 +80,7 @@ export class Leases {
       throw new StoreRefusal("LIMIT_EXCEEDED", `a client may have ${leasesPerClientMax} leases: revoke some`);
     if (this.#addToCounter(ALL_LEASES, 1) > leasesMax)
       throw new StoreRefusal("LIMIT_EXCEEDED", `the store may have ${leasesMax} leases: revoke some`);
-    const lease = { ...fields, id: this.#addToCounter(LAST_ID, 1), keys: 0, keyBytes: 0 };
+    const lease = { ...fields, id: this.#nextId(), keys: 0, keyBytes: 0 };
     this.save(lease);
     return lease;
   }
@@ -115,6 +123,11 @@ export class Leases {
     const lease = present(this.find(id), "the lease of a key");
     this.save({ ...lease, keys: lease.keys - 1, keyBytes: lease.keyBytes - key.length });
     this.#attachedKeys.delete(joinBytes(bytesOf(id), key));
+  }
+
+  #nextId(): number {
+    const id = this.#addToCounter(LAST_ID, 1);
+    return id > this.#restoreMark ? id : this.#addToCounter(LAST_ID, this.#restoreMark + 1 - id);
   }
 
   /** Adds to a counter and returns the sum. A counter of 0 has no entry. */

@@ -2,7 +2,14 @@ import type { Entries } from "../../state-tree/state-tree.ts";
 import { joinBytes, RESERVED } from "./bytes.ts";
 
 /** The kinds of the store's own entries: the byte after {@link RESERVED} in their keys. */
-export const RecordKind = { Header: 0, IndexNode: 1, LeaseKeysNode: 2, Lease: 3, LeaseCount: 4 } as const;
+export const RecordKind = {
+  Header: 0,
+  IndexNode: 1,
+  LeaseKeysNode: 2,
+  Lease: 3,
+  LeaseCount: 4,
+  FirstRevision: 5,
+} as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
 /** The key of one of the store's own entries. */

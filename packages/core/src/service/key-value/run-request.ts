@@ -37,10 +37,10 @@ export function atomically<T>(
   expected: number,
   change: (draft: StoreDraft) => T,
 ): T {
-  let draft = new StoreDraft(entries, expected);
+  let draft = new StoreDraft(entries, expected, invocation.restoreMark);
   let result = change(draft);
   if (draft.changes !== expected && draft.revision !== 0) {
-    draft = new StoreDraft(entries, draft.changes);
+    draft = new StoreDraft(entries, draft.changes, invocation.restoreMark);
     result = change(draft);
   }
   draft.commit(invocation);

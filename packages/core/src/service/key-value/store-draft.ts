@@ -5,7 +5,7 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
 import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
-import { decodeIndexEntry, encodeIndexEntry, OLDER } from "./index-entry.ts";
+import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
 import { Leases } from "./leases.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
@@ -18,6 +18,12 @@ import { EventType, encodeChange, type Revisions, type Stored } from "./results.
  * are kept.
  */
 export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
+
+/**
+ * The key of the revision at which a restored store began to keep revisions. Without this entry, that
+ * revision is 1.
+ */
+const FIRST_REVISION_KEY = recordKey(RecordKind.FirstRevision);
 
 /** The revisions that are reported for every key while the store keeps no revisions. */
 const NO_REVISIONS: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
@@ -36,6 +42,7 @@ export class StoreDraft {
   readonly #index: OrderedKeys;
   readonly #events: ServiceEvent[] = [];
   readonly #expectedChanges: number;
+  readonly #restoreMark: number;
   #changes = 0;
   /** The revision before this operation's changes; 0 while the store keeps none. */
   #baseRevision = 0;
@@ -47,18 +54,19 @@ export class StoreDraft {
 
   /**
    * The revision of all changes of an operation is the number of its last event, so the draft must know the
-   * number of changes in advance.
+   * number of changes in advance. After a restore, revisions and lease ids continue above `restoreMark`.
    */
-  constructor(entries: Entries, expectedChanges: number) {
+  constructor(entries: Entries, expectedChanges: number, restoreMark = 0) {
     this.tree = present(entries.tree, "entries in a state tree");
     this.#writes = new PendingWrites(entries);
     this.#index = new OrderedKeys(this.#writes, RecordKind.IndexNode);
-    this.leases = new Leases(this.#writes);
+    this.leases = new Leases(this.#writes, restoreMark);
+    this.#restoreMark = restoreMark;
     this.#expectedChanges = expectedChanges;
     const header = this.#writes.get(HEADER_KEY);
     if (header === undefined) return;
     const input = new Reader(header);
-    this.#baseRevision = input.u48();
+    this.#baseRevision = Math.max(input.u48(), restoreMark);
     this.#scanPosition = input.flag() ? null : input.raw(input.remaining);
   }
 
@@ -78,7 +86,9 @@ export class StoreDraft {
   /** Turns on revisions and events, unless the store keeps them already. */
   keepRevisions(): void {
     if (this.#baseRevision > 0) return;
-    this.#baseRevision = OLDER.modRevision;
+    this.#baseRevision = this.#restoreMark + 1;
+    if (this.#restoreMark > 0)
+      this.#writes.set(FIRST_REVISION_KEY, new Writer(6).u48(this.#baseRevision).finish());
     this.#events.push({ type: EventType.Start, key: NO_BYTES, data: NO_BYTES });
   }
 
@@ -111,7 +121,7 @@ export class StoreDraft {
     if (value === undefined) return null;
     if (this.#baseRevision === 0) return { value, revisions: NO_REVISIONS };
     const indexed = this.#index.get(key);
-    return { value, revisions: indexed === undefined ? OLDER : decodeIndexEntry(indexed).revisions };
+    return { value, revisions: (indexed && decodeIndexEntry(indexed).revisions) ?? this.#olderRevisions() };
   }
 
   /** Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete. */
@@ -120,9 +130,10 @@ export class StoreDraft {
     count: number,
     reverse = false,
   ): { key: Uint8Array; revisions: Revisions; copy: Uint8Array | undefined }[] {
-    return this.#index
-      .list(interval, count, reverse)
-      .map(({ key, value }) => ({ key, ...decodeIndexEntry(value) }));
+    return this.#index.list(interval, count, reverse).map(({ key, value }) => {
+      const { revisions, copy } = decodeIndexEntry(value);
+      return { key, revisions: revisions ?? this.#olderRevisions(), copy };
+    });
   }
 
   /**
@@ -171,6 +182,13 @@ export class StoreDraft {
       this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
     }
     this.#writes.commit();
+  }
+
+  /** The revisions that are reported for a key that was last written before the store began to keep revisions. */
+  #olderRevisions(): Revisions {
+    const stored = this.#restoreMark === 0 ? undefined : this.#writes.get(FIRST_REVISION_KEY);
+    const first = stored === undefined ? 1 : new Reader(stored).u48();
+    return { createRevision: first, modRevision: first, version: 1, lease: 0 };
   }
 
   #recordChange(key: Uint8Array, stored: Stored | null): void {
