@@ -1,7 +1,7 @@
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import { CATALOGUE } from "@destiny/core/catalogue";
 import { planAddresses } from "@destiny/node/configuration/addresses";
 import { readEpochs } from "@destiny/node/configuration/chain-files";
@@ -59,7 +59,7 @@ function member(id: number) {
 }
 
 async function reportAt(address: HostPort) {
-  return (await fetchEpochs(address, { after: 0, signal: AbortSignal.timeout(10_000) })).report;
+  return (await fetchEpochPage(address, { after: 0, signal: AbortSignal.timeout(10_000) })).report;
 }
 
 function serves(id: number): Promise<void> {

@@ -1,19 +1,17 @@
 import { join } from "node:path";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { present } from "@destiny/core/kernel/invariant";
 import { readChange } from "@destiny/core/wire/change";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { readHandovers } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { machineFolders } from "@destiny/node/configuration/machine-folders";
 import { epochNumberOf } from "@destiny/node/gateway/live/epoch-of-status";
-import { describeCluster } from "@destiny/node/genesis/describe-cluster";
-import { genesisAfter } from "@destiny/node/genesis/description";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { clusterOf, type Genesis, type GenesisReplica } from "@destiny/node/genesis/genesis";
+import { VerifiedEpochs } from "@destiny/node/genesis/verified-epochs";
 import { outsidersOf } from "@destiny/node/host/epochs/guests";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import {
@@ -60,41 +58,42 @@ export interface PresentEpoch {
 
 /** Follows the verified handovers from the genesis in a cluster's folder, and asks the machines of the newest epoch. */
 export async function presentEpoch(directory: string, first: Genesis): Promise<PresentEpoch> {
-  const chain = new EpochChain(describeCluster(first));
-  const own = machineFolders(directory).map((folder) => ({ handovers: readHandovers(folder) }));
-  const extend = async (
-    evidence: readonly { readonly handovers: readonly Uint8Array[] }[],
-  ): Promise<Genesis[]> => {
-    const answers = evidence.map((each) => ({ ...each, report: null, isOldEngine: false }));
-    return [first, ...(await extendChain(chain, answers)).map(genesisAfter)];
-  };
-  let epochs = await extend(own);
+  const known = readClientFile(directory);
+  const chain = new VerifiedEpochs(first, known?.cluster === clusterOf(first) ? known : undefined);
+  await extendChain(
+    chain,
+    machineFolders(directory).map((folder) => ({ handovers: readHandovers(folder) })),
+  );
   for (;;) {
-    const [genesis, number] = [present(epochs.at(-1), "a cluster has an epoch"), chain.epoch];
+    const { newest: genesis, epoch: number } = chain;
     const statuses = await fetchStatuses(genesis);
-    const named = laterMachines(directory, genesis);
+    const named = laterMachines(known, genesis);
     const answering = statuses.filter((status) => status !== null);
     if (
       named.length > 0 ||
       answering.length === 0 ||
       answering.some((each) => epochNumberOf(each) > number)
     ) {
-      epochs = await extend(
+      await extendChain(
+        chain,
         await Promise.all([...genesis.replicas, ...named].map((each) => askMachine(each, number))),
       );
       if (chain.epoch > number) continue;
     }
-    const leaving = guestsAmong(outsidersOf(genesis, epochs.at(-2)));
+    const leaving = guestsAmong(outsidersOf(genesis, chain.all.at(-2)));
     const pending = answering.some(({ change }) => change) ? await pendingOf(genesis) : null;
     const guests = [...(await leaving), ...(pending?.joiners ?? [])];
     return { genesis, statuses, change: pending?.change ?? null, guests };
   }
 }
 
-/** The members that `client.json` names, if it is of a later epoch. They lead there when all known members are gone. */
-function laterMachines(directory: string, genesis: Genesis): readonly Machine[] {
+function readClientFile(directory: string): ClusterDescription | null {
   const path = join(directory, CLUSTER_FILES.client);
-  const known = isThere(path) ? readClusterFile(path, "copy the cluster's client.json again") : null;
+  return isThere(path) ? readClusterFile(path, "copy the cluster's client.json again") : null;
+}
+
+/** The members that `client.json` names, if it is of a later epoch. They lead there when all known members are gone. */
+function laterMachines(known: ClusterDescription | null, genesis: Genesis): readonly Machine[] {
   if (known === null || (known.epoch ?? 0) <= (genesis.epoch ?? 0)) return [];
   return known.replicas.map(({ clientHost: host, clientPort: port, fingerprint }) => ({
     client: { host, port },

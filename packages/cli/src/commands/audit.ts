@@ -21,7 +21,8 @@ Examples:
 
 Needs no network, and changes nothing. Verifies every handover, certificate and signature, executes every command
 from the genesis or the export on, and compares the results and the states with the certified ones. Name the cluster
-that you trust with --connect, --dir or --cluster. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage.`;
+that you trust with --connect, --dir or --cluster; only the newest client.json exposes slots that retired keys have
+certified. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage.`;
 
 interface AuditOptions extends Pick<ClientOptions, "dir" | "connect"> {
   readonly program?: string;
@@ -58,10 +59,12 @@ function identityOf(text: string): Digest {
 
 async function audit(folder: string, options: AuditOptions): Promise<void> {
   const isNamed = options.dir !== undefined || options.connect !== undefined;
-  const cluster = options.cluster ?? (isNamed ? findCluster(options).cluster : undefined);
+  const named = isNamed ? findCluster(options) : undefined;
+  const cluster = options.cluster ?? named?.cluster;
+  const trusted = named?.cluster === cluster ? named : undefined;
   const [progress, start] = [new Progress(), performance.now()];
   const report = await auditHistory({
-    ...{ dir: folder, cluster, from: options.from, signal: interruption(), log: note },
+    ...{ dir: folder, cluster, trusted, from: options.from, signal: interruption(), log: note },
     services: (genesis) => loadAuditedServices(genesis, options.program, note),
     onProgress: ({ holdsThrough, commands }) => progress.update(`slot ${holdsThrough}, ${commands} commands`),
   }).finally(() => progress.clear());

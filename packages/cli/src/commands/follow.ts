@@ -78,7 +78,7 @@ async function follow(options: FollowOptions): Promise<void> {
   if (once) signal.throwIfAborted();
 }
 
-async function firstSlotOf(from: string, { cluster }: ClusterDescription): Promise<number> {
+async function firstSlotOf(from: string, cluster: ClusterDescription): Promise<number> {
   if (/^\d+$/.test(from) && !isThere(from)) {
     if (Number(from) <= COUNTER_MAX) return Math.max(1, Number(from));
     throw new UsageError(
@@ -86,7 +86,8 @@ async function firstSlotOf(from: string, { cluster }: ClusterDescription): Promi
     );
   }
   const exported = await readExportFile(from, { isPreview: true });
-  if (exported.cluster === toHex(cluster)) return exported.slot + 1;
+  if (exported.cluster === toHex(cluster.cluster))
+    return (await readExportFile(from, { cluster, isPreview: true })).slot + 1;
   throw new UsageError(
     `${from} is an export of the cluster ${exported.cluster}: name an export of this cluster. A cluster that was made from an export needs no --from`,
   );

@@ -1,4 +1,5 @@
 import { KEY_VALUE } from "@destiny/core/service/key-value";
+import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import type { OnProgress } from "@destiny/node/operator/export/export-reader";
 import type { ExportHead } from "@destiny/node/operator/export/header-check";
@@ -13,7 +14,12 @@ export function factsOfExport({ cluster, epoch, slot, survivor, genesis }: Expor
 }
 
 /** What an export holds and who vouches for it, as rows for `formatPairs`. */
-export function rowsOfExport({ cluster, epoch, slot, survivor, genesis }: ExportHead): [string, string][] {
+export function rowsOfExport(head: ExportHead): [string, string][] {
+  const { cluster, epoch, slot, survivor, genesis, genesisDigest } = head;
+  const unproven: [string, string] = [
+    "settings",
+    'NOT certified, because the genesis has a hand-written "identity": check the service, clients and access rules',
+  ];
   const { service = KEY_VALUE } = genesis;
   const proof =
     survivor === null
@@ -24,6 +30,7 @@ export function rowsOfExport({ cluster, epoch, slot, survivor, genesis }: Export
     ["service", isSameService(service, KEY_VALUE) ? "the key-value store" : describeService(service)],
     ["state", `up to slot ${slot}, in epoch ${epoch}`],
     ["proof", proof],
+    ...(toHex(genesisDigest) === cluster ? [] : [unproven]),
   ];
 }
 

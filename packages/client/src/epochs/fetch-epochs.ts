@@ -15,10 +15,7 @@ import {
 } from "./epoch-page.ts";
 import { OldEngineError, OtherCertificateError } from "./errors.ts";
 
-/** The most bytes of handovers that {@link fetchEpochs} collects. */
-const HANDOVER_BYTES_MAX = 256 * 1_048_576;
-
-/** Options of {@link fetchEpochs}. */
+/** Options of {@link fetchEpochPage}. */
 export interface FetchEpochsOptions extends TlsAttempt {
   /** The epoch that the caller knows. The first handover of the answer ends this epoch. */
   readonly after: number;
@@ -30,26 +27,10 @@ export interface FetchEpochsOptions extends TlsAttempt {
 }
 
 /**
- * Asks the machine at a client port for the cluster's identity, all handovers after an epoch, and its report. An `EpochChain` verifies
- * the handovers. Rejects with {@link OldEngineError}, {@link OtherCertificateError}, `DecodeError`, an error of the network, or the
- * signal's reason.
+ * Asks the machine at a client port for the cluster's identity, one page of the handovers after an epoch, and
+ * its report. `extendFrom` fetches and verifies all pages. Rejects with {@link OldEngineError},
+ * {@link OtherCertificateError}, `DecodeError`, an error of the network, or the signal's reason.
  */
-export async function fetchEpochs(address: Target, options: FetchEpochsOptions): Promise<EpochPage> {
-  const handovers: Uint8Array[] = [];
-  let bytes = 0;
-  for (;;) {
-    const page = await fetchEpochPage(address, { ...options, after: options.after + handovers.length });
-    for (const handover of page.handovers) {
-      handovers.push(handover);
-      bytes += handover.length;
-    }
-    if (page.handovers.length === 0 || options.after + handovers.length >= page.epoch)
-      return { ...page, handovers };
-    if (bytes > HANDOVER_BYTES_MAX) throw new DecodeError("the machine sends too many handovers");
-  }
-}
-
-/** Like {@link fetchEpochs}, but gives only the first page of handovers. */
 export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Promise<EpochPage> {
   const tls = {
     secureContext: clientContext(),

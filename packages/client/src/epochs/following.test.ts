@@ -24,7 +24,7 @@ import { CertifiedReader } from "../reads/certified-reader.ts";
 import { verifyReply } from "../verify-reply.ts";
 import { EPOCH_PROTOCOL } from "./epoch-page.ts";
 import { OldEngineError, OtherCertificateError } from "./errors.ts";
-import { fetchEpochPage, fetchEpochs } from "./fetch-epochs.ts";
+import { fetchEpochPage } from "./fetch-epochs.ts";
 
 const second = new EpochKeys("second");
 const OPERATION = Uint8Array.of(1, 2);
@@ -122,7 +122,7 @@ test("a replica that is still in the ended epoch gets no request until it has en
   await joiner.serve(0, answerBy(second, 7));
   const client = await open({ cluster: { ...next, slotsBefore: 100 }, awaitReplicas: false });
   const reply = client.submit(OPERATION);
-  await fetchEpochs(targetOf(joiner), { after: 0, signal: AbortSignal.timeout(10_000) });
+  await fetchEpochPage(targetOf(joiner), { after: 0, signal: AbortSignal.timeout(10_000) });
   await new Promise((resolve) => setTimeout(resolve, 100));
   await end(joiner);
   await joiner.serve(0, answerBy(second, 101));
@@ -158,18 +158,25 @@ test("a machine without a replica serves its handovers in pages", async () => {
   machine.handovers = [0, 1, 2, 3].map((i) => new Uint8Array(140_000).fill(i));
   const options = { after: 1, fingerprint: machine.at(0).fingerprint, signal: AbortSignal.timeout(10_000) };
   expect((await fetchEpochPage(targetOf(machine), options)).handovers).toHaveLength(2);
-  const { handovers, ...rest } = await fetchEpochs(targetOf(machine), options);
-  expect(handovers.map(([byte]) => byte)).toEqual([1, 2, 3]);
+  const { handovers, ...rest } = await fetchEpochPage(targetOf(machine), { ...options, after: 3 });
+  expect(handovers.map(([byte]) => byte)).toEqual([3]);
   expect(rest).toEqual({ epoch: 4, identity: IDENTITY, report: REPORT });
   const other = { ...options, fingerprint: "00".repeat(32) };
-  await expect(fetchEpochs(targetOf(machine), other)).rejects.toThrow(OtherCertificateError);
+  await expect(fetchEpochPage(targetOf(machine), other)).rejects.toThrow(OtherCertificateError);
+});
+
+test("a page with countless empty handovers is refused", async () => {
+  const machine = closed(await ScriptedMachine.listen());
+  machine.handovers = Array.from({ length: 5_000 }, () => new Uint8Array(0));
+  const page = fetchEpochPage(targetOf(machine), { after: 0, signal: AbortSignal.timeout(10_000) });
+  await expect(page).rejects.toThrow("no list of epochs");
 });
 
 test("an engine without epochs is recognised, and counts no fault", async () => {
   const machine = closed(await ScriptedMachine.listen({ epochs: undefined }));
   await machine.serve(0);
   const options = { after: 0, signal: AbortSignal.timeout(10_000) };
-  await expect(fetchEpochs(targetOf(machine), options)).rejects.toThrow(OldEngineError);
+  await expect(fetchEpochPage(targetOf(machine), options)).rejects.toThrow(OldEngineError);
   expect(machine.faults).toEqual([]);
 });
 

@@ -14,7 +14,8 @@ export function administratorsOf(genesis: Genesis): NonNullable<Genesis["adminis
 export function epochOf(genesis: Genesis): Epoch {
   const { keys, threshold } = administratorsOf(genesis);
   const administrators = { keys: keys.map(digestOfHex), threshold };
-  return { number: genesis.epoch ?? 0, slotsBefore: genesis.start?.slot ?? 0, administrators };
+  const { slot: slotsBefore = 0, restoredAt } = genesis.start ?? {};
+  return { number: genesis.epoch ?? 0, slotsBefore, administrators, ...(restoredAt && { restoredAt }) };
 }
 
 /** The digest of the tree with which the epoch begins; null if it begins empty. */

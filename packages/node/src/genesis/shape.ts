@@ -2,6 +2,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { COMPOSITIONS } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
+import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
@@ -147,7 +148,12 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
   identity: hexOf(32).optional(),
   epoch: whole(1, EPOCH_NUMBER_MAX).optional(),
   start: z
-    .strictObject({ slot: whole(1, COUNTER_MAX), state: hexOf(32), exportedFrom: hexOf(32).optional() })
+    .strictObject({
+      slot: whole(1, COUNTER_MAX),
+      state: hexOf(32),
+      exportedFrom: hexOf(32).optional(),
+      restoredAt: whole(RESTORE_TIME.min, RESTORE_TIME.max).optional(),
+    })
     .optional(),
   administrators: z
     .strictObject({

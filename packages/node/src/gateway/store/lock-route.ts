@@ -14,7 +14,7 @@ import { sharingDeadline } from "../backend/execute.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
 import { badQuery, queryOf, wholeNumberOf } from "../http/target.ts";
-import { runStep, transact } from "./ask-store.ts";
+import { askStore, runStep, transact } from "./ask-store.ts";
 
 /** A key that holds a lock or waits for it, and the revision at which the key was created. */
 interface Contender {
@@ -50,10 +50,12 @@ export async function lockRoute(
     // Put the key only if it does not have this lease yet, so that a repeated request keeps its place in the
     // queue.
     const compare = [{ key, target: "lease", operator: "!=", operand: lease }] as const;
-    await transact(
+    const { result } = await transact(
       { compare, success: [{ type: "put", key, value: new Uint8Array(0), lease }] },
       remaining(),
     );
+    // The put has not checked the lease, which may be from before a restore.
+    if (!result.succeeded) await askStore({ type: "timeToLive", lease }, "lease", remaining());
     return json(await awaitTurn(name, key, remaining, signal));
   } finally {
     clearTimeout(late);

@@ -18,7 +18,7 @@ export async function watchRoute(request: IncomingMessage, context: RouteContext
   if (key !== undefined && prefix !== undefined) throw badQuery("Give either key or prefix.");
   const filter = { key: encodeKey(key ?? prefix ?? ""), isPrefix: key === undefined };
   const cursor = lastEventIdOf(request) ?? given;
-  if (cursor !== undefined && !/^\d{1,14}$/.test(cursor)) {
+  if (cursor !== undefined && !/^\d{1,15}$/.test(cursor)) {
     throw new HttpError(400, "bad-cursor", "A watch begins after a revision or a cursor, which is a number.");
   }
 

@@ -1,4 +1,4 @@
-import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import { readEpochs } from "../../configuration/chain-files.ts";
 import { addressesInClientFile } from "./epoch-watch.ts";
 import { KnownEpochs } from "./known-epochs.ts";
@@ -18,11 +18,12 @@ export async function catchUp(directory: string): Promise<boolean> {
     ...addressesInClientFile(directory),
   ];
   const ask = async (address: (typeof addresses)[number]): Promise<void> => {
-    const page = await fetchEpochs(address, {
-      after,
-      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MILLIS),
-    }).catch(() => null);
-    known.append(await known.verified(page?.handovers ?? []));
+    const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MILLIS);
+    for (let asked = -1; asked < known.number; ) {
+      asked = known.number;
+      const page = await fetchEpochPage(address, { after: asked, signal }).catch(() => null);
+      known.append(await known.verified(page?.handovers ?? []));
+    }
   };
   await Promise.all(addresses.map(ask));
   return known.number > after;

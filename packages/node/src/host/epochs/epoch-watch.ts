@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
-import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import type { GenesisReplica, HostPort } from "../../genesis/genesis.ts";
@@ -121,7 +121,7 @@ export class EpochWatch {
     const late = setTimeout(() => question.abort(new Error("no answer in time")), ANSWER_TIMEOUT_MILLIS);
     try {
       const options = { after: after(), fingerprint, signal: question.signal, openSocket };
-      const page = await fetchEpochs({ host, port }, options).catch((error: Error) => error);
+      const page = await fetchEpochPage({ host, port }, options).catch((error: Error) => error);
       if (this.#isStopped) return;
       if (page instanceof Error) onSilence?.(informant, page);
       else await onPage(page, informant);

@@ -1,5 +1,4 @@
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
-import { HandoverError } from "@destiny/client/epochs/errors";
 import { present } from "@destiny/core/kernel/invariant";
 import { decodeHandover } from "@destiny/core/wire/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -49,9 +48,7 @@ export class KnownEpochs {
   async verified(handovers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
     if (handovers.length === 0) return [];
     const chain = new EpochChain(describeCluster(this.current));
-    await chain.extend({ handovers }).catch((error: unknown) => {
-      if (!(error instanceof HandoverError)) throw error;
-    });
+    await chain.tryExtend({ handovers });
     return chain.handovers;
   }
 

@@ -16,6 +16,8 @@ export const FORMAT_NAME = "DESTINY EXPORT ";
 export const MAGIC: Uint8Array = Buffer.from(`${FORMAT_NAME}1\n`);
 /** The size of the genesis and all handovers together: 256 MiB. */
 export const HEADER_BYTES_MAX = 268_435_456;
+/** The most handovers in a header. Without this limit, a header of empty handovers would exhaust the reader's memory. */
+const HANDOVERS_MAX = 65_536;
 
 /**
  * An export is truncated, changed or of the wrong cluster, or no replica has given one. The message names the
@@ -57,7 +59,7 @@ export interface ExportHeader {
 
 const HEADER_CODEC = record<ExportHeader>({
   identity: bytes(HEADER_BYTES_MAX),
-  handovers: list(bytes(HEADER_BYTES_MAX), HEADER_BYTES_MAX, 4),
+  handovers: list(bytes(HEADER_BYTES_MAX), HANDOVERS_MAX, 4),
   slot: u48,
   state: digest,
   anchor: nullable(ANCHOR),

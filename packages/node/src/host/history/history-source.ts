@@ -6,6 +6,7 @@ import {
   decodeRequest,
   decodeSpan,
   encodeSpan,
+  lastSlotIn,
   PAGE_BYTES_MAX,
   type Position,
   type Span,
@@ -100,7 +101,7 @@ export class HistorySource implements ReadSource {
    */
   #piecesOf(span: Span): Piece[] | null {
     const pieces: Piece[] = [];
-    const last = span.to.offset === 0 ? span.to.slot - 1 : span.to.slot;
+    const last = lastSlotIn(span);
     let bytes = 0;
     for (const extent of this.#options.log.extents(span.from.slot)) {
       const piece = pieceOf(extent, span, bytes === 0);

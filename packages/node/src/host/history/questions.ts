@@ -37,6 +37,11 @@ export function comparePositions(a: Position, b: Position): number {
   return a.slot - b.slot || a.offset - b.offset;
 }
 
+/** The last slot of which a span has bytes. */
+export function lastSlotIn({ to }: Span): SequenceNumber {
+  return to.offset === 0 ? to.slot - 1 : to.slot;
+}
+
 /** Writes a position in 10 bytes. */
 export function writePosition({ slot, offset }: Position, out: Writer): Writer {
   return out.u48(slot).u32(offset);

@@ -1,10 +1,8 @@
 import type { EpochChain, EpochEvidence } from "@destiny/client/epochs/epoch-chain";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
-import { HandoverError, OldEngineError, OtherCertificateError } from "@destiny/client/epochs/errors";
-import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { OldEngineError, OtherCertificateError } from "@destiny/client/epochs/errors";
+import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import { present } from "@destiny/core/kernel/invariant";
-import { decodeHandover, type Handover } from "@destiny/core/wire/handover";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { HostPort } from "../../genesis/genesis.ts";
 
 const TIMEOUT_MILLIS = 5_000;
@@ -24,7 +22,7 @@ export interface Answer extends EpochEvidence {
 }
 
 /**
- * Asks a machine for its report, and for the handovers after an epoch. Rejects only with the signal's reason.
+ * Asks a machine for its report, and for one page of the handovers after an epoch. Rejects only with the signal's reason.
  */
 export async function askMachine(machine: Machine, after: number, signal?: AbortSignal): Promise<Answer> {
   const timeout = new AbortController();
@@ -35,14 +33,14 @@ export async function askMachine(machine: Machine, after: number, signal?: Abort
   const options = { after, signal: timeout.signal };
   try {
     const { fingerprint } = machine.certificate;
-    const { identity, handovers, report } = await fetchEpochs(machine.client, { ...options, fingerprint });
+    const { identity, handovers, report } = await fetchEpochPage(machine.client, { ...options, fingerprint });
     return { identity, handovers, report, isOldEngine: false };
   } catch (error) {
     // If the machine at this address has another certificate, ask it anyway: it may have the handover that
     // replaced the expected certificate.
     const other =
       error instanceof OtherCertificateError
-        ? await fetchEpochs(machine.client, options).catch(() => null)
+        ? await fetchEpochPage(machine.client, options).catch(() => null)
         : null;
     signal?.throwIfAborted();
     const { identity, handovers = [] } = other ?? {};
@@ -53,14 +51,9 @@ export async function askMachine(machine: Machine, after: number, signal?: Abort
   }
 }
 
-/** Appends the valid handovers in the answers to the chain, and returns all handovers of the chain. */
-export async function extendChain(chain: EpochChain, answers: readonly Answer[]): Promise<Handover[]> {
-  for (const answer of answers) {
-    await chain.extend(answer).catch((error: unknown) => {
-      if (!(error instanceof HandoverError)) throw error;
-    });
-  }
-  return chain.handovers.map((bytes) => decodeHandover(bytes, digestOf));
+/** Appends the valid handovers in the answers to the chain. */
+export async function extendChain(chain: EpochChain, answers: readonly EpochEvidence[]): Promise<void> {
+  for (const answer of answers) await chain.tryExtend(answer);
 }
 
 /**

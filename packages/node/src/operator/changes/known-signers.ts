@@ -1,20 +1,15 @@
 import { dirname } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
-import { HandoverError } from "@destiny/client/epochs/errors";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import { decodeHandover } from "@destiny/core/wire/handover";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import { fingerprintOfSigner, type SignerCard } from "@destiny/signer/card";
 import { readHandovers } from "../../configuration/chain-files.ts";
 import { entryOfSigner } from "../../configuration/signer-card.ts";
-import { describeCluster } from "../../genesis/describe-cluster.ts";
-import { genesisAfter } from "../../genesis/description.ts";
-import { type Genesis, identityOf } from "../../genesis/genesis.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
 import { canReadmit } from "../../genesis/open-schemes.ts";
 import { readGenesis } from "../../genesis/read-genesis.ts";
+import { VerifiedEpochs } from "../../genesis/verified-epochs.ts";
 import { keysOfSeat, type Seat, seatsOf, withSigner } from "./seats.ts";
 
 /** What is known of a cluster's signers. A `Survey` has these fields. */
@@ -42,16 +37,12 @@ export async function readKnownSigners(genesisPath: string): Promise<KnownSigner
       `${genesisPath} states its cluster's identity, so nothing proves its keys: name the running cluster with --cluster client.json`,
     );
   }
-  const chain = new EpochChain(describeCluster(genesis));
-  const handovers = readHandovers(dirname(genesisPath));
-  await chain.extend({ identity: identityOf(genesis), handovers }).catch((error: unknown) => {
-    if (!(error instanceof HandoverError)) throw error;
-    throw new ConfigurationError(
-      `the folder epochs beside ${genesisPath} does not follow from that genesis: ${error.message}`,
-    );
-  });
-  const later = chain.handovers.map((bytes) => genesisAfter(decodeHandover(bytes, digestOf)));
-  return { epochs: [genesis, ...later], signers: null };
+  const chain = new VerifiedEpochs(genesis);
+  const error = await chain.tryExtend({ handovers: readHandovers(dirname(genesisPath)) });
+  if (error === null) return { epochs: chain.all, signers: null };
+  throw new ConfigurationError(
+    `the folder epochs beside ${genesisPath} does not follow from that genesis: ${error.message}`,
+  );
 }
 
 /** The configuration of the newest known epoch. */

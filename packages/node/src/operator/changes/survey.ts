@@ -2,7 +2,6 @@ import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { present } from "@destiny/core/kernel/invariant";
 import { decodeJson } from "@destiny/core/service/canonical-json";
@@ -13,11 +12,10 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { isThere } from "@destiny/system/files/read-text";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
-import { describeCluster } from "../../genesis/describe-cluster.ts";
-import { genesisAfter } from "../../genesis/description.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis, type GenesisReplica } from "../../genesis/genesis.ts";
 import { parseGenesis, parseIdentity, readGenesis } from "../../genesis/read-genesis.ts";
+import { VerifiedEpochs } from "../../genesis/verified-epochs.ts";
 import { type Answer, agreeingReports, askMachine, extendChain, type Machine } from "./ask-machine.ts";
 import { ChangeError, nameReplicas } from "./change-error.ts";
 import type { Basis } from "./draft.ts";
@@ -66,13 +64,13 @@ export async function surveyCluster(
   const first = await askAll(machinesOf(known), 0, signal);
   const own = readLocalGenesis(clientFile, known);
   const genesis = own ?? genesisFromAnswers(known, first);
-  const chain = new EpochChain(describeCluster(genesis));
+  const chain = new VerifiedEpochs(genesis, known);
   let answers = first;
   let asked = known.epoch ?? 0;
   for (let attempt = 1; ; ) {
-    const epochs = [genesis, ...(await extendChain(chain, answers)).map(genesisAfter)];
-    const current = present(epochs.at(-1), "a cluster has an epoch");
-    checkLeadsTo(known, chain, first);
+    await extendChain(chain, answers);
+    await reachKnownEpoch(chain, known, { first, signal });
+    const [epochs, current] = [[...chain.all], chain.newest];
     if (chain.epoch === asked) {
       const survey = agreedSurvey({ clientFile, epochs, hasAddresses: own !== null }, answers);
       if (survey !== null) return survey;
@@ -140,20 +138,25 @@ function genesisFromAnswers(known: ClusterDescription, answers: readonly Answer[
 }
 
 /**
- * Throws {@link ChangeError} unless the fetched handovers lead to the epoch that `client.json` describes,
- * with the same keys. The operator trusts that file, and stolen keys of an ended epoch could sign handovers
- * that lead elsewhere.
+ * Fetches further pages of handovers until the chain has the epoch that `client.json` describes. Throws
+ * {@link ChangeError} if no member has handovers that lead there.
  */
-function checkLeadsTo(known: ClusterDescription, chain: EpochChain, first: readonly Answer[]): void {
+async function reachKnownEpoch(
+  chain: VerifiedEpochs,
+  known: ClusterDescription,
+  { first, signal }: { readonly first: readonly Answer[]; readonly signal: AbortSignal | undefined },
+): Promise<void> {
   if (first.every(({ identity }) => identity === undefined)) throw noAnswerError();
-  const keysOf = (description: ClusterDescription | undefined): string =>
-    JSON.stringify([
-      description?.administrators,
-      description?.replicas.map(({ fingerprint }) => fingerprint),
-    ]);
-  const { epoch = 0 } = known;
-  if (epoch === 0 || keysOf(chain.describe(epoch)) === keysOf(known)) return;
-  throw new ChangeError(`no replica has handovers that lead to epoch ${epoch} as client.json describes it`);
+  for (let after = chain.epoch; after < (known.epoch ?? 0); after = chain.epoch) {
+    await extendChain(
+      chain,
+      await Promise.all(machinesOf(known).map((each) => askMachine(each, after, signal))),
+    );
+    if (chain.epoch === after)
+      throw new ChangeError(
+        `no replica has handovers that lead to epoch ${known.epoch} as client.json describes it`,
+      );
+  }
 }
 
 function noAnswerError(): ChangeError {

@@ -43,7 +43,8 @@ export async function awaitEnd(
   const digest = digestOfProposal(proposal);
   for (let count = 0; ; count += 1) {
     const { answers, ...round } = await askPresentAndNextMembers(current, proposal.next, signal);
-    const [handover] = await extendChain(chain, answers);
+    await extendChain(chain, answers);
+    const [handover] = chain.decoded;
     if (handover !== undefined) {
       if (toHex(handover.approved.digest) !== digest)
         throw new ChangeError(`too late: another change has begun epoch ${epoch + 1}`);

@@ -10,7 +10,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, test } from "vitest";
-import { describeCluster } from "../../genesis/describe-cluster.ts";
+import { describeCluster, describeEpochs } from "../../genesis/describe-cluster.ts";
 import { genesisAfter } from "../../genesis/description.ts";
 import { clusterOf, identityOf, preambleOf } from "../../genesis/genesis.ts";
 import { ExportError, type ExportHeader, encodeHeader, wordSubjectOf } from "../../host/export/format.ts";
@@ -38,13 +38,13 @@ function read(
   return readExport(Readable.from(chunks), options);
 }
 
-/** The handover of an upgrade to version 2 of a service, after slot 70. */
-async function upgrade(seeds = [bed.administrator], signers = bed): Promise<Handover> {
+/** The handover of an upgrade to version 2 of a service, by default after slot 70. */
+async function upgrade(seeds = [bed.administrator], signers = bed, slot = 70): Promise<Handover> {
   const next = { ...bed.genesis, identity, epoch: 1, service: { name: "shop", version: "2" } };
   const required = next.replicas.map(({ hostKey }) => hostKey);
   const proposal = { cluster: identity, epoch: 1, serial: 1, next, required, approvals: [] };
   const ended = {
-    slot: 70,
+    slot,
     state: small.state,
     approved: approvedChangeOf(approve(proposal, bed.genesis, seeds)),
   };
@@ -133,6 +133,32 @@ test("a later epoch is proven by handovers that the members have certified and t
   expect((await read(after(handover, { ...later, slot: 70, anchor: null }))).slot).toBe(70);
   for (const forged of [await upgrade([]), await upgrade([bed.administrator], stranger)])
     await expect(read(after(forged))).rejects.toThrow("the handover that ends epoch 0 is not valid");
+});
+
+test("with the newest client.json, the keys of an ended epoch certify no later slot and no second handover", async () => {
+  const newest = { cluster: describeEpochs([bed.genesis, genesisAfter(await upgrade())]) };
+  expect((await read(bytesOf(await bed.header(small, 70), small), newest)).slot).toBe(70);
+  const late = bytesOf(await bed.header(small, 71), small);
+  expect((await read(late)).slot).toBe(71);
+  await expect(read(late, newest)).rejects.toThrow("retired keys have signed it: it has slot 71");
+  const handovers = [encodeHandover(await upgrade(undefined, bed, 90))];
+  const forked = bytesOf({ ...header, handovers, slot: 90, anchor: null }, small);
+  expect((await read(forked)).epoch).toBe(1);
+  await expect(read(forked, newest)).rejects.toThrow("contradicts client.json");
+});
+
+test("a genesis that copies the cluster's identity and public keys proves no state without a certificate", async () => {
+  const copied = { ...bed.genesis, format: 1, identity } as const;
+  expect((await read(bytesOf({ ...header, identity: identityOf(copied) }, small))).slot).toBe(64);
+  const other = treeOf(1);
+  const start = { slot: 64, state: toHex(other.state) };
+  const forged = { ...header, identity: identityOf({ ...copied, start }), state: other.state, anchor: null };
+  await expect(read(bytesOf(forged, other))).rejects.toThrow("hand-written");
+});
+
+test("a header with countless handovers is refused before they are decoded", async () => {
+  const handovers = Array.from({ length: 65_537 }, () => new Uint8Array(0));
+  await expect(read(bytesOf({ ...header, handovers }, small))).rejects.toThrow("its header does not match");
 });
 
 test("the state after an epoch's end belongs to the next version of the service", async () => {

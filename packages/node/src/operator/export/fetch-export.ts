@@ -3,8 +3,10 @@ import { setTimeout } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
-import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { extendFrom } from "@destiny/client/epochs/epoch-follower";
+import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { ExportError } from "../../host/export/format.ts";
 import { download, type MinimumSpeed, SourceError } from "./download.ts";
@@ -102,6 +104,8 @@ class ExportFetcher {
   readonly #chain: EpochChain;
   /** The last failure of each replica of the newest epoch, by position. */
   readonly #failures = new Map<number, SourceError>();
+  /** Whether a replica has sent a genesis whose digest is the cluster's identity. */
+  #hasProvenGenesis = false;
 
   constructor(options: FetchOptions) {
     this.#options = options;
@@ -159,7 +163,10 @@ class ExportFetcher {
     return saveExport(out, chunks, { cluster, onProgress, onHead: (head) => this.#checkHead(head) });
   }
 
-  #checkHead({ slot, epoch, survivor }: ExportHead): void {
+  #checkHead({ slot, epoch, survivor, genesisDigest }: ExportHead): void {
+    // A faulty replica could put the true state under a genesis with other clients or access rules.
+    if (this.#hasProvenGenesis && genesisDigest !== this.#chain.current.cluster)
+      throw new ExportError("it has another genesis than the cluster");
     if (survivor !== null) throw new ExportError("it has no certificate");
     if (epoch < this.#chain.epoch) throw new ExportError(`it is of epoch ${epoch}, which has ended`);
     if (slot < this.#options.slot)
@@ -172,7 +179,11 @@ class ExportFetcher {
     const { epoch: after, current } = this.#chain;
     const signal = AbortSignal.timeout(EPOCHS_TIMEOUT_MILLIS);
     const ask = async ({ clientHost: host, clientPort: port }: ReplicaAddress): Promise<void> =>
-      this.#chain.extend(await fetchEpochs({ host, port }, { after, signal }));
+      extendFrom(this.#chain, async (known) => {
+        const page = await fetchEpochPage({ host, port }, { after: known, signal });
+        this.#hasProvenGenesis ||= digestOf(page.identity) === current.cluster;
+        return page;
+      });
     await Promise.allSettled(current.replicas.map(ask));
     if (this.#chain.epoch === after) return false;
     this.#failures.clear();

@@ -1,14 +1,11 @@
-import { isDeepStrictEqual } from "node:util";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
-import { EpochChain } from "@destiny/client/epochs/epoch-chain";
-import { HandoverError } from "@destiny/client/epochs/errors";
+import { hasSameProofKeys, lastSlotOf, mayVouch } from "@destiny/client/epochs/vouching";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";
-import { decodeHandover } from "@destiny/core/wire/handover";
 import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
@@ -19,12 +16,10 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
-import { describeCluster } from "../../genesis/describe-cluster.ts";
-import { genesisAfter } from "../../genesis/description.ts";
 import { epochOf, firstStateOf, memberOf } from "../../genesis/epoch.ts";
 import { type Genesis, preambleOf } from "../../genesis/genesis.ts";
-import { parseIdentity } from "../../genesis/read-genesis.ts";
 import { serviceId } from "../../genesis/shape.ts";
+import { genesisOfIdentity, VerifiedEpochs } from "../../genesis/verified-epochs.ts";
 import {
   ExportError,
   type ExportHeader,
@@ -65,9 +60,9 @@ interface VerificationTools {
 export async function checkHeader(header: ExportHeader, expected?: ClusterDescription): Promise<ExportHead> {
   const tools = { backend: openBls(() => undefined), signatures: new SignatureVerifier(openEd25519()) };
   try {
-    const epochs = await verifyEpochs(header);
-    if (expected !== undefined) checkCluster(header, epochs, expected);
-    return await checkState(header, epochs.at(-1) as Genesis, tools);
+    const epochs = await verifyEpochs(header, expected);
+    if (expected !== undefined) checkTrusted(header, epochs, expected);
+    return await checkState(header, epochs.newest, tools);
   } catch (error) {
     if (!(error instanceof ConfigurationError || error instanceof DecodeError)) throw error;
     throw new ExportError(`its description of the cluster cannot be used: ${error.message}`);
@@ -77,43 +72,46 @@ export async function checkHeader(header: ExportHeader, expected?: ClusterDescri
   }
 }
 
-async function verifyEpochs({ identity, handovers }: ExportHeader): Promise<readonly Genesis[]> {
-  const first = parseIdentity(identity);
+async function verifyEpochs(
+  { identity, handovers }: ExportHeader,
+  expected: ClusterDescription | undefined,
+): Promise<VerifiedEpochs> {
+  const first = genesisOfIdentity(identity);
   if (first.epoch !== undefined) throw new ExportError("its genesis is the description of a later epoch");
-  // Fix the identity now: `parseIdentity` inserts placeholder addresses, and in format 1 the identity is a
-  // digest that covers the addresses.
-  const epochs: Genesis[] = [{ ...first, identity: first.identity ?? toHex(digestOf(identity)) }];
-  for (const bytes of handovers) {
-    const ended = epochs.at(-1) as Genesis;
-    const handover = decodeHandover(bytes, digestOf);
-    const next = (await endsEpochOf(ended, bytes)) ? genesisAfter(handover) : null;
-    if (next === null || next.identity !== ended.identity || next.epoch !== epochs.length)
-      throw new ExportError(`the handover that ends epoch ${epochs.length - 1} is not valid`);
-    epochs.push(next);
+  if (expected !== undefined && first.identity !== toHex(expected.cluster)) {
+    throw new ExportError(
+      `it is of the cluster ${first.identity}, and client.json describes the cluster ${toHex(expected.cluster)}`,
+    );
+  }
+  const epochs = new VerifiedEpochs(first, expected);
+  for (const [ended, handover] of handovers.entries()) {
+    const error = await epochs.tryExtend({ handovers: [handover] });
+    if (epochs.epoch === ended + 1) continue;
+    throw new ExportError(
+      `the handover that ends epoch ${ended} is not valid: ${error?.message ?? "it is repeated"}`,
+    );
   }
   return epochs;
 }
 
-/** Whether the members of an epoch have certified this handover as the epoch's end, and its administrators have approved it. */
-async function endsEpochOf(ended: Genesis, handover: Uint8Array): Promise<boolean> {
-  const chain = new EpochChain(describeCluster(ended));
-  await chain.extend({ handovers: [handover] }).catch((error: unknown) => {
-    if (!(error instanceof HandoverError)) throw error;
-  });
-  return chain.handovers.length === 1;
-}
-
-function checkCluster(header: ExportHeader, epochs: readonly Genesis[], expected: ClusterDescription): void {
-  const [found, wanted] = [epochs[0]?.identity, toHex(expected.cluster)];
-  if (found !== wanted)
-    throw new ExportError(`it is of the cluster ${found}, and client.json describes the cluster ${wanted}`);
-  if (digestOf(header.identity) === expected.cluster) return;
-  // Anybody can write a genesis that names an identity, so only equal keys show that the cluster is the same.
-  const hasKeys = (genesis: Genesis): boolean =>
-    isDeepStrictEqual(describeCluster(genesis).replyScheme, expected.replyScheme);
-  if (expected.replyScheme.kind !== "plain" && epochs.slice(-1).some(hasKeys)) return;
+/** Throws unless the trusted description lets the keys of the header's last epoch certify the header's slot. */
+function checkTrusted(
+  header: ExportHeader,
+  { epoch, current }: VerifiedEpochs,
+  trusted: ClusterDescription,
+): void {
+  if (!mayVouch(trusted, epoch, header.slot)) {
+    throw new ExportError(
+      `retired keys have signed it: it has slot ${header.slot} under the keys of epoch ${epoch}, which had ended by slot ${lastSlotOf(trusted, epoch)}`,
+    );
+  }
+  if (digestOf(header.identity) === trusted.cluster) return;
+  // Anybody can write a genesis that names an identity and copies public keys. Only a checkpoint's certificate
+  // under the trusted keys shows that the state is the cluster's.
+  const isCertified = header.anchor !== null && header.word === null && trusted.replyScheme.kind !== "plain";
+  if (isCertified && epoch === (trusted.epoch ?? 0) && hasSameProofKeys(current, trusted)) return;
   throw new ExportError(
-    'its genesis has a hand-written "identity", which proves nothing, and client.json does not have the keys of its last epoch',
+    'its genesis has a hand-written "identity", which proves nothing, and the keys in client.json have not certified its state',
   );
 }
 

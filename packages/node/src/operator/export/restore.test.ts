@@ -35,7 +35,7 @@ test("every store of the new cluster has the tree, and the genesis has the old r
   const exportedFrom = toHex(clusterOf(bed.genesis));
   expect(genesis).toMatchObject({
     name: "shop",
-    start: { slot: 64, exportedFrom },
+    start: { slot: 64, exportedFrom, restoredAt: expect.closeTo(Date.now(), -5) },
     parameters: { eventsKept: 77 },
   });
   const [before, now] = ["cluster", "new"].map((name) => readClientId(join(bed.folder, name, "client.key")));

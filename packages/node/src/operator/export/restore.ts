@@ -2,6 +2,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Parameters } from "@destiny/core/parameters";
+import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "../../configuration/program.ts";
@@ -79,9 +80,22 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
   };
   return {
     from,
-    at: { slot: from.slot, state: toHex(from.state), exportedFrom: from.cluster },
+    at: {
+      slot: from.slot,
+      state: toHex(from.state),
+      exportedFrom: from.cluster,
+      restoredAt: timeOfRestore(),
+    },
     source: (sink, pace) => readExportFile(file, { onHead, sink, pace, onProgress, signal }),
   };
+}
+
+function timeOfRestore(): number {
+  const now = Date.now();
+  if (now >= RESTORE_TIME.min && now <= RESTORE_TIME.max) return now;
+  throw new ConfigurationError(
+    `this machine's clock shows ${new Date(now).toISOString()}, and a restored cluster takes its revisions from that clock: set the clock`,
+  );
 }
 
 /**

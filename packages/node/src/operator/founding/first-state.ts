@@ -29,7 +29,8 @@ export async function openFirstState(genesis: Genesis, choice: ExportChoice): Pr
       "this genesis begins with an empty state: leave out --from, or have it assembled with --from",
     );
   const opened = await openExport(choice);
-  if (!isDeepStrictEqual(start, opened.at)) {
+  // The time of the restore is that of the assembly.
+  if (!isDeepStrictEqual({ ...start, restoredAt: 0 }, { ...opened.at, restoredAt: 0 })) {
     throw new ConfigurationError(
       `this genesis begins with another state than ${choice.file}: it names slot ${start.slot} of cluster ${start.exportedFrom ?? "unknown"}, ` +
         `with the digest ${start.state}. Take the export that destiny assemble was given`,

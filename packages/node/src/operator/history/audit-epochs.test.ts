@@ -28,7 +28,7 @@ import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { readHandovers, saveHandover } from "../../configuration/chain-files.ts";
 import { loadReplicaConfiguration, openReplyShares } from "../../configuration/replica-configuration.ts";
-import { describeCluster } from "../../genesis/describe-cluster.ts";
+import { describeCluster, describeEpochs } from "../../genesis/describe-cluster.ts";
 import { encodeDescription, genesisAfter } from "../../genesis/description.ts";
 import { clusterOf, type Genesis, identityOf, preambleOf } from "../../genesis/genesis.ts";
 import { exportChunks } from "../../host/export/tree-frames.ts";
@@ -202,6 +202,30 @@ test("an epoch vouches for its own slots and for earlier ones, never for later o
   // Without the handover the old keys seem to be in force, but the execution finds the end.
   await follow([[0, 4, 0]], null);
   expect((await audit()).finding).toMatchObject({ kind: "missing", file: FILE, slot: 4 });
+});
+
+test("with the newest client.json, audit and follow refuse slots that retired keys have certified", async () => {
+  // The true epoch 0 has ended in slot 1. Its keys have gone on without a handover.
+  const trusted = describeEpochs([genesis, genesisAfter({ ...handover, slot: 1 })]);
+  const auditFor = () => auditHistory({ dir, trusted, services: async () => services() });
+  const resume = async () =>
+    (await PageWriter.open(dir, (last) => new FollowedEpochs(dir, trusted).resume(last))).close();
+  await follow([[0, 1, 0]], null);
+  expect(await auditFor()).toMatchObject({ finding: null, holdsThrough: 1 });
+  await resume();
+  await follow([[0, 2, 0]], null);
+  expect((await audit()).finding).toBeNull();
+  expect((await auditFor()).finding).toMatchObject({
+    kind: "uncertified",
+    message: expect.stringContaining("retired keys"),
+  });
+  await expect(resume()).rejects.toThrow("that retired keys have signed");
+  // The keys have also signed a second handover, which ends the epoch later.
+  await follow(WHOLE);
+  expect((await auditFor()).finding).toMatchObject({
+    kind: "handover",
+    message: expect.stringContaining("contradicts"),
+  });
 });
 
 test("a handover that is damaged, signed by its own members, or not approved is named", async () => {

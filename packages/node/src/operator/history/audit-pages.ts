@@ -87,8 +87,10 @@ function chooseFinding(finding: Finding, handoverFinding: Finding | null): Findi
 async function checkCertificate(page: ReadPage, { epochs, keys }: AuditPagesOptions): Promise<void> {
   if (await keys.isCertified(page)) return;
   const message =
-    "The checksums of this page match, but no epoch that may vouch for its slots has signed it: the page was changed on purpose, " +
-    `or is of another cluster, or ${handoverFile(epochs.all.length)} is missing.`;
+    epochs.vouchersOf(page).length === 0
+      ? `client.json says that epoch ${epochs.all.length - 1} has ended before this page does: retired keys have signed the page, or ${handoverFile(epochs.all.length)} is missing.`
+      : "The checksums of this page match, but no epoch that may vouch for its slots has signed it: the page was changed on purpose, " +
+        `or is of another cluster, or ${handoverFile(epochs.all.length)} is missing.`;
   throw new FindingError({ kind: "uncertified", message, ...page.place, slot: page.from.slot });
 }
 

@@ -1,5 +1,6 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { ServiceId } from "@destiny/core/service/service";
@@ -24,6 +25,8 @@ export interface AuditOptions extends Pick<AuditPagesOptions, "dir" | "signal" |
    * the report.
    */
   readonly cluster?: Digest | undefined;
+  /** That cluster's `client.json`, if the auditor has it. Only this file tells where the keys of an epoch have ceased to count. */
+  readonly trusted?: ClusterDescription | undefined;
   /** Loads the cluster's program. It gets the configuration of the first epoch that is executed. */
   readonly services: (first: Genesis) => Promise<AuditedServices>;
   /** The path of an export. The audit then takes that state as given, and executes the later slots. */
@@ -79,7 +82,7 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
     if (error instanceof FindingError) return { ...EMPTY_REPORT, finding: error.finding };
     throw error;
   }
-  const epochs = new HistoryEpochs(beginning.identity);
+  const epochs = new HistoryEpochs(beginning.identity, options.trusted);
   const { name, protocol, service = null } = epochs.at(0);
   const identity = toHex(digestOf(beginning.identity));
   const cluster = { identity, isTrusted: options.cluster !== undefined, name, protocol, service };

@@ -35,6 +35,10 @@ export async function loadExportedStart(
     throw refusal(
       `is an export of the cluster ${facts.cluster}: name an export of the cluster of this history`,
     );
+  // The export is of this cluster, so its handovers and its slot must also agree with the known epochs.
+  const trusted = await readExportFile(path, { signal, cluster: epochs.description, isPreview: true });
+  if (trusted.state !== facts.state || trusted.slot !== facts.slot)
+    throw refusal("was replaced while it was being read");
   if (facts.survivor !== null)
     throw refusal("has the word of one replica for its state: name an export of the running cluster");
   if (facts.epoch >= epochs.all.length)

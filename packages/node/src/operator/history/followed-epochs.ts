@@ -1,14 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
-import { HandoverError } from "@destiny/client/epochs/errors";
-import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
+import { lastSlotOf } from "@destiny/client/epochs/vouching";
 import { verifyRead } from "@destiny/client/reads/certified-reader";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { saveHandover } from "../../configuration/chain-files.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
-import { encodeSpan } from "../../host/history/questions.ts";
+import { encodeSpan, lastSlotIn } from "../../host/history/questions.ts";
 import { readBeginning } from "./beginning.ts";
 import { slotsBeforeHistory } from "./exported-start.ts";
 import { FindingError } from "./finding.ts";
@@ -27,12 +28,12 @@ const RETRY_MILLIS = 500;
 export class FollowedEpochs {
   readonly #dir: string;
   readonly #givenDescription: ClusterDescription;
-  readonly #fetch: typeof fetchEpochs;
+  readonly #fetch: typeof fetchEpochPage;
   /** Null until the folder or a machine has given the genesis. */
   #epochs: HistoryEpochs | null = null;
   #obstacle: string | null = null;
 
-  constructor(dir: string, given: ClusterDescription, fetch: typeof fetchEpochs = fetchEpochs) {
+  constructor(dir: string, given: ClusterDescription, fetch: typeof fetchEpochPage = fetchEpochPage) {
     this.#dir = dir;
     this.#givenDescription = given;
     this.#fetch = fetch;
@@ -40,8 +41,7 @@ export class FollowedEpochs {
 
   /** The later of the given description and the folder's newest epoch. */
   get description(): ClusterDescription {
-    const isLater = this.#newestEpoch > (this.#givenDescription.epoch ?? 0);
-    return isLater && this.#epochs !== null ? this.#epochs.description : this.#givenDescription;
+    return this.#epochs?.description ?? this.#givenDescription;
   }
 
   /** Why {@link reach} waits, as a clause; null if it does not. */
@@ -65,7 +65,21 @@ export class FollowedEpochs {
       });
     }
     await this.#epochs.read(this.#dir); // What does not hold is fetched again.
+    await this.#checkLastPage(this.#epochs, last);
     return true;
+  }
+
+  /** Throws if the folder ends with slots that only retired keys have certified. True pages must not follow those slots. */
+  async #checkLastPage(epochs: HistoryEpochs, last: Page): Promise<void> {
+    if (epochs.vouchersOf(last).length > 0) return;
+    // The page may be true although its handover is gone from the folder.
+    const read = { ...last, topic: ReadTopic.History, question: encodeSpan(last), slot: lastSlotIn(last) };
+    const isSigned = (slot: number) => verifyRead(this.description, { ...read, slot });
+    if ((await isSigned(read.slot)) || !(await isSigned(0))) return;
+    const end = lastSlotOf(this.description, this.#newestEpoch);
+    throw new ConfigurationError(
+      `${this.#dir} has slots up to ${read.slot} that retired keys have signed, whose epoch had ended by slot ${end}: choose another folder`,
+    );
   }
 
   /** The first slot that the cluster's replicas have recorded. The folder must have the genesis. */
@@ -118,7 +132,10 @@ export class FollowedEpochs {
   }
 
   #readFromFolder(): HistoryEpochs {
-    return new HistoryEpochs(readBeginning(this.#dir, this.#givenDescription.cluster).identity);
+    return new HistoryEpochs(
+      readBeginning(this.#dir, this.#givenDescription.cluster).identity,
+      this.#givenDescription,
+    );
   }
 
   async #askForHandovers(
@@ -134,14 +151,10 @@ export class FollowedEpochs {
     signal.throwIfAborted();
     if (page === null || page.handovers.length === 0) return;
     if (this.#epochs === null && digestOf(page.identity) !== this.#givenDescription.cluster) return;
-    this.#epochs ??= new HistoryEpochs(page.identity);
-    try {
-      for (const handover of page.handovers) {
-        await this.#epochs.add(handover);
-        saveHandover(this.#dir, this.#newestEpoch, handover);
-      }
-    } catch (error) {
-      if (!(error instanceof HandoverError)) throw error;
+    this.#epochs ??= new HistoryEpochs(page.identity, this.#givenDescription);
+    for (const handover of page.handovers) {
+      if ((await this.#epochs.add(handover)) !== null) return;
+      saveHandover(this.#dir, this.#newestEpoch, handover);
     }
   }
 }

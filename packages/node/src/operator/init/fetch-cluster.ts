@@ -1,9 +1,10 @@
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { extendFrom } from "@destiny/client/epochs/epoch-follower";
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { OtherCertificateError } from "@destiny/client/epochs/errors";
-import { fetchEpochs } from "@destiny/client/epochs/fetch-epochs";
+import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
@@ -70,19 +71,25 @@ async function askMember(
   signal: AbortSignal,
 ): Promise<Answer> {
   let isPinned = true;
-  const page = await fetchEpochs({ host, port }, { after: 0, fingerprint, signal }).catch(async (error) => {
-    if (!(error instanceof OtherCertificateError)) throw error;
-    // The member may have got a new certificate since `client.json` was written. Ask without requiring one:
-    // handovers are verified by their signatures.
-    isPinned = false;
-    const unpinned = await fetchEpochs({ host, port }, { after: 0, signal });
-    if (unpinned.handovers.length === 0) throw error;
-    return unpinned;
-  });
+  const page = await fetchEpochPage({ host, port }, { after: 0, fingerprint, signal }).catch(
+    async (error) => {
+      if (!(error instanceof OtherCertificateError)) throw error;
+      // The member may have got a new certificate since `client.json` was written. Ask without requiring one:
+      // handovers are verified by their signatures.
+      isPinned = false;
+      const unpinned = await fetchEpochPage({ host, port }, { after: 0, signal });
+      if (unpinned.handovers.length === 0) throw error;
+      return unpinned;
+    },
+  );
   const genesis = genesisIn(page);
   if (clusterOf(genesis) !== description.cluster) throw new Error("the machine belongs to another cluster");
-  const chain = new EpochChain(describeCluster(genesis));
+  const chain = new EpochChain(describeCluster(genesis), description);
   await chain.extend(page);
+  if (chain.epoch < page.epoch)
+    await extendFrom(chain, (after) => fetchEpochPage({ host, port }, { after, signal }));
+  if (chain.epoch < (description.epoch ?? 0))
+    throw new Error("the machine is in an earlier epoch than client.json");
   const isProven = digestOf(page.identity) === description.cluster;
   return { genesis, handovers: chain.handovers, isProven, isPinned };
 }
