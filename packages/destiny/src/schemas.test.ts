@@ -84,13 +84,19 @@ test("a description has the JSON Schemas that the libraries give", () => {
     name: "shop",
     version: "2",
     functions: [
-      { name: "zod", kind: "command", arguments: expect.objectContaining({ required: ["odd"] }) },
+      {
+        name: "zod",
+        kind: "command",
+        needsArgument: true,
+        arguments: expect.objectContaining({ required: ["odd"] }),
+      },
       {
         name: "ark",
         kind: "command",
+        needsArgument: true,
         arguments: expect.objectContaining({ properties: { note: { type: "string" } } }),
       },
-      { name: "valibot", kind: "command" },
+      { name: "valibot", kind: "command", needsArgument: true },
       { name: "plain", kind: "query" },
     ],
     events: [{ type: "sold", data: expect.objectContaining({ required: ["count"] }) }, { type: "opened" }],

@@ -2,7 +2,7 @@ import type { Declarations } from "./call-context.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { ServiceId } from "./service.ts";
 import type { FunctionDescription, ServiceDescription } from "./service-description.ts";
-import { jsonSchemaOf } from "./standard-schema.ts";
+import { applySchema, jsonSchemaOf, type StandardSchema } from "./standard-schema.ts";
 
 /** Describes a service that `defineService` made. */
 export function describeService(
@@ -26,6 +26,21 @@ function describeAll(
 ): FunctionDescription[] {
   return Array.from(functions, ([name, { schema }]) => {
     const input = schema && jsonSchemaOf(schema, "input");
-    return { name, kind, ...(input !== undefined && { arguments: input }) };
+    const needsArgument = schema !== undefined && !acceptsUndefined(schema);
+    return {
+      name,
+      kind,
+      ...(input !== undefined && { arguments: input }),
+      ...(needsArgument && { needsArgument }),
+    };
   });
+}
+
+function acceptsUndefined(schema: StandardSchema): boolean {
+  try {
+    applySchema(schema, undefined, "no argument");
+    return true;
+  } catch {
+    return false;
+  }
 }

@@ -10,6 +10,8 @@ export interface FunctionDescription {
    * Schema.
    */
   readonly arguments?: JsonSchema;
+  /** Present if the function's schema refuses a call without an argument, which a JSON Schema cannot express. */
+  readonly needsArgument?: true;
 }
 
 /** A type of event in a {@link ServiceDescription}. */

@@ -37,8 +37,7 @@ const counter = defineService({
 let bed: GatewayBed;
 let events: ServiceEvent[];
 
-async function open(options: BedOptions = {}): Promise<void> {
-  const service = counter.create();
+async function open(options: BedOptions = {}, service = counter.create()): Promise<void> {
   events = [];
   const execute = (operation: Uint8Array, caller: string): Outcome => {
     const invocation = {
@@ -110,6 +109,33 @@ test("the OpenAPI document has the schemas of the calls, and its references lead
   expect(components.schemas["add.argument"]).toMatchObject({ properties: { amount: { type: "integer" } } });
   const tree = paths["/call/plant%2Ftree"].post.requestBody.content["application/json"].schema;
   expect(components.schemas[tree.$ref.split("/").at(-1)].properties.children.items).toEqual(tree);
+});
+
+test.each([
+  ["an object", z.object({ a: z.int().optional() }), true],
+  ["a union", z.union([z.string(), z.object({})]), true],
+  ["a reference", z.object({}).meta({ id: "Named" }), true],
+  ["a nullable value", z.string().nullable(), true],
+  ["an optional value", z.object({}).optional(), false],
+  ["a value with a default", z.int().default(1), false],
+  ["any value", z.unknown(), false],
+])(
+  "the OpenAPI document requires %s exactly if a call without it is refused",
+  async (_, schema, required) => {
+    const commands = { run: command(schema as z.ZodType, () => null) };
+    await open({}, defineService({ name: "one", initial: () => ({}), commands }).create());
+    const { paths } = Object((await bed.ask("GET /openapi.json")).body);
+    expect(paths["/call/run"].post.requestBody.required).toBe(required);
+    expect((await bed.ask("POST /call/run")).status).toBe(required ? 400 : 200);
+  },
+);
+
+test("the OpenAPI document does not require a member that is optional or has a default", async () => {
+  const schema = z.object({ needed: z.int(), optional: z.int().optional(), defaulted: z.int().default(1) });
+  const commands = { run: command(schema, () => null) };
+  await open({}, defineService({ name: "one", initial: () => ({}), commands }).create());
+  const { components } = Object((await bed.ask("GET /openapi.json")).body);
+  expect(components.schemas["run.argument"].required).toEqual(["needed"]);
 });
 
 test("events come from the oldest, from now on, or after Last-Event-ID", async () => {

@@ -48,13 +48,13 @@ export function servicePaths({ functions, events, hasApplications }: ServiceFact
   return { paths: { ...Object.fromEntries(calls), "/events": stream }, schemas };
 }
 
-function callOperation({ name, kind, arguments: given }: FunctionDescription, schema: Part): Part {
+function callOperation({ name, kind, needsArgument }: FunctionDescription, schema: Part): Part {
   const responses = {
     200: jsonBody("The result; null for none.", {}),
     400: errorResponse("The argument is not JSON, or does not fit its schema. Nothing has changed."),
     422: errorResponse(`The ${kind} threw an error, whose text is the message. Nothing has changed.`),
   };
-  const requestBody = { ...jsonBody("The argument.", schema), required: given?.["type"] !== undefined };
+  const requestBody = { ...jsonBody("The argument.", schema), required: needsArgument === true };
   return operation(name, `The ${kind} ${name}`, responses, { requestBody });
 }
 
