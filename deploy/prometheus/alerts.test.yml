@@ -23,6 +23,48 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyTargetsMissing fires
+    interval: 1m
+    input_series:
+      - { series: 'up{job="destiny",instance="a"}', values: 1x10 stale }
+    promql_expr_test:
+      - {
+          expr: 'count(count by (alertname) (ALERTS{alertname="DestinyTargetsMissing",alertstate="firing"})) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyTargetsMissing fires for one of two clusters
+    interval: 1m
+    input_series:
+      - { series: 'up{job="destiny",instance="a"}', values: 1x10 stale }
+      - { series: 'up{job="destiny-other",instance="b"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(count by (alertname) (ALERTS{alertname="DestinyTargetsMissing",alertstate="firing"})) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyTargetsMissing fires if there never was a target
+    interval: 1m
+    input_series:
+      - { series: 'up{job="node",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(count by (alertname) (ALERTS{alertname="DestinyTargetsMissing",alertstate="firing"})) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyTargetsMissing stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'up{job="destiny",instance="a"}', values: 1x10 stale }
+      - { series: 'up{job="destiny",instance="b"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(count by (alertname) (ALERTS{alertname="DestinyTargetsMissing",alertstate="firing"})) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyReplicaNotReady fires
     interval: 1m
     input_series:

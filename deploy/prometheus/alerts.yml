@@ -9,6 +9,16 @@ groups:
         annotations:
           summary: A replica does not answer
           description: Start the replica, or replace it if its machine is lost. Until then the cluster tolerates one fault fewer.
+      - alert: DestinyTargetsMissing
+        # The second part finds a cluster that has vanished while Prometheus still has another. That part ends after a day.
+        expr: >-
+          absent(up{job=~"destiny.*"})
+          or (count by (job) (last_over_time(up{job=~"destiny.*"}[1d])) unless count by (job) (up{job=~"destiny.*"}))
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Prometheus knows no replica of a cluster
+          description: No other alert can fire. Check that the replicas exist, and that service discovery finds them.
       - alert: DestinyReplicaNotReady
         expr: destiny_ready == 0
         for: 5m
