@@ -10,6 +10,8 @@ WORKDIR /app
 RUN echo '{ "private": true, "type": "module" }' > package.json && npm install --no-audit --no-fund /source/destiny-*.tgz
 
 FROM node:${NODE_VERSION}-bookworm-slim
+# A replica that is stuck ends itself with a signal, which process 1 cannot do. So an init is process 1.
+RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/*
 # A service that is copied to /app finds the package there.
 COPY --from=build /app /app
 ENV PATH=/app/node_modules/.bin:$PATH
@@ -17,5 +19,5 @@ WORKDIR /app
 USER 1000:1000
 # Mesh, clients, HTTP gateway, status.
 EXPOSE 7100 7101 7102 7103
-ENTRYPOINT ["destiny"]
+ENTRYPOINT ["tini", "--", "destiny"]
 CMD ["start", "--config", "/var/lib/destiny/replica"]

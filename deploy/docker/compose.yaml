@@ -9,7 +9,6 @@ x-image: &image
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  init: true
 
 x-replica: &replica
   <<: *image

@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,9 +8,11 @@ import type { ServedSigner } from "@destiny/signer/connection/lane";
 import { encodeHello } from "@destiny/signer/connection/protocol";
 import { SignerUnavailable, type SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import type { CertifyOutcome, CertifyRequest } from "@destiny/signer/counters/request";
+import { isGroupOurs } from "@destiny/signer/folder/own-group";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { connectSigner } from "./client.ts";
 import { SignerServer } from "./server.ts";
+import { prepareSocketPath } from "./socket-path.ts";
 
 const description: SubsystemDescription = {
   tier: "T1",
@@ -163,6 +165,11 @@ test("a socket that a dead signer left is replaced; a living signer's, a file, a
   mkdirSync(join(directory, "open"));
   chmodSync(join(directory, "open"), 0o755);
   await expect(again(join(directory, "open", "s"))).rejects.toThrow(/chmod 700/);
+  // These are the modes that Kubernetes gives to a volume with an fsGroup.
+  chmodSync(join(directory, "open"), 0o2770);
+  const inGroupFolder = prepareSocketPath(join(directory, "open", "s"), () => {});
+  if (isGroupOurs(statSync(join(directory, "open")).gid)) await inGroupFolder;
+  else await expect(inGroupFolder).rejects.toThrow(/chmod 700/);
   await expect(again(join(directory, "x".repeat(120)))).rejects.toThrow(/longer than/);
 });
 

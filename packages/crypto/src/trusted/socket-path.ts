@@ -3,6 +3,7 @@ import { connect } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { isOpenToOthers } from "@destiny/signer/folder/key-file";
 import { runningMillis } from "@destiny/system/time/running-time";
 
 /** Longest path of a UNIX socket that every supported system accepts, in bytes. */
@@ -25,8 +26,9 @@ export async function prepareSocketPath(path: string, log: (line: string) => voi
   }
   const directory = dirname(path);
   if (mkdirSync(directory, { recursive: true, mode: 0o700 }) !== undefined) chmodSync(directory, 0o700);
-  const { mode, uid } = statSync(directory);
-  if ((mode & 0o077) !== 0 || uid !== process.getuid?.()) {
+  const found = statSync(directory);
+  // A volume with a Kubernetes `fsGroup` may belong to root, and is open to a group that has no other user.
+  if (isOpenToOthers(found) || (found.uid !== process.getuid?.() && found.uid !== 0)) {
     throw new ConfigurationError(`${directory} must belong to the signer's user alone: chmod 700 it`);
   }
   await removeStaleSocket(path, log);

@@ -1,4 +1,4 @@
-import { closeSync, fsyncSync, openSync, statSync, writeSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, statSync, writeFileSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isGroupOurs } from "@destiny/signer/folder/own-group";
 
@@ -19,9 +19,12 @@ export function checkSecretFile(path: string, remedy: string): void {
 /** Creates a file and syncs it. Never overwrites a file, because an overwritten key cannot be recovered. */
 export function writeNewFile(path: string, text: string, mode: 0o600 | 0o644): void {
   const file = openNew(path, mode);
-  writeSync(file, text);
-  fsyncSync(file);
-  closeSync(file);
+  try {
+    writeFileSync(file, text);
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
 }
 
 /** Formats a value as indented JSON with a trailing newline. */
@@ -38,6 +41,7 @@ function openNew(path: string, mode: number): number {
       throw new ConfigurationError(`${path} exists, and is never overwritten: take a new directory`);
     throw new ConfigurationError(
       `${path} cannot be written (${code}): choose a folder that this user may write to`,
+      { cause: error },
     );
   }
 }

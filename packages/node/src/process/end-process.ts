@@ -1,3 +1,4 @@
+import { closeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { STOP_SIGNALS } from "./stop-requests.ts";
 
@@ -28,5 +29,11 @@ function isPoolBusy(): boolean {
 function endBySignal(signal: NodeJS.Signals): Promise<never> {
   for (const name of STOP_SIGNALS) process.removeAllListeners(name);
   process.kill(process.pid, signal);
+  // Linux drops the signals that process 1 sends to itself, but `abort` ends process 1 too. Standard error is
+  // closed first, because `abort` writes to it and that write could block.
+  if (process.pid === 1) {
+    closeSync(2);
+    process.abort();
+  }
   return new Promise(() => undefined);
 }

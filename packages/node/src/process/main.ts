@@ -8,6 +8,7 @@ import { readServiceMemory } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { guardProcess } from "../service/guard-service.ts";
 import { loadService } from "../service/loading/load-service.ts";
+import { isDiskFailure } from "./disk-failure.ts";
 import { replicaProgram } from "./replica-program.ts";
 import { ExitCode } from "./run-replica.ts";
 
@@ -46,5 +47,5 @@ try {
 } catch (error) {
   if (!(error instanceof ConfigurationError)) throw error;
   process.stderr.write(`destiny: ${error.message}\n`);
-  process.exitCode = ExitCode.Misconfigured;
+  process.exitCode = isDiskFailure(error) ? ExitCode.Failed : ExitCode.Misconfigured;
 }

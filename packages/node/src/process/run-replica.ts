@@ -23,6 +23,7 @@ import { StoppedWhileWaiting } from "../host/signer/external-signer.ts";
 import { throughRelay } from "../network/dial-relay.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
+import { isDiskFailure } from "./disk-failure.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";
@@ -235,7 +236,7 @@ function reportStartFailure(error: unknown, surroundings: Surroundings, log: Log
   if (error instanceof ConfigurationError) {
     reason?.(error.message);
     stderr(`destiny: ${error.message}`);
-    return ExitCode.Misconfigured;
+    return isDiskFailure(error) ? ExitCode.Failed : ExitCode.Misconfigured;
   }
   if (log === undefined) {
     reason?.(messageOf(error));

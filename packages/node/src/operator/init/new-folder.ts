@@ -18,6 +18,7 @@ export function makeDraft(parent: string, name: string): string {
     const { code } = error as NodeJS.ErrnoException;
     throw new ConfigurationError(
       `nothing can be made in ${parent} (${code}): choose a folder that this user may write to`,
+      { cause: error },
     );
   }
 }
