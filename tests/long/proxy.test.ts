@@ -148,3 +148,31 @@ test("the live page and destiny/browser work under the prefix", async () => {
     await browser.close();
   }
 });
+
+test("a watch of destiny/browser resumes after nginx has answered 502", async () => {
+  const browser = await openBrowser();
+  try {
+    const page = await browser.newPage({ ignoreHTTPSErrors: true, bypassCSP: true });
+    await page.goto(`https://${NAME}:${nginx.port}/destiny/status`);
+    await page.evaluate(`(async () => {
+      const source = new Blob([${JSON.stringify(readFileSync(MODULE, "utf8"))}], { type: "text/javascript" });
+      const { connect } = await import(URL.createObjectURL(source));
+      const cluster = ${JSON.stringify(clusterDescriptionToJson(cluster.local.description))};
+      const db = await connect(cluster, { gateways: "/destiny" });
+      const { revision } = await db.range({ prefix: "resumed/" });
+      globalThis.seen = [];
+      (async () => { for await (const { key } of db.watch({ prefix: "resumed/", after: revision })) seen.push(key); })();
+      await db.put("resumed/before", "1");
+    })()`);
+    await page.waitForFunction("seen.length === 1");
+    const refused = page.waitForResponse((response) => response.status() === 502);
+    await cluster.local.kill(0);
+    await refused;
+    await cluster.local.startReplica(0);
+    await new KeyValueClient(await cluster.client()).put("resumed/after", new Uint8Array(1));
+    await page.waitForFunction("seen.length === 2", undefined, { timeout: 60_000 });
+    expect(await page.evaluate("seen")).toEqual(["resumed/before", "resumed/after"]);
+  } finally {
+    await browser.close();
+  }
+});

@@ -1,11 +1,11 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { EventStream } from "./event-stream.ts";
 
 /** Events that the page shows. Older ones leave the list. */
 const SHOWN_MAX = 50;
 /** Characters of an event's data that the page shows. */
 const DATA_LENGTH_MAX = 400;
-const RETRY_MILLIS = 3_000;
 
 interface ShownEvent {
   readonly cursor: string;
@@ -37,29 +37,16 @@ function useEvents(): { readonly events: readonly ShownEvent[]; readonly isOpen:
   const [events, setEvents] = useState<readonly ShownEvent[]>([]);
   const [isOpen, setOpen] = useState(false);
   useEffect(() => {
-    let source: EventSource | undefined;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    let after = "now";
-    const close = (): void => {
-      clearTimeout(timer);
-      source?.close();
-    };
+    const stream = new EventStream("./events", {
+      onOpen: setOpen,
+      onEvent: (cursor, json) => setEvents((before) => [shown(cursor, json), ...before].slice(0, SHOWN_MAX)),
+    });
+    let following = new AbortController();
+    const close = (): void => following.abort();
     const open = (): void => {
       close();
-      if (document.hidden) return;
-      source = new EventSource(`./events?after=${encodeURIComponent(after)}`);
-      source.onopen = () => setOpen(true);
-      source.onmessage = ({ data, lastEventId }) => {
-        after = lastEventId;
-        setEvents((before) => [shown(lastEventId, data), ...before].slice(0, SHOWN_MAX));
-      };
-      source.onerror = () => {
-        setOpen(false);
-        // The browser reconnects by itself, except after a refusal, such as that of a cursor that is too old.
-        if (source?.readyState !== EventSource.CLOSED) return;
-        after = "now";
-        timer = setTimeout(open, RETRY_MILLIS);
-      };
+      following = new AbortController();
+      if (!document.hidden) void stream.follow(following.signal);
     };
     document.addEventListener("visibilitychange", open);
     open();
