@@ -10,7 +10,7 @@ const STREAM = 2_000;
 /** Two clocks that are so far off in different directions still lie within the tolerance. */
 const DRIFT_MILLIS_MAX = 400;
 const STEP_MILLIS_MAX = 3_000;
-const JUMP_MICROS_MAX = 8_000_000;
+const JUMP_MICROS_MAX = 4_000_000;
 const HOUR_MILLIS = 3_600_000;
 
 /** The plan with all its faults, and with clocks, readers of events, transactions, leases and proven replies added. */

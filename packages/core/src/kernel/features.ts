@@ -29,7 +29,7 @@ const FIRST_LEVEL = {
   applications: 3,
   /** No replica lets a command change a built-in, so a replay need not expect such a command. The built-ins are frozen at every level. */
   frozenBuiltIns: 4,
-  /** Leases measure elapsed time, which steps of the clocks do not change. A restored cluster forgets the agreed time of its export. */
+  /** Leases measure elapsed time, which steps of the clocks do not change. */
   elapsedTime: 4,
   /** Requests restart a round of clock readings at most once, and readings execute after an entry's results have reached their limit. */
   protectedRounds: 4,

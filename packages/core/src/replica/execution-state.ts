@@ -85,12 +85,11 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const enterEpoch = (restore: () => void): void => {
     epoch.enter(restore);
     time.enterEpoch();
-    // Only a cluster that was made of an export has slots before its first epoch.
-    if (epoch.number === 0 && epoch.slotsBefore > 0) time.forgetAgreedTime();
     const restoredAt = options.epoch?.restoredAt;
     if (restoredAt === undefined) return;
     events.renumberAfter(numberAtRestore(restoredAt, events.count));
     time.skipScheduledNumbers(events.restoreMark);
+    time.forgetAgreedTime();
   };
   const parts = { clients, members: epoch, service: service.state, direct: [events, time] };
   return { ...parts, roster: members, time, executor, sources, enterEpoch };

@@ -180,9 +180,9 @@ describe.each([3, 4])("jumps of all clocks at feature level %i", (featureLevel) 
     setAll(cluster, DAY_MILLIS);
     for (const self of [0, 1, 2]) cluster.restart(self);
     const waiting = cluster.addClient(0).submit(diaryCommands("now b"));
-    world.run(5 * SECOND);
+    world.run(3 * SECOND);
     setAll(cluster, lasting);
-    world.run(7 * SECOND);
+    world.run(5 * SECOND);
     expect(Math.abs(Number(textsOf(waiting.results)[0]) - world.wallTime - lasting)).toBeLessThan(7_000);
   });
 });
@@ -253,7 +253,7 @@ describe("scheduled commands", () => {
     expect(statuses(cluster)[3]).toMatchObject({ transfers: 1, time: { deferred: 1, scheduled: 1 } });
 
     for (const self of all) world.setClockOffset(self, 0);
-    world.run(20 * SECOND);
+    world.run(75 * SECOND);
     for (let index = 0; index < 8; index += 1) client.submit(diaryCommands("filler"));
     world.run(2 * SECOND);
     expect(waiting.results).toHaveLength(2);

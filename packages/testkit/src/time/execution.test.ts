@@ -190,14 +190,18 @@ describe.each([3, 4])("at feature level %i", (featureLevel) => {
     expect([stage.state.time.now, stage.failures]).toEqual([10, []]);
   });
 
-  test("a restored cluster keeps a time that is ahead only at level 3, and a new epoch always keeps it", () => {
-    for (const number of [0, 1]) {
+  test("a restored cluster forgets a time that is ahead, and a new epoch keeps it", () => {
+    for (const restoredAt of [1_800_000_000_000, undefined]) {
+      const number = restoredAt === undefined ? 1 : 0;
       const old = new Stage({ featureLevel: 3 });
       old.run(of("a", 1, "now x"));
       old.agree(90_000);
-      const stage = new Stage({ featureLevel }, { after: old, epoch: { number, slotsBefore: 2 } });
+      const stage = new Stage(
+        { featureLevel },
+        { after: old, epoch: { number, slotsBefore: 2, restoredAt } },
+      );
       stage.run(of("a", 2, "now y"));
-      expect(stage.agree(5_000)).toEqual([[isProtected && number === 0 ? "5000" : "90000"]]);
+      expect(stage.agree(5_000)).toEqual([[number === 0 ? "5000" : "90000"]]);
     }
   });
 });

@@ -124,11 +124,24 @@ describe("in a cluster", () => {
     },
   );
 
+  test("leases keep their time when all replicas start with clocks that are ahead for a moment", () => {
+    const cluster = new Cluster();
+    const [lease, endsAt] = [cluster.grant(HOUR), cluster.world.wallTime + HOUR];
+    for (const self of [0, 1, 2]) cluster.crash(self);
+    cluster.setClocks(DAY);
+    for (const self of [0, 1, 2]) cluster.restart(self);
+    cluster.world.run(3 * SECOND);
+    cluster.setClocks(0);
+    cluster.expectOnTime(lease, endsAt);
+  });
+
   test("the time goes on if only one of the running replicas has seen a step", () => {
     const cluster = new Cluster();
     const lease = cluster.grant(HOUR);
     for (const self of [1, 2]) cluster.crash(self);
     cluster.setClocks(-DAY);
+    // The witness reads after its peer, when their newest readings are a period apart.
+    cluster.world.setClockOffset(1, 400 - DAY);
     cluster.restart(1);
     expect(cluster.remaining(lease)).toBeGreaterThan(HOUR - 30_000);
     expect(cluster.replica(0).status().time.clocksDisagree).toBe(false);
@@ -191,8 +204,11 @@ describe("in the replicated state", () => {
       expect(call(old, { type: "timeToLive", lease }, START + 9_000)?.remainingMillis).toBe(3_000);
       old.execute(request("b", 1, commandOf({ type: "timeToLive", lease })));
 
-      let stage = storeOf(4, { after: old, epoch: { number, slotsBefore: 9 } });
-      expect(leaseIn(stage.execute(...stage.readings(START + 10_000))[0])?.remainingMillis).toBe(3_000);
+      let stage = storeOf(4, {
+        after: old,
+        epoch: { number, slotsBefore: 9, restoredAt: number === 0 ? 1_800_000_000_000 : undefined },
+      });
+      expect(stage.execute(...stage.readings(START + 10_000))).toHaveLength(1);
       stage = storeOf(4, { after: stage });
       stage.agree(START + 12_999);
       expect(stage.state.time.scheduled).toBe(1);

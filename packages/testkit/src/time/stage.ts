@@ -33,7 +33,7 @@ interface StageOptions {
   readonly service?: Service;
   /** The stage whose state this one continues, and the epoch that begins. Without an epoch, the state is loaded as after a restart. */
   readonly after?: Stage;
-  readonly epoch?: Pick<Epoch, "number" | "slotsBefore">;
+  readonly epoch?: Pick<Epoch, "number" | "slotsBefore" | "restoredAt">;
 }
 
 /** The execution state of a cluster of three, without replicas. The hosts are named `host 0` to `host 2`. */

@@ -264,7 +264,6 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   /** Lets a restored cluster take its time from its own clocks, even if the time of its export was ahead. Leases keep their elapsed time. */
   forgetAgreedTime(): void {
-    if (!hasFeature(this.#options.parameters, "elapsedTime") || this.#now === 0) return;
     this.#now = 0;
     this.#agreedRound = 0;
     this.#changeCount += 1;

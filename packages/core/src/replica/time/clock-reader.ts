@@ -90,6 +90,8 @@ export class ClockReader {
   #timestamp = 0;
   #isTimerSet = false;
   #disagreedRound = 0;
+  /** The last round in which clocks have agreed but offsets have not. A peer's next reading can hide that state before this replica reads. */
+  #offsetsDifferedRound = 0;
   /** This replica's clock minus its elapsed time; null until the replica first reads its clock or sees a step. */
   #offset: number | null = null;
   /** The newest reading, until its round has ended. */
@@ -129,8 +131,15 @@ export class ClockReader {
     if (!time.isAwaited || !clock.isUsable || isBehind()) return this.#cancelTimer();
     const { now } = clock;
     const wait = time.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset });
-    if (wait > 0) return this.#setTimer(wait);
+    if (wait > 0) this.#setTimer(wait);
+    else this.#readIfDue(now);
+  }
+
+  #readIfDue(now: number): void {
+    const time = this.#time;
     if (this.#round !== time.round) [this.#round, this.#readingCount] = [time.round, 0];
+    if (this.#readingCount > 1 && time.agreement() === "offsets differ")
+      this.#offsetsDifferedRound = time.round;
 
     const wasSetBack = this.#nextReadingAt - now > 2 * this.#readingInterval;
     if (this.#readingCount === 0 || now >= this.#nextReadingAt || wasSetBack) {
@@ -202,7 +211,7 @@ export class ClockReader {
     const time = this.#time;
     const { round, elapsed } = time;
     // Replicas that have started since a step do not know of the step. If they are needed, the elapsed time follows the clocks.
-    const givesUp = this.#readingCount > OFFSET_READINGS_MAX && time.agreement() === "offsets differ";
+    const givesUp = this.#readingCount > OFFSET_READINGS_MAX && this.#offsetsDifferedRound === round;
     if (this.#offset === null || givesUp || !time.hasElapsedTime) this.#offset = elapsed.offset;
     const offset = this.#offset;
     this.#lastReading = { round, clock, offset };
@@ -212,7 +221,7 @@ export class ClockReader {
   #noteDisagreement(): void {
     const { time, onClocksDisagree } = this.#options;
     if (time.readings.size < time.readingsNeeded || this.#disagreedRound === time.round) return;
-    if (time.agreement() !== null) return;
+    if (this.#offsetsDifferedRound === time.round) return;
     this.#disagreedRound = time.round;
     onClocksDisagree?.(new Map([...time.readings].map(([replica, { clock }]) => [replica, clock])));
   }

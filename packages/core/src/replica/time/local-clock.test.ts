@@ -26,7 +26,8 @@ class Machine {
 
 function settled(): Machine {
   const machine = new Machine();
-  machine.run(startWaitMillis);
+  machine.run(0);
+  machine.clock.confirm();
   return machine;
 }
 

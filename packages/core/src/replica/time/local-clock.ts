@@ -7,7 +7,7 @@ export const CLOCK_LIMITS = {
   jumpWaitMillis: 60_000,
   /** After a start, a clock that is further ahead of the agreed time is not read until it has run for `startWaitMillis`. */
   startLeadMillisMax: 3_600_000,
-  startWaitMillis: 10_000,
+  startWaitMillis: 5_000,
 } as const;
 
 /** A smaller change between two samples is drift, or the delay between reading the two clocks. */
@@ -30,6 +30,8 @@ export class LocalClock {
   #now = 0;
   #ignoredMillis = 0;
   #isUsable = true;
+  /** The sum of the steps since the start; null once a round has agreed with this clock. */
+  #unconfirmedSteps: number | null = 0;
 
   /** Without a monotonic clock, no step is noticed. */
   constructor(clock: () => number, monotonic: (() => number) | undefined) {
@@ -55,6 +57,7 @@ export class LocalClock {
   /** Notes that enough replicas have agreed with this clock. */
   confirm(): void {
     this.#trustedLead ??= this.#lead;
+    this.#unconfirmedSteps = null;
     this.#isUsable = true;
   }
 
@@ -76,7 +79,18 @@ export class LocalClock {
     const isFarAhead = agreed > 0 && shown - agreed > CLOCK_LIMITS.startLeadMillisMax;
     this.#isUsable = this.#trustedLead !== null || !isFarAhead;
     const step = lead - this.#ignoredMillis - believedBefore;
-    return Math.abs(step) < STEP_MILLIS_MIN ? 0 : step;
+    return Math.abs(step) < STEP_MILLIS_MIN ? 0 : this.#reportable(step);
+  }
+
+  /**
+   * A step back before the first agreement may correct a clock that was ahead from the start, and that the cluster has never followed.
+   * If it were reported, the elapsed time would move ahead and leases would end early.
+   */
+  #reportable(step: number): number {
+    const before = this.#unconfirmedSteps;
+    if (before === null) return step;
+    this.#unconfirmedSteps = before + step;
+    return Math.max(0, before + step) - Math.max(0, before);
   }
 
   #noteLead(lead: number, monotonic: number): void {

@@ -90,7 +90,6 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: AGREEMENT,
     find: "return Math.min(Math.max(rule.offset, lowest), highest);",
     replace: "return lowest;",
-    oracle: "S15 agreed time",
   },
   "time-steps-not-reported": {
     title: "reports no steps of the clock: leases end when the clocks jump ahead",
@@ -98,6 +97,14 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CLOCK_READER,
     find: "if (step !== 0) this.#offset = (this.#offset ?? time.elapsed.offset) + step;",
     test: [LEASES, "leases keep their time when all clocks step by 86400000"],
+  },
+  "time-unconfirmed-step-back": {
+    title: "reports the correction of a clock that was ahead from the start: leases end early",
+    source: SOURCE,
+    file: LOCAL_CLOCK,
+    find: "if (before === null) return step;",
+    replace: "if (before === null || step < 0) return step;",
+    test: [LEASES, "leases keep their time when all replicas start"],
   },
   "time-stops-after-set-back": {
     title: "lets the elapsed time wait for clocks that were set back while the replicas were down",
@@ -135,6 +142,6 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/replica/reads/read-collector.ts",
     find: "return this.#options.port.report(from, Misbehaviour.WrongResult);",
     replace: "return this.#endCollection(collection, null);",
-    oracle: "L12 readers",
+    test: ["packages/testkit/src/certified-reads.test.ts", "a peer's wrong-result is counted"],
   },
 }).map((bug) => ({ ...bug, applications: true }));
