@@ -39,14 +39,16 @@ export class RequestSender {
     }
   }
 
-  /**
-   * Sends the pending assignment request and all requests in flight to a replica. Requests go oldest first,
-   * because a coordinator must receive them in timestamp order.
-   */
+  /** Sends the pending assignment request and all requests in flight to a replica. */
   sendAllTo(replica: ReplicaId): void {
     if (!this.#links.isUp(replica)) return;
     const { reassignment } = this.#coordination;
     if (reassignment !== null) this.#sendAssignment(replica, reassignment);
+    this.sendRequestsTo(replica);
+  }
+
+  /** Sends all requests in flight over a link that is up: oldest first, because a coordinator proposes them as they arrive. */
+  sendRequestsTo(replica: ReplicaId): void {
     for (const { message } of this.#submissions.signed()) {
       if (message !== null) this.#port.send(replica, message);
     }

@@ -236,7 +236,7 @@ export class Session {
     // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
     // signature says nothing about the genuine request.
     if (code === RefusalCode.BadSignature) return this.#broadcastNow(now);
-    if (this.#neverExecutes(submission, code)) return this.#signAgain(submission);
+    if (this.#neverExecutes(submission, code)) return this.#submissions.skip(submission, agreeing);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
     this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
   }
@@ -260,13 +260,6 @@ export class Session {
   #neverExecutes(submission: Submission, code: RefusalCode): boolean {
     if (code === RefusalCode.Superseded) return true;
     return code === RefusalCode.TimestampUsed && this.#submissions.isYoungest(submission);
-  }
-
-  #signAgain(submission: Submission): void {
-    // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
-    if (this.#pastTimestamps.confirmed < submission.timestamp) this.#signer.timestamps.leap();
-    this.#submissions.sign(submission, this.#signer);
-    this.#dispatch(submission);
   }
 
   #onBusy(from: ReplicaId, now: Micros): void {
@@ -316,11 +309,15 @@ export class Session {
     this.#submissions.settle(submission, { ok: true, reply: toVerifiedReply(reply, proof) });
   }
 
-  /** Moves from a working coordinator to a preferred one. Requests in flight are still answered. */
+  /**
+   * Moves from a working coordinator to a preferred one. The new coordinator gets the requests in flight, because
+   * those that are ordered after the move execute only if it proposes them, and before any later request.
+   */
   #moveTo(next: ReplicaId): void {
     const assign = this.#signer.assign(next);
     this.#coordination.moveBy(assign);
     this.#sender.announce(assign);
+    this.#sender.sendRequestsTo(next);
   }
 
   #retry(now: Micros): void {
@@ -356,6 +353,9 @@ export class Session {
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   #advance(now: Micros): void {
+    const skipped = this.#submissions.resolveSkipped(now);
+    // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
+    if (skipped > 0 && this.#pastTimestamps.confirmed < skipped) this.#signer.timestamps.leap();
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);
@@ -363,10 +363,7 @@ export class Session {
       signs <= now && !this.#signer.timestamps.exhausted ? this.#coordinatorChoice.take() : null;
     if (preferred !== null) this.#moveTo(preferred);
     if (!this.#busyPause.active && signs <= now) {
-      for (const submission of this.#submissions.admit(this.#signer)) {
-        submission.sentAt = now;
-        this.#dispatch(submission);
-      }
+      for (const submission of this.#submissions.admit(this.#signer, now)) this.#dispatch(submission);
     }
     this.#retrySchedule.run(this.#submissions.underWay, now);
     if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#broadcastNow(now);

@@ -26,6 +26,8 @@ export class Submission {
   sentAt: Micros = 0;
   /** Number of reply proofs that are being verified. */
   proofsUnderWay = 0;
+  /** The replicas whose refusals prove that the signed request never executes; null while the request may execute. */
+  skippedBy: readonly ReplicaId[] | null = null;
   readonly #refusals = new Map<ReplicaId, RefusalCode>();
   readonly #plainReplyDigests = new Map<ReplicaId, Digest>();
   readonly #proofCounts = new Map<ReplicaId, number>();
@@ -41,6 +43,13 @@ export class Submission {
     this.message = encodeClientMessage({ type: "submit", request });
     this.timestamp = request.timestamp;
     this.place = place;
+    this.forgetResponses();
+  }
+
+  /** Discards a skipped request, so that the submission counts as not sent. */
+  unsign(): void {
+    this.message = null;
+    this.skippedBy = null;
     this.forgetResponses();
   }
 

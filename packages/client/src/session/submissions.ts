@@ -1,8 +1,9 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
+import { DeadlineError, describeRefusal, OverloadedError, OvertakenError, RefusedError } from "../client-errors.ts";
 import type { RequestSigner } from "./request-signer.ts";
+import { SerialPeriod } from "./serial-period.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 
@@ -14,6 +15,10 @@ type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch">;
 /**
  * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
  * wait for room in the pipeline.
+ *
+ * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and replicas
+ * never execute a timestamp below one that has executed. A submission whose request the replicas have skipped gets
+ * a new timestamp only if all later requests were skipped too. Otherwise the submission fails.
  */
 export class Submissions {
   #options: Options;
@@ -21,8 +26,13 @@ export class Submissions {
   /** The submissions in flight by timestamp, in ascending order. */
   readonly #signed = new Map<number, Submission>();
   /** The queued submissions by ticket, in order of arrival. */
-  readonly #queued = new Map<number, Submission>();
+  #queued = new Map<number, Submission>();
   #signedCount = 0;
+  /** The number of submissions in flight whose requests the replicas have skipped. */
+  #skippedCount = 0;
+  /** The highest place of a settled request that has executed or may execute. */
+  #lastSettledPlace = -1;
+  readonly #serialPeriod = new SerialPeriod();
   #hasHadReply = false;
   #deadline: Micros = Number.POSITIVE_INFINITY;
 
@@ -65,9 +75,10 @@ export class Submissions {
     return this.#queued.get(ticket) ?? [...this.#signed.values()].find((each) => each.ticket === ticket);
   }
 
+  /** Whether this is the oldest submission whose request may still execute. */
   isOldest(submission: Submission): boolean {
-    const [oldest] = this.#signed.values();
-    return oldest === submission;
+    for (const each of this.#signed.values()) if (each.skippedBy === null) return each === submission;
+    return false;
   }
 
   /** Whether this submission is the last one that was signed. */
@@ -93,31 +104,52 @@ export class Submissions {
   }
 
   /** Signs and returns queued submissions, in order of arrival, while the pipeline has room. */
-  admit(signer: RequestSigner): Submission[] {
+  admit(signer: RequestSigner, now: Micros): Submission[] {
     const admitted: Submission[] = [];
     for (const submission of this.#queued.values()) {
-      if (!this.#hasRoom()) break;
+      if (!this.#hasRoom(now)) break;
       this.#queued.delete(submission.ticket);
-      this.sign(submission, signer);
+      submission.sign(signer.request(submission.operations), this.#signedCount);
+      submission.since = this.#options.epoch ?? 0;
+      submission.sentAt = now;
+      this.#signedCount += 1;
+      this.#signed.set(submission.timestamp, submission);
       admitted.push(submission);
     }
     return admitted;
   }
 
+  /** Records that the refusals of these replicas prove that the submission's request has not executed and never will. */
+  skip(submission: Submission, replicas: readonly ReplicaId[]): void {
+    if (submission.skippedBy === null) this.#skippedCount += 1;
+    submission.skippedBy = replicas;
+  }
+
   /**
-   * Signs a submission with a new timestamp, higher than all earlier ones. A submission may be signed again
-   * after a refusal.
+   * Rejects each skipped submission that a later request has overtaken. If all other requests in flight were skipped
+   * too, their submissions return to the front of the queue. Returns the highest timestamp of these requests, or 0.
    */
-  sign(submission: Submission, signer: RequestSigner): void {
-    this.#signed.delete(submission.timestamp);
-    submission.sign(signer.request(submission.operations), this.#signedCount);
-    submission.since = this.#options.epoch ?? 0;
-    this.#signedCount += 1;
-    this.#signed.set(submission.timestamp, submission);
+  resolveSkipped(now: Micros): number {
+    if (this.#skippedCount === 0) return 0;
+    for (const submission of this.#signed.values()) {
+      if (submission.skippedBy === null || submission.place > this.#lastSettledPlace) continue;
+      this.#serialPeriod.begin(now);
+      this.settle(submission, { ok: false, error: new OvertakenError(submission.skippedBy) });
+    }
+    if (this.#skippedCount < this.#signed.size) return 0;
+    const skipped = [...this.#signed.values()];
+    for (const submission of skipped) submission.unsign();
+    this.#queued = new Map([...skipped, ...this.#queued.values()].map((each) => [each.ticket, each]));
+    this.#signed.clear();
+    this.#skippedCount = 0;
+    return skipped.at(-1)?.timestamp ?? 0;
   }
 
   /** Removes a queued or signed submission and reports its outcome. */
   settle(submission: Submission, settlement: Settlement): void {
+    if (submission.skippedBy !== null) this.#skippedCount -= 1;
+    else if (submission.message !== null)
+      this.#lastSettledPlace = Math.max(this.#lastSettledPlace, submission.place);
     this.#signed.delete(submission.timestamp);
     this.#queued.delete(submission.ticket);
     this.#hasHadReply ||= settlement.ok;
@@ -142,11 +174,12 @@ export class Submissions {
    * Whether another request may be signed. The pipeline is counted from the oldest unanswered request and
    * includes answered ones, because replicas keep only that many of a client's latest replies. Until the
    * first reply, only one request is in flight, in case the cluster has seen timestamps of this key that are
-   * ahead of our clock.
+   * ahead of our clock. A new request would overtake a skipped one, so none is signed until that one is resolved.
    */
-  #hasRoom(): boolean {
+  #hasRoom(now: Micros): boolean {
     const [oldest] = this.#signed.values();
     if (oldest === undefined) return true;
+    if (this.#skippedCount > 0 || this.#serialPeriod.includes(now)) return false;
     return this.#hasHadReply && this.#signedCount - oldest.place < this.#options.pipeline;
   }
 }
