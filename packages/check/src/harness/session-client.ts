@@ -1,3 +1,4 @@
+import { OvertakenError } from "@destiny/client/client-errors";
 import { RequestSigner } from "@destiny/client/session/request-signer";
 import { Session } from "@destiny/client/session/session";
 import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
@@ -39,6 +40,8 @@ export interface ClientCall {
   answer: { readonly at: Micros; readonly timestamp: number; readonly results: readonly Uint8Array[] } | null;
   /** The error with which the session ended the call, if it did. */
   failure: string | null;
+  /** Present if the error says that a later call has overtaken this one, which then never executes. */
+  isOvertaken?: true;
 }
 
 /** The parts of an epoch's harness that a client needs. */
@@ -231,7 +234,10 @@ export class SessionClient {
       call.answer = { at: this.#cluster.world.engine.now, timestamp, results: outcomes.map(encodeOutcome) };
       const span = { from: call.submittedAt, to: call.answer.at };
       this.#cluster.world.probe?.answered(this.#place.address, timestamp, span);
-    } else call.failure = String(settlement.error);
+      return;
+    }
+    call.failure = String(settlement.error);
+    if (settlement.error instanceof OvertakenError) call.isOvertaken = true;
   }
 
   #wake(at: Micros): void {

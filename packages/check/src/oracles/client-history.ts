@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { Harness } from "../harness/harness.ts";
-import type { ClientCall } from "../harness/session-client.ts";
+import type { ClientCall, SessionClient } from "../harness/session-client.ts";
 import { checkHistory, describeHistoryResult, flawOf } from "../linearizability/check-history.ts";
 import type { Action, Answer, Operation } from "../linearizability/history.ts";
 import { isKeyed, readOperation, Tag } from "../plan/operations.ts";
@@ -29,19 +29,49 @@ export function checkClients(harness: Harness, model: SequentialModel): void {
     for (const [index, call] of calls.entries()) {
       const name = `call ${index} of client ${number}`;
       const mayFail = evictsClients(harness.plan) || harness.plan.keptBytesMax !== undefined;
-      demand(call.failure === null || mayFail, "L1 liveness", () => `${name} failed: ${call.failure}`);
+      demand(
+        call.failure === null || call.isOvertaken === true || mayFail,
+        "L1 liveness",
+        () => `${name} failed: ${call.failure}`,
+      );
       const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
       // A client may have several calls under way, so each call counts as a client of its own.
       if (executed !== undefined && isKeyed(call.operations))
         placed.push({ position: executed.position, operations: operationsOf(name, call) });
     }
   }
+  for (const [number, client] of harness.clients.entries()) checkCallOrder(number, client, model);
   const order = placed.sort((a, b) => a.position - b.position).flatMap(({ operations }) => operations);
   const flaw = flawOf(order);
   demand(flaw === null, "S12 linearizability", () => flaw ?? "");
   const verdict = checkHistory(order, { stepsMax: STEPS_MAX });
   const proven = verdict.type !== "violation";
   demand(proven, "S12 linearizability", () => describeHistoryResult(verdict));
+}
+
+/** S19: no call executes after a later call of its client. A call that fails as overtaken never executes, and a later call may have. */
+function checkCallOrder(
+  number: number,
+  { key, calls }: Pick<SessionClient, "key" | "calls">,
+  model: SequentialModel,
+): void {
+  let earliest = { position: Number.POSITIVE_INFINITY, index: 0 };
+  let hasLaterCall = false;
+  for (const [index, call] of [...calls.entries()].reverse()) {
+    const name = `call ${index} of client ${number}`;
+    const [executed] = call.timestamps.flatMap((timestamp) => model.answer(key, timestamp) ?? []);
+    const isTrue = call.isOvertaken !== true || (executed === undefined && hasLaterCall);
+    demand(isTrue, "S19 call order", () => `${name} failed as overtaken, and was not overtaken`);
+    hasLaterCall ||= executed !== undefined || call.failure !== null;
+    if (executed === undefined) continue;
+    const { position } = executed;
+    demand(
+      position < earliest.position,
+      "S19 call order",
+      () => `${name} executed after call ${earliest.index}`,
+    );
+    earliest = { position, index };
+  }
 }
 
 /** The one execution of a call, if there is one. It must be what the client believes. */

@@ -20,6 +20,7 @@ export type OracleName =
   | "S16 schedule"
   | "S17 event stream"
   | "S18 transactions"
+  | "S19 call order"
   | "E1 one end"
   | "E2 authorised change"
   | "E3 votes in their epoch"

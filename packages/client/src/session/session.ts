@@ -262,6 +262,12 @@ export class Session {
     return code === RefusalCode.TimestampUsed && this.#submissions.isYoungest(submission);
   }
 
+  #resolveSkipped(now: Micros): void {
+    const skipped = this.#submissions.resolveSkipped(now);
+    // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
+    if (this.#pastTimestamps.confirmed < skipped) this.#signer.timestamps.leap();
+  }
+
   #onBusy(from: ReplicaId, now: Micros): void {
     if (from === this.coordinator && this.#busyPause.begin(now)) this.#retrySchedule.again(now);
   }
@@ -353,9 +359,7 @@ export class Session {
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   #advance(now: Micros): void {
-    const skipped = this.#submissions.resolveSkipped(now);
-    // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
-    if (skipped > 0 && this.#pastTimestamps.confirmed < skipped) this.#signer.timestamps.leap();
+    this.#resolveSkipped(now);
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);

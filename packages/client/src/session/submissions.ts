@@ -1,7 +1,13 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { DeadlineError, describeRefusal, OverloadedError, OvertakenError, RefusedError } from "../client-errors.ts";
+import {
+  DeadlineError,
+  describeRefusal,
+  OverloadedError,
+  OvertakenError,
+  RefusedError,
+} from "../client-errors.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import { SerialPeriod } from "./serial-period.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";

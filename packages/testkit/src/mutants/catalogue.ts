@@ -2,6 +2,7 @@ import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
 import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { APPROVAL_BUGS } from "./bugs/approvals.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
+import { CLIENT_BUGS } from "./bugs/clients.ts";
 import { COMPOSITION_BUGS } from "./bugs/composition.ts";
 import { DISPEL_BUGS } from "./bugs/dispel.ts";
 import { EPOCH_BUGS } from "./bugs/epochs.ts";
@@ -44,6 +45,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...COMPOSITION_BUGS,
   ...BLAME_BUGS,
   ...REPLICA_BUGS,
+  ...CLIENT_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
   ...STATE_TRANSFER_BUGS,

@@ -1,0 +1,22 @@
+import { type PlantedBug, plant } from "../planted-bug.ts";
+
+const ORDER_TEST = "packages/testkit/src/faults/call-order.test.ts";
+
+/** Bugs of the client's session that change the order of a client's calls. */
+export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
+  "client-signs-overtaken-again": {
+    title: "signs a skipped request again although a later request has executed",
+    source: "docs/clients.md",
+    file: "packages/client/src/session/submissions.ts",
+    find: "submission.place > this.#lastSettledPlace",
+    replace: "submission.place >= 0",
+    test: [ORDER_TEST, "lost messages"],
+  },
+  "client-moves-without-requests": {
+    title: "moves to another coordinator and sends it only new requests, which overtake those in flight",
+    source: "docs/clients.md",
+    file: "packages/client/src/session/session.ts",
+    find: "this.#sender.sendRequestsTo(next);",
+    test: [ORDER_TEST, "a slow coordinator"],
+  },
+});
