@@ -88,6 +88,11 @@ export class DestinyError extends Error {
   }
 }
 
+/** Whether the error is a {@link DestinyError} with one of these codes. */
+export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean {
+  return error instanceof DestinyError && codes.includes(error.code);
+}
+
 /** An error of the layers below as users see it; what is none of theirs, as the reason of an AbortSignal, stays as it is. */
 export function toDestinyError(error: unknown): unknown {
   const refusal = error instanceof OperationFailedError ? readRefusal(error.message) : null;

@@ -55,11 +55,12 @@ export async function openConnection(
           return client.cluster.replyScheme.kind !== "plain";
         },
       },
-      execute: ({ bytes, resultBytesMax }, call, receipt) =>
+      execute: ({ bytes, resultBytesMax, sequencing }, call, receipt) =>
         bundler
           .execute(bytes, {
             deadlineMillis: call.timeoutMillis ?? timeoutMillis,
             receipt,
+            sequencing,
             ...(resultBytesMax !== undefined && { resultBytesMax }),
             ...(call.signal !== undefined && { signal: call.signal }),
           })

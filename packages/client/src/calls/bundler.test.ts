@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DeadlineError, SupersededError } from "../client-errors.ts";
+import { DeadlineError, OvertakenError, SupersededError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { Bundler } from "./bundler.ts";
 
@@ -200,3 +200,50 @@ test("under overload an operation that waits too long for its turn is refused be
   ]);
   expect(client.calls).toHaveLength(1);
 });
+
+test("an urgent operation is sent before those that wait", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  for (let i = 0; i < 200; i += 1) void bundler.execute(COMMAND, PATIENT);
+  await turn();
+  void bundler.execute(Uint8Array.of(9), { ...PATIENT, sequencing: { isUrgent: true } });
+  client.calls[0]?.answer();
+  await turn();
+  expect(client.calls[8]?.operations).toEqual([Uint8Array.of(9)]);
+});
+
+test("later operations wait until all attempts of a barrier's call have ended", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  let end = (): void => {};
+  const ended = new Promise<void>((resolve) => {
+    end = resolve;
+  });
+  const options = { ...PATIENT, sequencing: { barrier: { isNeeded: () => true, ended } } };
+  const first = bundler.execute(Uint8Array.of(7), options);
+  void bundler.execute(Uint8Array.of(8), PATIENT);
+  await turn();
+  client.calls[0]?.answer();
+  await first;
+  void bundler.execute(Uint8Array.of(7), options);
+  await turn();
+  client.calls[1]?.answer();
+  await turn();
+  expect(client.calls).toHaveLength(2);
+  end();
+  await turn();
+  expect(client.calls.map(({ operations }) => operations.map(([byte]) => byte))).toEqual([[7], [7], [8]]);
+});
+
+test.each([false, true])(
+  "an overtaken command is sent again only if isUnordered: %s",
+  async (isUnordered) => {
+    const client = fakeClient();
+    const reply = new Bundler(client, { isUnordered }).execute(COMMAND, PATIENT).catch((error) => error);
+    await turn();
+    client.calls[0]?.fail(new OvertakenError([0, 1]));
+    await turn();
+    client.calls[1]?.answer();
+    expect((await reply) instanceof OvertakenError).toBe(!isUnordered);
+  },
+);

@@ -3,11 +3,12 @@ import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
-import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
+import { DeadlineError, OverloadedError, OvertakenError, SupersededError } from "../client-errors.ts";
 import type { Executed } from "../proofs/verified-reply.ts";
 import type { Client } from "./client.ts";
 import type { ReceiptOption } from "./receipt-option.ts";
 import { exceedsKeptBytes, isQuery, ResultWindow, type SizedOperation } from "./result-window.ts";
+import type { Sequencing } from "./sequencing.ts";
 
 /** Upper bounds on the encoding overhead of a request, of each operation and of each result. */
 const REQUEST_OVERHEAD_BYTES = 256;
@@ -35,6 +36,7 @@ export interface ExecuteOptions {
    */
   readonly signal?: AbortSignal;
   readonly receipt?: ReceiptOption | undefined;
+  readonly sequencing?: Sequencing | undefined;
 }
 
 /** Options of a {@link Bundler}. */
@@ -44,11 +46,20 @@ export interface BundlerOptions {
    * with {@link OverloadedError}. If absent, operations wait until their deadline.
    */
   readonly waitMillisMax?: number;
+  /** Whether the operations come from unrelated callers, so that an overtaken operation is sent again instead of failing. */
+  readonly isUnordered?: boolean;
+}
+
+/** Running totals over all sent bundles: the number of commands, and the maximum size of the results. */
+interface SentTotals {
+  readonly commands: number;
+  readonly resultBytes: number;
 }
 
 /** An operation that has not settled. `since` is the time at which the operation was queued. */
 interface PendingOperation extends SizedOperation {
   readonly receipt: ReceiptOption | undefined;
+  readonly sequencing: Sequencing | undefined;
   readonly since: number;
   settled: boolean;
   readonly deadline: number;
@@ -59,24 +70,29 @@ interface PendingOperation extends SizedOperation {
 /**
  * Packs many operations into few signed requests. Operations that are submitted in one turn of the event
  * loop, or while the pipeline is full, are sent together; an idle bundler adds no delay. Operations keep
- * their order of submission. When results are large, fewer requests are in flight: see {@link ResultWindow}.
+ * their order of submission, except as their {@link Sequencing} says. When results are large, fewer requests are in flight: see {@link ResultWindow}.
  */
 export class Bundler {
   readonly #client: Pick<Client, "submit">;
   readonly #waitMillisMax: number;
+  readonly #isUnordered: boolean;
   #queue = new Set<PendingOperation>();
+  /** The queued operations that are sent before all others. They are also in `#queue`. */
+  readonly #urgent = new Set<PendingOperation>();
+  /** The barrier of a call that was sent and has not ended. Until then, only urgent operations are sent. */
+  #barrier: Sequencing | undefined;
   readonly #bundlesInFlight = new Set<readonly PendingOperation[]>();
   readonly #window = new ResultWindow();
-  /** Running totals over all sent bundles: the number of commands, and the maximum size of the results. */
-  #sentTotals = { commands: 0, resultBytes: 0 };
+  #sentTotals: SentTotals = { commands: 0, resultBytes: 0 };
   #isScheduled = false;
 
   constructor(
     client: Pick<Client, "submit">,
-    { waitMillisMax = Number.POSITIVE_INFINITY }: BundlerOptions = {},
+    { waitMillisMax = Number.POSITIVE_INFINITY, isUnordered = false }: BundlerOptions = {},
   ) {
     this.#client = client;
     this.#waitMillisMax = waitMillisMax;
+    this.#isUnordered = isUnordered;
   }
 
   /** Number of queued operations. The caller must bound this number. */
@@ -86,7 +102,7 @@ export class Bundler {
 
   /** Executes one operation, encoded by `encodeOperation`. Rejects like `Client.submit`. */
   execute(operation: Uint8Array, options: ExecuteOptions): Promise<Executed> {
-    const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal, receipt } = options;
+    const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal, receipt, sequencing } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const since = runningMillis();
@@ -100,17 +116,36 @@ export class Bundler {
         late.stop();
         signal?.removeEventListener("abort", abort);
         how();
-        this.#queue.delete(waiting);
+        this.#dequeue(waiting);
       };
       const waiting: PendingOperation = {
         ...each,
         receipt,
+        sequencing,
         settled: false,
         resolve: (executed) => settle(() => resolve(executed)),
         reject: (reason) => settle(() => reject(reason)),
       };
       signal?.addEventListener("abort", abort, { once: true });
       this.#queue.add(waiting);
+      // The next attempt of the call that holds the barrier keeps the place of the first attempt.
+      if (sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier))
+        this.#urgent.add(waiting);
+      this.#schedule();
+    });
+  }
+
+  #dequeue(operation: PendingOperation): void {
+    this.#queue.delete(operation);
+    this.#urgent.delete(operation);
+  }
+
+  /** Holds back later operations until the call ends, if the operation is a barrier. */
+  #raiseBarrier(sequencing: Sequencing | undefined): void {
+    if (sequencing?.barrier?.isNeeded() !== true || this.#barrier !== undefined) return;
+    this.#barrier = sequencing;
+    void sequencing.barrier.ended.then(() => {
+      this.#barrier = undefined;
       this.#schedule();
     });
   }
@@ -134,13 +169,15 @@ export class Bundler {
   #sendBundles(): void {
     while (this.#bundlesInFlight.size < BUNDLES_MAX && this.#queue.size > 0) {
       const bundle = this.#nextBundle();
+      if (bundle.length === 0) return;
       const refusal = bundle[0]?.receipt?.refusal;
       if (refusal !== undefined) {
         bundle[0]?.reject(refusal);
         continue;
       }
       if (this.#bundlesInFlight.size > 0 && !this.#window.fits([...this.#bundlesInFlight, bundle])) return;
-      for (const each of bundle) this.#queue.delete(each);
+      for (const each of bundle) this.#dequeue(each);
+      this.#raiseBarrier(bundle.at(-1)?.sequencing);
       this.#bundlesInFlight.add(bundle);
       void this.#submit(bundle);
     }
@@ -148,13 +185,14 @@ export class Bundler {
 
   /**
    * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum
-   * size, fit in one reply. A call for a receipt is a bundle of its own.
+   * size, fit in one reply. A call for a receipt is a bundle of its own, and a barrier ends its bundle.
+   * Urgent operations have bundles of their own, which go first.
    */
   #nextBundle(): readonly PendingOperation[] {
     let bytes = REQUEST_OVERHEAD_BYTES;
     let resultBytes = 0;
     const bundle: PendingOperation[] = [];
-    for (const each of this.#queue) {
+    for (const each of this.#urgent.size > 0 || this.#barrier !== undefined ? this.#urgent : this.#queue) {
       if (each.receipt?.isWanted === true) return bundle.length > 0 ? bundle : [each];
       bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
       resultBytes += each.resultBytes;
@@ -164,6 +202,7 @@ export class Bundler {
         resultBytes > LIMITS.requestResultsBytesMax;
       if (full && bundle.length > 0) break;
       bundle.push(each);
+      if (each.sequencing?.barrier?.isNeeded() === true) break;
     }
     return bundle;
   }
@@ -190,15 +229,26 @@ export class Bundler {
       }
       this.#refuseOverdue();
     } catch (error) {
-      const displaced =
-        this.#sentTotals !== after && exceedsKeptBytes(this.#sentTotals.resultBytes - before.resultBytes);
-      if (error instanceof SupersededError && displaced) {
-        this.#onReplyLost(bundle, this.#sentTotals.commands === before.commands);
-      } else for (const { reject } of bundle) reject(error);
+      this.#onFailure(bundle, error, before, after);
     } finally {
       this.#bundlesInFlight.delete(bundle);
       this.#sendBundles();
     }
+  }
+
+  /** Repeats or rejects a bundle's operations. `before` and `after` are the totals without and with the bundle. */
+  #onFailure(
+    bundle: readonly PendingOperation[],
+    error: unknown,
+    before: SentTotals,
+    after: SentTotals,
+  ): void {
+    const displaced =
+      this.#sentTotals !== after && exceedsKeptBytes(this.#sentTotals.resultBytes - before.resultBytes);
+    const hasOnlyQueries = this.#sentTotals.commands === before.commands;
+    if (error instanceof SupersededError && displaced) return this.#onReplyLost(bundle, hasOnlyQueries);
+    if (error instanceof OvertakenError && (hasOnlyQueries || this.#isUnordered)) return this.#repeat(bundle);
+    for (const { reject } of bundle) reject(error);
   }
 
   /**
@@ -216,6 +266,15 @@ export class Bundler {
     }
   }
 
+  /** Returns the unsettled operations of a bundle to the front of the queue. */
+  #repeat(bundle: readonly PendingOperation[]): void {
+    const unsettled = bundle.filter(({ settled }) => !settled);
+    this.#queue = new Set([...unsettled, ...this.#queue]);
+    // The call that holds a barrier cannot end while its operation waits behind that barrier.
+    for (const each of unsettled)
+      if (this.#barrier !== undefined || each.sequencing?.isUrgent === true) this.#urgent.add(each);
+  }
+
   /**
    * Called when the results of later bundles have displaced this bundle's reply at the replicas. A bundle of
    * queries is sent again, unless a command was sent with or after those queries: a query must not see the
@@ -223,10 +282,7 @@ export class Bundler {
    */
   #onReplyLost(bundle: readonly PendingOperation[], mayRepeat: boolean): void {
     this.#window.reset();
-    if (mayRepeat) {
-      this.#queue = new Set([...bundle.filter(({ settled }) => !settled), ...this.#queue]);
-      return;
-    }
+    if (mayRepeat) return this.#repeat(bundle);
     for (const each of bundle) {
       each.reject(
         isQuery(each) ? new OverloadedError(REPLY_LOST_MESSAGE) : new DeadlineError(REPLY_LOST_MESSAGE, true),

@@ -9,7 +9,7 @@ import type { CertifiedReader } from "../reads/certified-reader.ts";
 import type { EventPage } from "./read-log.ts";
 import { type NamedFilter, SharedPages } from "./shared-pages.ts";
 import type { Waiter } from "./shared-work.ts";
-import type { EventStreamOptions } from "./stream-options.ts";
+import type { EventStreamOptions, PositionedStream } from "./stream-options.ts";
 
 const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
 
@@ -20,7 +20,7 @@ const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
  * the next event has expired, and with `ReadRefusedError`. The class is not a generator, because a generator
  * costs several times more for each event and cannot be ended while it waits.
  */
-export class EventStream<T> implements AsyncIterableIterator<T> {
+export class EventStream<T> implements PositionedStream<T> {
   readonly #reader: CertifiedReader;
   readonly #options: EventStreamOptions<T>;
   readonly #filter: NamedFilter;
@@ -63,6 +63,11 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     this.#maySkipExpired = options.after === undefined;
   }
 
+  get position(): number {
+    const untaken = this.#events[this.#nextEventIndex];
+    return untaken === undefined ? this.#position : untaken.number - 1;
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }
@@ -89,9 +94,10 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   #takeNextEvent(): Promise<IteratorResult<T, undefined>> {
     const event = this.#events[this.#nextEventIndex];
     if (event === undefined) return Promise.resolve(DONE);
-    this.#nextEventIndex += 1;
     try {
-      return Promise.resolve({ done: false, value: this.#options.present(event) });
+      const value = this.#options.present(event);
+      this.#nextEventIndex += 1;
+      return Promise.resolve({ done: false, value });
     } catch (error) {
       return this.#fail(error);
     }
@@ -104,6 +110,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
 
   #end(): void {
     this.#hasEnded = true;
+    this.#position = this.position;
     this.#events = [];
     this.#pages = undefined;
     this.#interrupt?.();
@@ -176,5 +183,6 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     this.#maySkipExpired = false;
     this.#events = after === position ? events : events.filter(({ number }) => number > position);
     this.#nextEventIndex = 0;
+    if (this.#events.length === 0) this.#options.onProgress?.(last);
   }
 }

@@ -22,6 +22,14 @@ export interface EventStreamOptions<T> {
    * its bytes before changing them or handing them out.
    */
   readonly present: (event: NumberedEvent) => T;
+  /** Called during `next` with the new position, when the stream has passed events of which the filter selects none. */
+  readonly onProgress?: ((position: number) => void) | undefined;
   /** Translates the errors that the stream throws. */
   readonly explain?: ((error: unknown) => unknown) | undefined;
+}
+
+/** A stream of events that knows how far it has read. */
+export interface PositionedStream<T> extends AsyncIterableIterator<T> {
+  /** The number of the newest event up to which the stream has yielded every event that passes its filter. */
+  readonly position: number;
 }

@@ -1,4 +1,5 @@
 export type {
+  Changes,
   Condition,
   Conditions,
   Entry,

@@ -1,12 +1,15 @@
-import { DestinyError } from "../errors.ts";
+import { DestinyError, hasCode } from "../errors.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
 /** The agreed time at a renewal may be this far behind the clocks, and the lease then ends so much earlier. */
 const TOLERANCE_MILLIS = 1000;
-const RENEWALS_PER_TTL = 3;
+const RENEWALS_PER_TTL = 4;
 const RETRY_MILLIS = 100;
 
-/** Renews the lease of a lock, and aborts its signal as soon as the lease may have ended. */
+/**
+ * Renews the lease of a lock. While its client waits for the lock, the signal aborts only if the lease has ended. After
+ * {@link KeptLease.guard}, the signal aborts as soon as the lease may have ended.
+ */
 export class KeptLease {
   readonly id: number;
   readonly #store: StoreCalls;
@@ -15,6 +18,9 @@ export class KeptLease {
   #renewal: ReturnType<typeof setTimeout> | undefined;
   #deadline: ReturnType<typeof setTimeout> | undefined;
   #revoked: Promise<void> | undefined;
+  /** The value of `performance.now()` until which the lease certainly lasts. */
+  #safeUntil = 0;
+  #isGuarded = false;
 
   /** `askedAt` is the value of `performance.now()` before the lease was asked for. */
   constructor(store: StoreCalls, id: number, ttlMillis: number, askedAt: number) {
@@ -26,6 +32,22 @@ export class KeptLease {
 
   get signal(): AbortSignal {
     return this.#ended.signal;
+  }
+
+  /** For how long the lease certainly lasts without a further renewal. */
+  get remainingMillis(): number {
+    return this.signal.aborted ? 0 : Math.max(0, this.#safeUntil - performance.now());
+  }
+
+  /** Called when the client has its turn. Waits until the lease has a recent renewal, and from then on guards its end. */
+  async guard(signal: AbortSignal): Promise<void> {
+    while (this.remainingMillis < this.#ttlMillis / RENEWALS_PER_TTL) {
+      signal.throwIfAborted();
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
+    }
+    signal.throwIfAborted();
+    this.#isGuarded = true;
+    this.#setDeadline();
   }
 
   /** Stops the renewals and aborts the signal. Only the first reason counts. */
@@ -51,13 +73,14 @@ export class KeptLease {
   #renewed(askedAt: number): void {
     const period = this.#ttlMillis / RENEWALS_PER_TTL;
     const passed = performance.now() - askedAt;
-    const safeMillis = this.#ttlMillis - Math.min(TOLERANCE_MILLIS, period) - passed;
-    clearTimeout(this.#deadline);
-    this.#deadline = setTimeout(
-      () => this.lose("the lease was not renewed in time"),
-      Math.max(0, safeMillis),
-    );
+    this.#safeUntil = askedAt + this.#ttlMillis - Math.min(TOLERANCE_MILLIS, this.#ttlMillis / 3);
+    if (this.#isGuarded) this.#setDeadline();
     this.#renewal = setTimeout(() => void this.#renew(), Math.max(0, period - passed));
+  }
+
+  #setDeadline(): void {
+    clearTimeout(this.#deadline);
+    this.#deadline = setTimeout(() => this.lose("the lease was not renewed in time"), this.remainingMillis);
   }
 
   async #renew(): Promise<void> {
@@ -71,8 +94,4 @@ export class KeptLease {
       else if (!this.signal.aborted) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MILLIS);
     }
   }
-}
-
-export function hasCode(error: unknown, code: DestinyError["code"]): boolean {
-  return error instanceof DestinyError && error.code === code;
 }

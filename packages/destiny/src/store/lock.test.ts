@@ -2,6 +2,7 @@ import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { StoreTransport } from "@destiny/testkit/state/store-transport";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Connection } from "../connection.ts";
+import { DestinyError } from "../errors.ts";
 import type { Lock } from "./types.ts";
 
 let store: StoreInMemory;
@@ -94,4 +95,23 @@ test("other keys and other locks under a lock's name do not hold it", async () =
   await db.put("job/1000", "data");
   await db.lock("job/part");
   expect((await db.lock("job")).key).toBe("job/2");
+});
+
+test("a waiter outlasts an outage that ends its lease, and is never told of a lost lock", async () => {
+  const [a, b] = [client("a"), client("b")];
+  const lock = await a.db.lock("job");
+  const waiting = b.db.lock("job", { ttlMillis: 3000 });
+  await vi.advanceTimersByTimeAsync(10);
+  b.transport.failure = new DestinyError("TIMEOUT", "no reply");
+  await vi.advanceTimersByTimeAsync(120_000);
+  b.transport.failure = null;
+  await vi.advanceTimersByTimeAsync(1000);
+  await lock.release();
+  await vi.advanceTimersByTimeAsync(10);
+  const next = await waiting;
+  expect([next.signal.aborted, next.token > lock.token, next.remainingMillis > 0]).toEqual([
+    false,
+    true,
+    true,
+  ]);
 });

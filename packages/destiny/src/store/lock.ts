@@ -7,9 +7,9 @@ import {
   lockRangeOf,
 } from "@destiny/core/service/key-value/lock-queue";
 import { quoted } from "@destiny/core/service/key-value/refusal";
-import { DestinyError } from "../errors.ts";
+import { DestinyError, type ErrorCode, hasCode } from "../errors.ts";
 import { badArgument, checkNames } from "./arguments.ts";
-import { hasCode, KeptLease } from "./kept-lease.ts";
+import { KeptLease } from "./kept-lease.ts";
 import { LOCK_NAMES } from "./option-names.ts";
 import type { StoreCalls } from "./store-calls.ts";
 import type { Lock, LockOptions } from "./types.ts";
@@ -17,6 +17,10 @@ import type { Lock, LockOptions } from "./types.ts";
 const TTL_MILLIS = 10_000;
 /** The longest delay that a timer takes. */
 const TIMER_MILLIS_MAX = 2 ** 31 - 1;
+
+/** The errors of calls that a waiting client outlasts. */
+const PASSING: readonly ErrorCode[] = ["TIMEOUT", "OVERTAKEN", "OVERLOADED"];
+const RETRY_MILLIS = 100;
 
 /** A client's place in the queue of a lock. */
 interface Place {
@@ -28,7 +32,8 @@ interface Place {
 
 /**
  * Takes a lock as etcd does. Each client puts the key `name/LEASE` under a lease of its own, and the key that was created first holds the
- * lock. A waiting client watches only the key before its own.
+ * lock. A waiting client watches only the key before its own. If a waiting client loses its place, as in an outage, it joins the
+ * queue again.
  */
 export async function acquireLock(
   store: StoreCalls,
@@ -43,17 +48,48 @@ export async function acquireLock(
     );
   const timer = timeoutMillis === undefined ? undefined : setTimeout(giveUp, timeoutMillis);
   const waiting = signal === undefined ? late.signal : AbortSignal.any([signal, late.signal]);
-  let lease: KeptLease | undefined;
   try {
-    const askedAt = performance.now();
-    const { id } = await store.grantLease(ttlMillis, { signal: waiting });
-    lease = new KeptLease(store, id, ttlMillis, askedAt);
-    return await hold(store, name, lease, AbortSignal.any([waiting, lease.signal]));
-  } catch (error) {
-    await lease?.revoke().catch(() => undefined);
-    throw error;
+    for (;;) {
+      const lock = await tryLock(store, name, ttlMillis, waiting);
+      if (lock !== null) return lock;
+    }
   } finally {
     clearTimeout(timer);
+  }
+}
+
+/** Takes a lease, and waits for the lock under that lease. Null if the client has lost its place in the queue. */
+async function tryLock(
+  store: StoreCalls,
+  name: string,
+  ttlMillis: number,
+  waiting: AbortSignal,
+): Promise<Lock | null> {
+  const askedAt = performance.now();
+  const { id } = await patiently(() => store.grantLease(ttlMillis, { signal: waiting }), waiting);
+  const lease = new KeptLease(store, id, ttlMillis, askedAt);
+  try {
+    return await hold(store, name, lease, AbortSignal.any([waiting, lease.signal]));
+  } catch (error) {
+    await lease.revoke().catch(() => undefined);
+    // The reason of the lease's signal speaks of a lock that this client never held.
+    const cause = hasCode(error, "LOCK_LOST") && !waiting.aborted ? (error as Error).cause : error;
+    if (waiting.aborted || (cause !== undefined && !hasCode(cause, "LEASE_NOT_FOUND", "CURSOR_TOO_OLD")))
+      throw cause;
+    return null;
+  }
+}
+
+/** Repeats a call that is safe to repeat, for as long as it fails for a passing reason. */
+async function patiently<T>(call: () => PromiseLike<T>, signal: AbortSignal): Promise<T> {
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!hasCode(error, ...PASSING)) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
   }
 }
 
@@ -72,7 +108,15 @@ function checked(name: string, options: LockOptions | undefined): LockOptions {
 async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: AbortSignal): Promise<Lock> {
   const key = lockKeyOf(name, lease.id);
   const put = { put: key, value: "", lease: lease.id };
-  const { revision: token } = await store.transaction({ success: [put] }, { signal });
+  // A repeated attempt must not replace the key that an earlier attempt has created.
+  const create = { compare: [{ key, exists: false }], success: [put], failure: [{ get: key }] };
+  const { revision, results } = await patiently(
+    () => store.transaction(create, { signal, as: "bytes" }),
+    signal,
+  );
+  const found = results[0]?.type === "get" ? results[0].entry : undefined;
+  if (found !== undefined && found.lease !== lease.id) lease.lose(`the key ${quoted(key)} has another lease`);
+  const token = found?.createRevision ?? revision;
   // Whoever may write the key can also take it away.
   void nextChange(store, key, token, lease.signal).then(
     (hasChanged) =>
@@ -80,8 +124,14 @@ async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: A
     (error: unknown) => lease.lose(`the key ${quoted(key)} cannot be watched`, error),
   );
   await awaitTurn(store, { name, key, token }, lease, signal);
+  await lease.guard(signal);
   const release = (): Promise<void> => lease.revoke();
-  return { key, token, lease: lease.id, signal: lease.signal, release, [Symbol.asyncDispose]: release };
+  return {
+    ...{ key, token, lease: lease.id, signal: lease.signal, release, [Symbol.asyncDispose]: release },
+    get remainingMillis() {
+      return lease.remainingMillis;
+    },
+  };
 }
 
 async function awaitTurn(
@@ -91,7 +141,7 @@ async function awaitTurn(
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
-    const { queue, revision } = await queueOf(store, place.name, signal);
+    const { queue, revision } = await patiently(() => queueOf(store, place.name, signal), signal);
     const index = queue.findIndex(
       ({ key, createRevision }) => key === place.key && createRevision === place.token,
     );

@@ -18,7 +18,13 @@ export const CALL_NAMES: OptionNames<CallOptions> = { timeoutMillis: true, signa
 export const READ_NAMES: OptionNames<ReadOptions> = { ...CALL_NAMES, as: true };
 export const PUT_NAMES: OptionNames<PutOptions> = { ...CALL_NAMES, lease: true };
 export const LOCK_NAMES: OptionNames<LockOptions> = { ...CALL_NAMES, ttlMillis: true };
-export const WATCH_NAMES: OptionNames<WatchOptions> = { ...READ_NAMES, key: true, prefix: true, after: true };
+export const WATCH_NAMES: OptionNames<WatchOptions> = {
+  ...READ_NAMES,
+  key: true,
+  prefix: true,
+  after: true,
+  onProgress: true,
+};
 export const TRANSACTION_NAMES: OptionNames<TransactionOptions> = { ...READ_NAMES, revisions: true };
 
 export const DELETION_NAMES: OptionNames<RangeDeletion> = { prefix: true, from: true, to: true, limit: true };

@@ -1,3 +1,4 @@
+import type { Sequencing } from "@destiny/client/calls/sequencing";
 import {
   encodeRequest,
   needsIndex,
@@ -32,6 +33,7 @@ import {
 } from "./option-names.ts";
 import { expected, leaseOf, transactionResultOf } from "./results.ts";
 import type {
+  Changes,
   Conditions,
   Entry,
   Lease,
@@ -47,7 +49,6 @@ import type {
   TransactionResult,
   Value,
   ValueOf,
-  WatchEvent,
   WatchOptions,
 } from "./types.ts";
 import { StillIndexing, untilIndexed } from "./until-indexed.ts";
@@ -67,6 +68,9 @@ interface Asked<Request, T> {
 export abstract class Store {
   /** What the store is known to keep. Until then reads are sent as commands, because a query cannot make the store keep anything. */
   readonly #keeps = { revisions: false, index: false };
+
+  /** The leases whose revocation this connection has asked for and not yet seen end. A renewal must not overtake that call. */
+  readonly #revoking = new Set<number>();
 
   abstract execute<T>(prepare: () => Operation, reading: Reading<T>, options?: CallOptions): Call<T>;
 
@@ -170,7 +174,7 @@ export abstract class Store {
     return this.#ask("grantLease", options, { names: CALL_NAMES, request, read: leaseOf });
   }
 
-  /** Renews a lease once. Rejects with the code `LEASE_NOT_FOUND` if the lease has ended. */
+  /** Renews a lease once, ahead of this connection's calls that wait to be sent. Rejects with the code `LEASE_NOT_FOUND` if the lease has ended. */
   keepAlive(lease: number, options?: CallOptions): Call<Lease> {
     const request = (): StoreRequest => ({ type: "keepAlive", lease });
     return this.#ask("keepAlive", options, { names: CALL_NAMES, request, read: leaseOf });
@@ -204,9 +208,7 @@ export abstract class Store {
    * The changes of a key or a prefix in order: verified, with no gap and none twice. The watch ends without an error by its signal and
    * when the connection closes.
    */
-  watch<const O extends WatchOptions = WatchOptions>(
-    options?: O,
-  ): AsyncIterableIterator<WatchEvent<ValueOf<O>>> {
+  watch<const O extends WatchOptions = WatchOptions>(options?: O): Changes<ValueOf<O>> {
     return new Watch(this, this.openEvents, options);
   }
 
@@ -246,12 +248,19 @@ export abstract class Store {
     asked: Asked<Request, T>,
   ): Call<T> {
     let request: Request;
+    let sequencing: Sequencing | undefined;
+    let end: (() => void) | undefined;
+    const ended = (): Promise<void> =>
+      new Promise((resolve) => {
+        end = resolve;
+      });
     const prepare = (): Operation => {
       checkNames(name, options, asked.names);
       request ??= asked.request();
       const kind = this.#mayQuery(request) ? OperationKind.Query : OperationKind.Command;
       const bytes = encodeOperation(kind, encodeRequest(request));
-      return hasShortResult(request) ? { bytes, resultBytesMax: SHORT_RESULT_BYTES } : { bytes };
+      sequencing ??= this.#sequencingOf(request, ended);
+      return { bytes, sequencing, ...(hasShortResult(request) && { resultBytesMax: SHORT_RESULT_BYTES }) };
     };
     const decode = (bytes: Uint8Array): T => {
       const result = decodeResult(bytes);
@@ -265,8 +274,20 @@ export abstract class Store {
       }
       return asked.read(result, request);
     };
-    const reading = { encoding: "store", decode, around: untilIndexed } as const;
-    return this.execute(prepare, reading, callOptionsOf(options));
+    const around: Reading<T>["around"] = (attempt, each) =>
+      untilIndexed(attempt, each).finally(() => end?.());
+    return this.execute(prepare, { encoding: "store", decode, around }, callOptionsOf(options));
+  }
+
+  /** Renewals go first. A call that needs the index is repeated until the index is built, so later calls wait for that call. */
+  #sequencingOf(request: StoreRequest, ended: () => Promise<void>): Sequencing | undefined {
+    if (request.type === "keepAlive") return { isUrgent: !this.#revoking.has(request.lease) };
+    if (request.type === "revoke") {
+      this.#revoking.add(request.lease);
+      void ended().then(() => this.#revoking.delete(request.lease));
+    }
+    if (request.type !== "transaction" || this.#keeps.index || !needsIndex(request)) return undefined;
+    return { barrier: { isNeeded: () => !this.#keeps.index, ended: ended() } };
   }
 
   #mayQuery(request: StoreRequest): boolean {

@@ -141,6 +141,14 @@ export interface WatchOptions extends ReadOptions {
   readonly prefix?: string | undefined;
   /** The `revision` of a read, or the `cursor` of the last event that was handled. Without it, the watch begins at this call. */
   readonly after?: number | undefined;
+  /** Called with a newer cursor when only other keys have changed. Store it like a change's cursor, so that the stored cursor does not expire. */
+  readonly onProgress?: ((cursor: number) => void) | undefined;
+}
+
+/** An open watch. */
+export interface Changes<V = string> extends AsyncIterableIterator<WatchEvent<V>> {
+  /** The newest cursor up to which the watch has yielded every change; undefined until the watch has begun. */
+  readonly cursor: number | undefined;
 }
 
 /** A change of a key. The events of one transaction have the same `revision` and different cursors. */
@@ -169,6 +177,8 @@ export interface Lock {
   readonly lease: number;
   /** Aborts with the code `LOCK_LOST` when the lock is released, is lost, or could not be renewed in time. */
   readonly signal: AbortSignal;
+  /** For how long the lock stays this client's without a further renewal; 0 once the signal has aborted. */
+  readonly remainingMillis: number;
   /** Gives the lock to the next client. Further calls do nothing. */
   release(): Promise<void>;
   /** For `await using`. */

@@ -1,31 +1,44 @@
-import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import type { EventStreamOptions, PositionedStream } from "@destiny/client/events/stream-options";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange } from "@destiny/core/service/key-value/results";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
-import { DestinyError } from "../errors.ts";
+import { DestinyError, hasCode } from "../errors.ts";
 import { badArgument, callOptionsOf, checkNames } from "./arguments.ts";
 import { WATCH_NAMES } from "./option-names.ts";
 import { entryOf } from "./results.ts";
 import type { StoreCalls } from "./store-calls.ts";
-import type { WatchEvent, WatchOptions } from "./types.ts";
+import type { Changes, WatchEvent, WatchOptions } from "./types.ts";
 
 /** Opens a stream of the cluster's certified events. */
-export type OpenEvents = <T>(options: EventStreamOptions<T>) => AsyncIterableIterator<T>;
+export type OpenEvents = <T>(options: EventStreamOptions<T>) => Stream<T>;
+
+type Stream<T> = AsyncIterableIterator<T> & Partial<PositionedStream<T>>;
 
 /** The number of the event that says that the store keeps revisions. The changes follow that event. */
 const START = 1;
+/** The time limit of the first read of a watch without `timeoutMillis`: twelve days, after which the read is repeated. */
+const PATIENT_MILLIS = 2 ** 30;
 const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
 
 /** The changes of a key or a prefix. This is no generator, so that the watch begins when it is made and not at the first `next`. */
-export class Watch<V> implements AsyncIterableIterator<WatchEvent<V>> {
+export class Watch<V> implements Changes<V> {
   /** Null if the signal has ended the watch before it began. */
-  readonly #stream: Promise<AsyncIterableIterator<WatchEvent<V>> | null>;
+  readonly #stream: Promise<Stream<WatchEvent<V>> | null>;
+  readonly #returned = new AbortController();
+  #opened: Stream<WatchEvent<V>> | null = null;
 
   constructor(store: StoreCalls, open: OpenEvents, options: WatchOptions | undefined) {
-    this.#stream = begin<V>(store, open, options);
+    this.#stream = begin<V>(store, open, options, this.#returned.signal).then((stream) => {
+      this.#opened = stream;
+      return stream;
+    });
     // `next` reports the error. A watch that nobody reads must not end the process.
     this.#stream.catch(() => undefined);
+  }
+
+  get cursor(): number | undefined {
+    return this.#opened?.position;
   }
 
   [Symbol.asyncIterator](): this {
@@ -37,6 +50,7 @@ export class Watch<V> implements AsyncIterableIterator<WatchEvent<V>> {
   }
 
   async return(): Promise<IteratorResult<WatchEvent<V>>> {
+    this.#returned.abort();
     await (await this.#stream.catch(() => null))?.return?.();
     return DONE;
   }
@@ -46,22 +60,11 @@ async function begin<V>(
   store: StoreCalls,
   open: OpenEvents,
   options: WatchOptions | undefined,
-): Promise<AsyncIterableIterator<WatchEvent<V>> | null> {
-  checkNames("watch", options, WATCH_NAMES);
-  const { key, prefix, after, signal } = options ?? {};
-  if (key !== undefined && prefix !== undefined) throw badArgument("watch takes a key or a prefix, not both");
-  if (after !== undefined && !(Number.isInteger(after) && after >= 0)) {
-    throw badArgument(
-      '"after" of watch is the revision of a read or the cursor of an event: a whole number from 0 on',
-    );
-  }
+  returned: AbortSignal,
+): Promise<Stream<WatchEvent<V>> | null> {
+  const { key, prefix, after, signal, onProgress } = checked(options);
   const name = key ?? prefix ?? "";
-  // This read has the store keep revisions. Whoever may read a prefix as a key may read all keys with that prefix.
-  const read = store.transaction({ compare: [{ key: name, exists: true }] }, callOptionsOf(options));
-  const revision = await read.then(
-    (result) => result.revision,
-    (error: unknown) => (signal?.aborted === true ? null : Promise.reject(error)),
-  );
+  const revision = await presentRevision(store, name, options ?? {}, returned);
   if (revision === null) return null;
   if (after !== undefined && after > revision) {
     throw new DestinyError(
@@ -73,8 +76,50 @@ async function begin<V>(
     after: Math.max(START, after ?? revision),
     filter: { key: encodeKey(name), isPrefix: key === undefined },
     signal,
+    onProgress,
     present: (event) => watchEventOf<V>(event, options),
   });
+}
+
+function checked(options: WatchOptions | undefined): WatchOptions {
+  checkNames("watch", options, WATCH_NAMES);
+  const { key, prefix, after, onProgress } = options ?? {};
+  if (onProgress !== undefined && typeof onProgress !== "function")
+    throw badArgument("onProgress of watch is a function, which is called with a cursor");
+  if (key !== undefined && prefix !== undefined) throw badArgument("watch takes a key or a prefix, not both");
+  if (after !== undefined && !(Number.isInteger(after) && after >= 0)) {
+    throw badArgument(
+      '"after" of watch is the revision of a read or the cursor of an event: a whole number from 0 on',
+    );
+  }
+  return options ?? {};
+}
+
+/** Reads the store's revision, however long an outage lasts unless `timeoutMillis` is given. Null if the watch has ended first. */
+async function presentRevision(
+  store: StoreCalls,
+  key: string,
+  options: WatchOptions,
+  returned: AbortSignal,
+): Promise<number | null> {
+  const { timeoutMillis = PATIENT_MILLIS, signal: given } = callOptionsOf(options);
+  const signal = given === undefined ? returned : AbortSignal.any([given, returned]);
+  for (;;) {
+    try {
+      // This read has the store keep revisions. Whoever may read a prefix as a key may read all keys with that prefix.
+      const read = store.transaction({ compare: [{ key, exists: true }] }, { timeoutMillis, signal });
+      return (await read).revision;
+    } catch (error) {
+      if (signal.aborted) return null;
+      if (!mayRepeat(error, options)) throw error;
+    }
+  }
+}
+
+function mayRepeat(error: unknown, { after, timeoutMillis }: WatchOptions): boolean {
+  // A watch without `after` would miss the changes of the calls that have overtaken its first read.
+  if (hasCode(error, "OVERTAKEN")) return after !== undefined;
+  return timeoutMillis === undefined && hasCode(error, "TIMEOUT");
 }
 
 function watchEventOf<V>(

@@ -32,8 +32,8 @@ export interface EventFeed {
    * there.
    */
   readonly after: string | undefined;
-  /** Yields the events in order. The iteration must end when the signal aborts. */
-  read(signal: AbortSignal): AsyncIterable<StreamedEvent>;
+  /** Yields the events in order. The iteration must end when the signal aborts. `onProgress` takes a newer cursor without an event. */
+  read(signal: AbortSignal, onProgress: (cursor: string) => void): AsyncIterable<StreamedEvent>;
 }
 
 /** Settings of {@link EventStreams}. */
@@ -81,8 +81,15 @@ export class EventStreams {
   async answer(request: IncomingMessage, feed: EventFeed): Promise<Answer> {
     const { signal, end } = this.reserve(request);
     let opened: OpenedStream;
+    let { after } = feed;
+    let output: ServerResponse | undefined;
+    // An id without data moves the position from which an `EventSource` resumes, and is no event.
+    const onProgress = (cursor: string): void => {
+      after = cursor;
+      if (output?.writableEnded === false && !output.writableNeedDrain) output.write(`id: ${cursor}\n\n`);
+    };
     try {
-      const events = feed.read(signal)[Symbol.asyncIterator]();
+      const events = feed.read(signal, onProgress)[Symbol.asyncIterator]();
       opened = { signal, end, events, first: events.next() };
       await Promise.race([opened.first, pause(OPENING_MILLIS)]);
     } catch (error) {
@@ -91,7 +98,8 @@ export class EventStreams {
     }
     const stream = (response: ServerResponse): void => {
       response.once("close", end);
-      response.write(`retry: 1000\n${feed.after === undefined ? "" : `id: ${feed.after}\n`}\n`);
+      response.write(`retry: 1000\n${after === undefined ? "" : `id: ${after}\n`}\n`);
+      output = response;
       void this.#send(opened, response);
     };
     return { status: 200, headers: STREAM_HEADERS, body: "", stream };

@@ -31,7 +31,10 @@ export async function watchRoute(request: IncomingMessage, context: RouteContext
   const { events, streams } = context.backend;
   return streams.answer(request, {
     after: String(after),
-    read: (signal) => changesOf(events.read({ after, filter, signal, present: (event) => event })),
+    read: (signal, offer) => {
+      const onProgress = (position: number): void => offer(String(position));
+      return changesOf(events.read({ after, filter, signal, onProgress, present: (event) => event }));
+    },
   });
 }
 
