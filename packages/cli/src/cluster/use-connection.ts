@@ -1,6 +1,8 @@
 import { resolve } from "node:path";
+import type { Command } from "commander";
 import { type Connection, connect, DestinyError, type ErrorCode } from "destiny";
 import { Failure, UsageError } from "../output/failure.ts";
+import { interruption, pause } from "../output/interruption.ts";
 import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { type ClientOptions, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
@@ -8,6 +10,8 @@ import { keepClientFile } from "./keep-client-file.ts";
 
 /** The errors that wrong usage causes, for exit status 2. */
 const USAGE: readonly ErrorCode[] = ["BAD_ARGUMENT", "BAD_CONFIGURATION", "BAD_CURSOR"];
+
+const RETRY_MILLIS = 1_000;
 
 /** Connects by the public client. Rejects with a `DestinyError`. */
 function openConnection(options: ClientOptions, key: Uint8Array | undefined): Promise<Connection> {
@@ -46,6 +50,27 @@ export async function useConnection<T>(
   } finally {
     await db?.close();
   }
+}
+
+/**
+ * Repeats the work of a command that runs until Ctrl-C, for as long as the cluster cannot be reached at its start. A
+ * `--deadline` on the command line makes the command give up instead.
+ */
+export async function untilReached<T>(command: Command, work: () => Promise<T>): Promise<T> {
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await work();
+    } catch (error) {
+      if (hasDeadline(command) || !hasCode(error, "UNREACHABLE")) throw error;
+      if (isFirst) note(`waiting: ${(error as Error).message}`);
+    }
+    if (!(await pause(RETRY_MILLIS, interruption()))) interruption().throwIfAborted();
+  }
+}
+
+/** Whether the user has given `--deadline`. */
+export function hasDeadline(command: Command): boolean {
+  return command.getOptionValueSource("deadline") !== "default";
 }
 
 /** Whether the error, or its cause, is the client's error with one of these codes. */

@@ -1,6 +1,6 @@
 import { Command } from "commander";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
-import { hasCode, useConnection } from "../cluster/use-connection.ts";
+import { hasCode, untilReached, useConnection } from "../cluster/use-connection.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { writeJson } from "../output/user-text.ts";
@@ -29,7 +29,7 @@ export function eventsCommand(): Command {
     )
     .addOption(countOption("events"))
     .addHelpText("after", EXAMPLES);
-  return withClientOptions(command).action(events);
+  return withClientOptions(command).action((options) => untilReached(command, () => events(options)));
 }
 
 function events(options: EventsOptions): Promise<void> {

@@ -3,7 +3,7 @@ import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import { Command } from "commander";
 import type { Connection, Lease } from "destiny";
 import { type ClientOptions, seedOf, withClientOptions } from "../cluster/find-cluster.ts";
-import { hasCode, useConnection } from "../cluster/use-connection.ts";
+import { hasCode, hasDeadline, untilReached, useConnection } from "../cluster/use-connection.ts";
 import { UsageError } from "../output/failure.ts";
 import { interruption, pause } from "../output/interruption.ts";
 import { note, printJson, printLine, round } from "../output/print.ts";
@@ -37,9 +37,13 @@ export function leaseCommand(): Command {
       .argument("<seconds>", "how long the lease lasts after its last renewal", seconds)
       .action(grant),
     withId("keep-alive")
-      .description("renew a lease until Ctrl-C")
+      .description("renew a lease until Ctrl-C, or until the cluster says that the lease has ended")
       .option("--once", "renew once")
-      .action(keepAlive),
+      .action((id: number, options: LeaseOptions, command: Command) =>
+        options.once
+          ? keepAlive(id, options, false)
+          : untilReached(command, () => keepAlive(id, options, !hasDeadline(command))),
+      ),
     withId("revoke").description("end a lease, and delete its keys").action(revoke),
     withId("ttl")
       .alias("timetolive")
@@ -65,25 +69,34 @@ async function grant(seconds: number, options: LeaseOptions): Promise<void> {
   note(describe(lease));
 }
 
-function keepAlive(id: number, options: LeaseOptions): Promise<void> {
+/** `isPatient` says whether the first renewal waits through an outage, as the later renewals do. */
+function keepAlive(id: number, options: LeaseOptions, isPatient: boolean): Promise<void> {
   return useConnection(options, async (db) => {
-    let lease = await renew(db, id);
+    let lease = await renew(db, id, isPatient);
+    if (lease === null) return;
     if (options.json) printJson(lease);
     else printLine(describe(lease));
     if (options.once) return;
-    const signal = interruption();
     // A timer cannot wait for a third of a year.
-    while (await pause(Math.min(lease.ttlMillis / RENEWALS, 3_600_000), signal)) lease = await renew(db, id);
+    while (lease !== null && (await pause(Math.min(lease.ttlMillis / RENEWALS, 3_600_000), interruption())))
+      lease = await renew(db, id, true);
   });
 }
 
-/** Other commands use the same key meanwhile, and may overtake a renewal. Repeating a renewal does no harm. */
-async function renew(db: Connection, id: number): Promise<Lease> {
+/**
+ * Other commands use the same key meanwhile, and may overtake a renewal. Repeating a renewal does no harm. A patient
+ * renewal waits through an outage, and gives null after Ctrl-C.
+ */
+async function renew(db: Connection, id: number, isPatient: boolean): Promise<Lease | null> {
+  const signal = isPatient ? interruption() : undefined;
   for (;;) {
     try {
-      return await db.keepAlive(id);
+      return await db.keepAlive(id, signal && { signal });
     } catch (error) {
-      if (!hasCode(error, "KEY_IN_USE")) throw error;
+      if (signal?.aborted === true) return null;
+      if (isPatient && hasCode(error, "TIMEOUT"))
+        note(`waiting: the cluster has not renewed lease ${id} yet`);
+      else if (!hasCode(error, "KEY_IN_USE", "OVERTAKEN")) throw error;
     }
   }
 }

@@ -3,7 +3,7 @@ import { Command } from "commander";
 import type { WatchEvent } from "destiny";
 import { entryJson } from "../client/entry-json.ts";
 import { type ClientOptions, withClientOptions } from "../cluster/find-cluster.ts";
-import { useConnection } from "../cluster/use-connection.ts";
+import { hasDeadline, untilReached, useConnection } from "../cluster/use-connection.ts";
 import { interruption } from "../output/interruption.ts";
 import { write, writeEntry, writeJson } from "../output/user-text.ts";
 import { countOption, whole } from "./options.ts";
@@ -14,12 +14,13 @@ Examples:
   destiny watch jobs/ --prefix --after 120 --json --dir cluster
 
 Each change is printed as PUT, the key and the value, or as DELETE and the key, on lines of their own. The changes are verified, and
-come in order with no gap. The watch ends with Ctrl-C.`;
+come in order with no gap. The watch waits through an outage, and ends with Ctrl-C.`;
 
 interface WatchOptions extends ClientOptions {
   readonly prefix?: true;
   readonly after?: number;
   readonly count?: number;
+  readonly progress?: true;
   readonly json?: true;
 }
 
@@ -31,12 +32,15 @@ export function watchCommand(): Command {
     .option("--prefix", "watch all keys that begin with the argument")
     .option("--after <revision>", "begin after this revision or cursor (default: now)", whole(0, COUNTER_MAX))
     .addOption(countOption("changes"))
+    .option("--progress", "also print newer cursors while only other keys change, as PROGRESS and the cursor")
     .option("--json", "print each change as one line of JSON, with its revisions and its cursor")
     .addHelpText("after", EXAMPLES);
-  return withClientOptions(command).action(watch);
+  return withClientOptions(command).action((key, options) =>
+    untilReached(command, () => watch(key, options, hasDeadline(command))),
+  );
 }
 
-function watch(key: string, options: WatchOptions): Promise<void> {
+function watch(key: string, options: WatchOptions, isImpatient: boolean): Promise<void> {
   return useConnection(options, async (db) => {
     const which = options.prefix ? { prefix: key } : { key };
     let left = options.count ?? Number.POSITIVE_INFINITY;
@@ -45,12 +49,18 @@ function watch(key: string, options: WatchOptions): Promise<void> {
       after: options.after,
       as: "bytes",
       signal: interruption(),
+      ...(isImpatient && { timeoutMillis: Math.ceil(options.deadline * 1_000) }),
+      onProgress: options.progress && ((cursor) => void writeProgress(cursor, options)),
     })) {
       await (options.json ? writeJson(entryJson(change)) : writeChange(change));
       left -= 1;
       if (left === 0) break;
     }
   });
+}
+
+function writeProgress(cursor: number, { json }: WatchOptions): Promise<void> {
+  return json ? writeJson({ type: "progress", cursor }) : write(`PROGRESS\n${cursor}\n`);
 }
 
 async function writeChange(change: WatchEvent<Uint8Array>): Promise<void> {
