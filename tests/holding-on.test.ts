@@ -34,6 +34,7 @@ test("a quiet watch is offered newer cursors, and calls keep their order while t
   const watch = db.watch({ prefix: "quiet/", after: revision, onProgress: (cursor) => offered.push(cursor) });
   const next = watch.next();
   const { http } = cluster.local.genesis.replicas[0] ?? {};
+  if (http === null || http === undefined) throw new Error("no gateway");
   const response = await fetch(`${urlOf(http)}/watch?prefix=quiet/&after=${revision}`);
   await Promise.all(Array.from({ length: 1500 }, (_, i) => db.put(`rows/${i}`, "busy")));
   let text = "";

@@ -94,11 +94,14 @@ async function renew(db: Connection, id: number, isPatient: boolean): Promise<Le
       return await db.keepAlive(id, signal && { signal });
     } catch (error) {
       if (signal?.aborted === true) return null;
-      if (isPatient && hasCode(error, "TIMEOUT"))
-        note(`waiting: the cluster has not renewed lease ${id} yet`);
-      else if (!hasCode(error, "KEY_IN_USE", "OVERTAKEN")) throw error;
+      throwUnlessPassing(error, isPatient);
     }
   }
+}
+
+function throwUnlessPassing(error: unknown, isPatient: boolean): void {
+  if (isPatient && hasCode(error, "TIMEOUT")) note("waiting: the cluster has not renewed the lease yet");
+  else if (!hasCode(error, "KEY_IN_USE", "OVERTAKEN")) throw error;
 }
 
 async function revoke(id: number, options: LeaseOptions): Promise<void> {

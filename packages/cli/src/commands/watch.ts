@@ -41,8 +41,8 @@ export function watchCommand(): Command {
 }
 
 function watch(key: string, options: WatchOptions, isImpatient: boolean): Promise<void> {
+  const which = options.prefix ? { prefix: key } : { key };
   return useConnection(options, async (db) => {
-    const which = options.prefix ? { prefix: key } : { key };
     let left = options.count ?? Number.POSITIVE_INFINITY;
     for await (const change of db.watch({
       ...which,

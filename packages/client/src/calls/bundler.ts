@@ -135,6 +135,11 @@ export class Bundler {
     });
   }
 
+  /** The queued operations from which the next bundle is taken. */
+  get #sendable(): ReadonlySet<PendingOperation> {
+    return this.#urgent.size > 0 || this.#barrier !== undefined ? this.#urgent : this.#queue;
+  }
+
   #dequeue(operation: PendingOperation): void {
     this.#queue.delete(operation);
     this.#urgent.delete(operation);
@@ -192,17 +197,17 @@ export class Bundler {
     let bytes = REQUEST_OVERHEAD_BYTES;
     let resultBytes = 0;
     const bundle: PendingOperation[] = [];
-    for (const each of this.#urgent.size > 0 || this.#barrier !== undefined ? this.#urgent : this.#queue) {
-      if (each.receipt?.isWanted === true) return bundle.length > 0 ? bundle : [each];
+    for (const each of this.#sendable) {
+      const isAlone = each.receipt?.isWanted === true;
       bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
       resultBytes += each.resultBytes;
       const full =
         bundle.length >= LIMITS.requestCommandsMax ||
         bytes > LIMITS.requestBytesMax ||
         resultBytes > LIMITS.requestResultsBytesMax;
-      if (full && bundle.length > 0) break;
+      if ((full || isAlone) && bundle.length > 0) break;
       bundle.push(each);
-      if (each.sequencing?.barrier?.isNeeded() === true) break;
+      if (isAlone || each.sequencing?.barrier?.isNeeded() === true) break;
     }
     return bundle;
   }
