@@ -131,9 +131,9 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
   const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4, isUnordered: true });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
   return {
-    execute: async (operation, deadlineMillis) => {
+    execute: async (operation, deadlineMillis, isUrgent = false) => {
       const received = wallClock();
-      const { reply, position } = await bundler.execute(operation, { deadlineMillis });
+      const { reply, position } = await bundler.execute(operation, { deadlineMillis, sequencing: { isUrgent } });
       const { seq, entry } = reply;
       const answer = { outcome: present(reply.outcomes[position], "an outcome"), seq, entry };
       live.answered(answer, received);

@@ -32,7 +32,7 @@ export interface GatewayBackend extends StatusBackend {
    * Submits one operation (`encodeOperation`) under the gateway's own key, and resolves with its outcome.
    * Settles by the deadline; rejects with a `ClientError` of the client library.
    */
-  execute(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply>;
+  execute(operation: Uint8Array, deadlineMillis: number, isUrgent?: boolean): Promise<GatewayReply>;
   /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */
   prove(key: Uint8Array): ProvenEntry | null;
   /** Relays for clients that verify replies themselves. */
@@ -51,6 +51,8 @@ export interface GatewayBackend extends StatusBackend {
 
 /** The dependencies of the route handlers. */
 export interface RouteContext {
+  /** Whether the operation is sent before the operations that wait, as the renewal of a lease is. */
+  readonly isUrgent?: boolean;
   readonly backend: GatewayBackend;
   readonly deadlineMillis: number;
 }

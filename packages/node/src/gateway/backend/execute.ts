@@ -16,9 +16,9 @@ interface Executed {
 export async function executeOutcome(
   kind: OperationKind,
   body: Uint8Array,
-  { backend, deadlineMillis }: RouteContext,
+  { backend, deadlineMillis, isUrgent }: RouteContext,
 ): Promise<Executed> {
-  const { outcome, seq, entry } = await backend.execute(encodeOperation(kind, body), deadlineMillis);
+  const { outcome, seq, entry } = await backend.execute(encodeOperation(kind, body), deadlineMillis, isUrgent);
   return { outcome, headers: { "Destiny-Seq": String(seq), "Destiny-Entry": String(entry) } };
 }
 
