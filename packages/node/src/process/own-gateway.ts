@@ -133,7 +133,10 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
   return {
     execute: async (operation, deadlineMillis, isUrgent = false) => {
       const received = wallClock();
-      const { reply, position } = await bundler.execute(operation, { deadlineMillis, sequencing: { isUrgent } });
+      const { reply, position } = await bundler.execute(operation, {
+        deadlineMillis,
+        sequencing: { isUrgent },
+      });
       const { seq, entry } = reply;
       const answer = { outcome: present(reply.outcomes[position], "an outcome"), seq, entry };
       live.answered(answer, received);

@@ -18,7 +18,11 @@ export async function executeOutcome(
   body: Uint8Array,
   { backend, deadlineMillis, isUrgent }: RouteContext,
 ): Promise<Executed> {
-  const { outcome, seq, entry } = await backend.execute(encodeOperation(kind, body), deadlineMillis, isUrgent);
+  const { outcome, seq, entry } = await backend.execute(
+    encodeOperation(kind, body),
+    deadlineMillis,
+    isUrgent,
+  );
   return { outcome, headers: { "Destiny-Seq": String(seq), "Destiny-Entry": String(entry) } };
 }
 

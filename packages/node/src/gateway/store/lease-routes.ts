@@ -35,7 +35,10 @@ export async function leaseRoute(
       return json({ ...leaseJson(result), keys: result.keys.map(decodeUtf8) }, headers);
     }
     case "POST": {
-      const { result, headers } = await askStore({ type: "keepAlive", lease }, "lease", { ...context, isUrgent: true });
+      const { result, headers } = await askStore({ type: "keepAlive", lease }, "lease", {
+        ...context,
+        isUrgent: true,
+      });
       return json(leaseJson(result), headers);
     }
     case "DELETE": {
