@@ -16,6 +16,7 @@ import type { Tally } from "../run/tally.ts";
 const HOUR_MILLIS = 3_600_000;
 /** A lie of this size lies within the tolerance of a right clock. */
 const SLIGHT_MILLIS = 900;
+const FALSE_STEPS_MILLIS = [SLIGHT_MILLIS, -SLIGHT_MILLIS, -SLIGHT_MILLIS, 5_000, -5_000];
 const BURSTS = 20;
 const FORGERIES = 25;
 const FORGERY_PERIOD: Micros = 300_000;
@@ -55,12 +56,13 @@ function lie(
   tally: Tally,
 ): void {
   const random = new Random(seed);
-  const step =
-    kind === "false steps" ? oneOf([SLIGHT_MILLIS, -SLIGHT_MILLIS, 5_000, -HOUR_MILLIS], random) : 0;
+  let [round, stepped] = [0, 0];
   harness.clocks.liars.set(replica, () => {
     tally.fault("lying clock");
     const clock = LIES[kind](harness.world.wallTime, random);
-    return { clock, monotonic: clock - step * time.round };
+    if (kind === "false steps" && round !== time.round) stepped += oneOf(FALSE_STEPS_MILLIS, random);
+    round = time.round;
+    return { clock, monotonic: clock - stepped };
   });
 }
 
