@@ -35,6 +35,10 @@ const FIRST_LEVEL = {
   protectedRounds: 4,
   /** One client may use only a share of the room for scheduled commands and deferred requests. */
   clientShares: 4,
+  /** Powers, sorting, letter case and the built-ins that Node 20 lacks behave alike on all supported versions of Node. */
+  portableBuiltIns: 4,
+  /** Collections and the context refuse options that they do not know. */
+  checkedOptions: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -42,11 +42,13 @@ export class CallContext implements Context {
   readonly #invocation: Invocation | undefined;
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
+  readonly #checksOptions: boolean;
   #hasEnded = false;
   #caller: string | undefined;
   #random: (() => number) | undefined;
 
-  constructor(invocation: Invocation | undefined, declarations: Declarations | null) {
+  constructor(invocation: Invocation | undefined, declarations: Declarations | null, checksOptions: boolean) {
+    this.#checksOptions = checksOptions;
     this.#invocation = invocation;
     this.#declarations = declarations;
   }
@@ -83,8 +85,9 @@ export class CallContext implements Context {
   }
 
   get emit(): (type: string, data: unknown) => void {
-    return (type, data) => {
+    return (type, data, options?: unknown) => {
       const invocation = this.#invocationFor("emit");
+      this.#refuseOptions("emit", options);
       invocation.emit({
         type,
         key: NO_KEY,
@@ -94,11 +97,16 @@ export class CallContext implements Context {
   }
 
   get schedule(): (at: number, command: string, args?: Json) => void {
-    return (at, command, args) => {
+    return (at, command, args, options?: unknown) => {
       const invocation = this.#invocationFor("schedule");
+      this.#refuseOptions("schedule", options);
       const { commands } = this.#declarationsFor("schedule");
       invocation.schedule(checkTime(at), encodeScheduled(commands, command, args));
     };
+  }
+
+  #refuseOptions(member: string, options: unknown): void {
+    if (options !== undefined && this.#checksOptions) throw new Error(`context.${member} takes no options`);
   }
 
   #invocationFor(member: string): Invocation {

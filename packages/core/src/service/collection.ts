@@ -1,9 +1,10 @@
+import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
 import { sameBytes } from "../wire/reply.ts";
 import { encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import { CollectionChanges, type EntryMap } from "./collection-changes.ts";
 import { freezeClass } from "./freeze-class.ts";
-import type { HeldState } from "./held-state.ts";
+import type { HeldState, StateRules } from "./held-state.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value.ts";
 import { OpenValues } from "./open-values.ts";
@@ -21,6 +22,9 @@ export interface Range {
   /** Whether to iterate in descending order. */
   readonly reverse?: boolean;
 }
+
+/** Replies list these names, so a further name needs a new feature level. */
+const RANGE_NAMES: OptionNames<Range> = { prefix: true, from: true, to: true, reverse: true };
 
 /**
  * A map from text to plain data, which may be larger than memory. Keys are ordered as by `<`. A command may change a value in
@@ -74,6 +78,7 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #changes: CollectionChanges;
   readonly #collections: State;
   plainReferences: boolean;
+  checksOptions: boolean;
 
   /**
    * A conversion between versions passes `entries`, which then store the collections in place of this state's
@@ -81,15 +86,16 @@ export class CollectionsState<State> implements HeldState<State> {
    */
   constructor(
     names: readonly string[],
-    plainReferences: boolean,
+    { plainReferences, checksOptions }: StateRules,
     initial?: (collections: State) => void,
     entries?: EntryMap,
   ) {
     this.plainReferences = plainReferences;
+    this.checksOptions = checksOptions;
     const map = new PagedMap();
     this.pages = map;
     this.#changes = new CollectionChanges(entries ?? map);
-    const collections = names.map((name) => [name, new StoredCollection(name, this.#changes)]);
+    const collections = names.map((name) => [name, new StoredCollection(name, this.#changes, this)]);
     this.#collections = Object.freeze(Object.fromEntries(collections)) as State;
     if (initial !== undefined) this.change(initial);
   }
@@ -107,12 +113,14 @@ class StoredCollection implements Collection<Json> {
   readonly #name: string;
   readonly #values: CollectionChanges;
   readonly #index: KeyIndex;
+  readonly #rules: StateRules;
 
-  constructor(name: string, values: CollectionChanges) {
+  constructor(name: string, values: CollectionChanges, rules: StateRules) {
     if (/[:#]/.test(name) || !isWellFormed(name))
       throw new TypeError(`a collection cannot be called ${name}: leave out colons and number signs`);
     this.#name = name;
     this.#values = values;
+    this.#rules = rules;
     this.#index = new KeyIndex(values, `${name}#`);
     Object.freeze(this);
   }
@@ -139,7 +147,9 @@ class StoredCollection implements Collection<Json> {
     return this.#values.has(this.#entryNameOf(key));
   }
 
-  set(key: string, value: Json): void {
+  set(key: string, value: Json, options?: unknown): void {
+    if (options !== undefined && this.#rules.checksOptions)
+      throw new Error(`${this.#name}.set takes no options`);
     const entryName = this.#entryNameOf(key);
     const bytes = this.#encode(value);
     const isNew = !this.#values.has(entryName);
@@ -163,7 +173,13 @@ class StoredCollection implements Collection<Json> {
     for (const key of this.keys(range)) yield [key, this.get(key) as Json];
   }
 
-  keys({ prefix = "", from = "", to, reverse = false }: Range = {}): Generator<string> {
+  keys(range: Range = {}): Generator<string> {
+    if (this.#rules.checksOptions)
+      checkRange(range, (message) => new Error(`a range of ${this.#name}: ${message}`));
+    return this.#keysIn(range);
+  }
+
+  #keysIn({ prefix = "", from = "", to, reverse = false }: Range): Generator<string> {
     const start = from < prefix ? prefix : from;
     const after = afterPrefix(prefix);
     const end = to === undefined || (after !== undefined && after < to) ? after : to;
@@ -203,6 +219,14 @@ class StoredCollection implements Collection<Json> {
 freezeClass(StoredCollection);
 // The iterators of a collection inherit from the generators of the index.
 freezeClass(KeyIndex);
+
+function checkRange(range: Range, errorOf: (message: string) => Error): void {
+  checkOptionNames(range, RANGE_NAMES, errorOf);
+  for (const name of ["prefix", "from", "to", "reverse"] as const) {
+    const type = name === "reverse" ? "boolean" : "string";
+    if (range[name] !== undefined && typeof range[name] !== type) throw errorOf(`${name} must be a ${type}`);
+  }
+}
 
 /** The smallest string above all strings that begin with `prefix`; undefined if there is none. */
 function afterPrefix(prefix: string): string | undefined {

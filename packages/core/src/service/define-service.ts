@@ -249,13 +249,9 @@ function beginningOf(definition: AnyDefinition): Beginning<object> {
     return {
       schema,
       parameter: parameterAt(initial, 1),
-      hold: (plainReferences, founding) =>
-        new CollectionsState(
-          names,
-          plainReferences,
-          initial && ((state) => initial(state as never, founding)),
-        ),
-      empty: () => new CollectionsState(names, true),
+      hold: (rules, founding) =>
+        new CollectionsState(names, rules, initial && ((state) => initial(state as never, founding))),
+      empty: () => new CollectionsState(names, { plainReferences: true, checksOptions: true }),
     };
   }
   const { initial, snapshot, restore } = definition;

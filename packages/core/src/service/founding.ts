@@ -1,12 +1,12 @@
 import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { type Json, ownedCopy } from "./canonical-json.ts";
-import type { HeldState } from "./held-state.ts";
+import type { HeldState, StateRules } from "./held-state.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
 
 /** How a defined service gets its first state. */
 export interface Beginning<State> {
   /** Runs `initial` and returns the resulting state. */
-  readonly hold: (plainReferences: boolean, founding: unknown) => HeldState<State>;
+  readonly hold: (rules: StateRules, founding: unknown) => HeldState<State>;
   /** A state without content, into which the first state can be loaded. */
   readonly empty: () => HeldState<State>;
   /** Whether `initial` has a parameter for founding data: one without a default value, one with a default value, or none. */
@@ -32,6 +32,7 @@ export function foundState<State>(
   name: string,
   beginning: Beginning<State>,
   founding: Json | undefined,
+  checksOptions: boolean,
 ): HeldState<State> {
   const { hold, parameter, schema } = beginning;
   if (founding !== undefined && parameter === "none") {
@@ -51,7 +52,7 @@ export function foundState<State>(
     throw new ConfigurationError(`${messageOf(error)}${advice}`);
   }
   try {
-    return hold(true, data);
+    return hold({ plainReferences: true, checksOptions }, data);
   } catch (error) {
     throw new ConfigurationError(
       `the function initial of the service "${name}" failed: ${messageOf(error)}${advice}`,

@@ -14,11 +14,16 @@ export interface HeldState<State> {
    * plain objects. Set before the first command.
    */
   plainReferences: boolean;
+  /** Whether the cluster has the feature `checkedOptions`. Only collections take options. */
+  checksOptions?: boolean;
   /** Runs a command. If it throws, the state is as it was before. */
   change<Result>(run: (state: State) => Result): Result;
   /** Runs a query. */
   read<Result>(run: (state: State) => Result): Result;
 }
+
+/** The rules of a state that depend on the feature level. */
+export type StateRules = Required<Pick<HeldState<unknown>, "plainReferences" | "checksOptions">>;
 
 /** Serialization and deserialization of a state that is not plain data. */
 export interface Snapshots<State> {

@@ -42,6 +42,7 @@ export class TypedService<State> implements Service {
   readonly #parts: ServiceParts<State>;
   #refusesPromises = true;
   #hasApplicationsFeature = true;
+  #checksOptions = true;
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
   /** Whether the constructor could not make a state, because `initial` needs the founding data. */
@@ -52,6 +53,7 @@ export class TypedService<State> implements Service {
     this.#parts = parts;
     this.#heldState = this.#provisionalState();
     this.#heldState.plainReferences = true;
+    this.#heldState.checksOptions = true;
     this.state = this.#heldState.pages;
     this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
   }
@@ -80,7 +82,7 @@ export class TypedService<State> implements Service {
     invocation: Invocation | undefined,
     declarations: Declarations | null,
   ): Uint8Array {
-    const context = new CallContext(invocation, declarations);
+    const context = new CallContext(invocation, declarations, this.#checksOptions);
     // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
     // `InvalidArguments`.
     const Failure = this.#hasApplicationsFeature ? InvalidArguments : Error;
@@ -115,7 +117,7 @@ export class TypedService<State> implements Service {
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
     try {
-      if (schema === undefined) return hold(false, undefined);
+      if (schema === undefined) return hold({ plainReferences: false, checksOptions: false }, undefined);
     } catch (error) {
       if (parameter === "none") throw error;
     }
@@ -127,6 +129,8 @@ export class TypedService<State> implements Service {
     this.#refusesPromises = hasFeature({ featureLevel }, "guardedCommands");
     this.#hasApplicationsFeature = hasFeature({ featureLevel }, "applications");
     this.#heldState.plainReferences = hasFeature({ featureLevel }, "plainReferences");
+    this.#checksOptions = hasFeature({ featureLevel }, "checkedOptions");
+    this.#heldState.checksOptions = this.#checksOptions;
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
     else if (this.#awaitsFounding || (this.#heldState.plainReferences && this.#isProvisional))
@@ -152,7 +156,7 @@ export class TypedService<State> implements Service {
    * and under any guard against clocks and randomness that the caller has set up.
    */
   #makeFirstState(founding: Json | undefined): void {
-    const { pages } = foundState(this.id.name, this.#parts.beginning, founding);
+    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, this.#checksOptions);
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;
   }

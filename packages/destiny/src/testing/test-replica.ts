@@ -17,10 +17,11 @@ import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
-import { inScope } from "@destiny/node/service/command-scope";
+import { inScope, setPortable } from "@destiny/node/service/command-scope";
 import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
+import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;
@@ -93,7 +94,7 @@ export class TestReplica {
     }
     const service = next.create();
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
-    const running = new Convertible(this.#service, line.slice(place));
+    const running = new Convertible(this.#service, line.slice(place), NEWEST_FEATURE_LEVEL);
     const failure = this.#guarded(
       () => tryConversion(running, next.version) ?? runConversion(running, next.version),
     );
@@ -133,12 +134,19 @@ export class TestReplica {
   /** Runs code of the service under the guard. Undoes changes to the built-ins, and then throws. */
   #guarded<Result>(run: () => Result): Result {
     return withDeterminismGuard(() => {
+      const removePortableBuiltIns = installPortableBuiltIns();
+      const wasPortable = setPortable(true);
       const saved = new SavedBuiltIns();
       this.#builtIns = saved;
       try {
         return run();
       } finally {
-        saved.refuseChanges();
+        try {
+          saved.refuseChanges();
+        } finally {
+          setPortable(wasPortable);
+          removePortableBuiltIns();
+        }
       }
     });
   }

@@ -1,6 +1,6 @@
 // How a replica's process is launched: its entry point and the options of Node.
 import { fileURLToPath } from "node:url";
-import { loadAddon } from "@destiny/crypto/native-addon";
+import { restartWith } from "./restart.ts";
 
 /**
  * Node 20 has only one optimising compiler, which with its default inlining takes a sixth of a new replica's
@@ -23,15 +23,6 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   ...(process.versions.node.startsWith("20.") ? LIMITED_INLINING : []),
 ];
 
-interface Addon {
-  replaceProcess(strings: Uint8Array): void;
-}
-
-/** The type of `process.execve`, which Node has from version 22.15 on. */
-interface ProcessWithExecve {
-  execve?(file: string, args: readonly string[], env: NodeJS.ProcessEnv): never;
-}
-
 /**
  * Starts this process's program again with those {@link RUNTIME_OPTIONS} that neither the command line nor
  * `NODE_OPTIONS` sets. The process keeps its id and its standard streams. Returns if no option is missing, if
@@ -42,10 +33,7 @@ export function restartWithRuntimeOptions(): void {
   const given = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].join(" ").replaceAll("_", "-");
   const missing = RUNTIME_OPTIONS.filter((option) => !given.includes(option.replace(/^--(no-)?|=.*/g, "")));
   if (missing.length === 0 || process.send !== undefined) return;
-  const args = [process.execPath, ...missing, ...process.execArgv, ...process.argv.slice(1)];
-  const addon = loadAddon<Addon>();
-  if (addon instanceof Error) (process as ProcessWithExecve).execve?.(process.execPath, args, process.env);
-  else addon.replaceProcess(Buffer.from(`${args.join("\0")}\0`));
+  restartWith(missing);
 }
 
 /**

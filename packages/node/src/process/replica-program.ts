@@ -5,9 +5,12 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import { Countdown } from "@destiny/system/time/running-time";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
+import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
-import { guardService, hardenProcess } from "../service/guard-service.ts";
+import { guardProcess, guardService, hardenProcess } from "../service/guard-service.ts";
+import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { endProcess } from "./end-process.ts";
+import { restartWith } from "./restart.ts";
 import {
   CONTINUES_STATE,
   DESCRIBE_SERVICE,
@@ -17,6 +20,7 @@ import {
   runReplica,
   wanSocketOpener,
 } from "./run-replica.ts";
+import { checkAndRecordRuntime } from "./runtime-record.ts";
 import { serve } from "./serve.ts";
 import { onStopRequest } from "./stop-requests.ts";
 
@@ -64,6 +68,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   if (service !== undefined) hardenProcess();
   if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return sendServiceId(service ?? STORE_PROGRAM);
   const { argv } = process;
+  const needsRestart = fixPowers();
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
   const replicated = service ?? STORE_PROGRAM;
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
@@ -82,11 +87,16 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
     },
     async (configuration, log) => {
       checkAndRecordService(configuration, replicated, program);
+      if (service !== undefined) {
+        guardProcess(parametersOf(configuration.genesis));
+        checkAndRecordRuntime(configuration);
+      }
       const openSocket = wanSocketOpener(argv.slice(2), configuration.member);
       return serve(configuration, log, replicated, { parent, stopping: stopping.signal, openSocket });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
   );
+  if (needsRestart()) restartWith([PORTABLE_POWERS_OPTION]);
   return endProcess(code);
 }
 

@@ -22,3 +22,17 @@ export function inScope<Result>(scope: Scope, run: () => Result): Result {
     current = outer;
   }
 }
+
+let isPortable = false;
+
+/** Says whether the cluster has the feature `portableBuiltIns`. Returns what was said before. */
+export function setPortable(hasFeature: boolean): boolean {
+  const before = isPortable;
+  isPortable = hasFeature;
+  return before;
+}
+
+/** Whether a service is running for which the built-ins must behave alike on all versions of Node. */
+export function isPortableScope(): boolean {
+  return isPortable && current === "guarded service";
+}

@@ -6,11 +6,14 @@ import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
 import { freezeBuiltIns } from "./built-ins/freeze-built-ins.ts";
+import { listBuiltIns } from "./built-ins/list-built-ins.ts";
 import { noteRefusedChange } from "./built-ins/refused-changes.ts";
-import { inScope } from "./command-scope.ts";
+import { inScope, setPortable } from "./command-scope.ts";
 import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 import { surviveLateErrors } from "./late-errors.ts";
+import { installPortableBuiltIns } from "./portable/portable-built-ins.ts";
+import { usePortablePowers } from "./portable/portable-powers.ts";
 
 interface WithFeatureLevel {
   readonly featureLevel?: number | undefined;
@@ -24,9 +27,12 @@ interface Origin {
 
 /**
  * Installs the determinism guard and sets the time zone, if the cluster's feature level asks for both.
- * Returns whether it does.
+ * Returns whether it does. From level 4 on, also selects the portable built-ins.
  */
 export function guardProcess(parameters: WithFeatureLevel): boolean {
+  const isPortable = hasFeature(parameters, "portableBuiltIns");
+  setPortable(isPortable);
+  if (isPortable) usePortablePowers();
   if (!hasFeature(parameters, "guardedCommands")) return false;
   installDeterminismGuard();
   useUtc();
@@ -44,7 +50,9 @@ export function hardenProcess(): void {
   isHardened = true;
   // The guard cannot be installed later, when a conversion or a higher feature level needs it.
   installDeterminismGuard();
-  freezeBuiltIns();
+  const replaced = listBuiltIns();
+  installPortableBuiltIns();
+  freezeBuiltIns(replaced);
 }
 
 /**

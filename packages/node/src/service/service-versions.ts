@@ -102,7 +102,11 @@ export class ServiceVersions {
     const made = this.#createService(place);
     applyAccessRules(made, genesis);
     const line = isInstance(this.#program) ? [] : lineOf(this.#program).slice(place);
-    const convertible = new Convertible(this.#sharedState ? withState(made, this.#sharedState) : made, line);
+    const convertible = new Convertible(
+      this.#sharedState ? withState(made, this.#sharedState) : made,
+      line,
+      parametersOf(genesis).featureLevel,
+    );
     let { service } = convertible;
     if (!(made instanceof KeyValue)) {
       const guarded = guardForGenesis(service, genesis, log);

@@ -61,10 +61,12 @@ export function convertCollections(
   entries: EntryMap,
   [from, to]: readonly [readonly string[], readonly string[]],
   convert: Convert | undefined,
+  checksOptions: boolean,
 ): void {
   type Named = Readonly<Record<string, Collection<unknown>>>;
-  const before = new CollectionsState<Named>(from, true, undefined, entries).read((named) => named);
-  new CollectionsState<Named>([...new Set([...from, ...to])], true, undefined, entries).change((state) => {
+  const rules = { plainReferences: true, checksOptions };
+  const before = new CollectionsState<Named>(from, rules, undefined, entries).read((named) => named);
+  new CollectionsState<Named>([...new Set([...from, ...to])], rules, undefined, entries).change((state) => {
     refusePromise(convert?.(state as never, before as never));
     const lost = from.find((name) => !to.includes(name) && state[name]?.size !== 0);
     if (lost === undefined) return;

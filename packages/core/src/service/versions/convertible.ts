@@ -1,3 +1,4 @@
+import { hasFeature } from "../../kernel/features.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import type { EntryMap } from "../collection-changes.ts";
@@ -19,13 +20,15 @@ export class Convertible {
   /** The running version, then the later ones. */
   readonly #versions: readonly ServiceVersion[];
   readonly #runningState: PagedState;
+  readonly #checksOptions: boolean;
   /**
    * The state after a conversion, serialized by a later version; null while the running version holds the
    * state.
    */
   #converted: PagedState | null = null;
 
-  constructor(service: Service, line: readonly ServiceVersion[]) {
+  constructor(service: Service, line: readonly ServiceVersion[], featureLevel?: number) {
+    this.#checksOptions = hasFeature({ featureLevel }, "checkedOptions");
     this.#versions = line;
     this.#runningState = service.state;
     const holdsSnapshots = line.length > 1 && service.state.moveInto === undefined;
@@ -41,7 +44,7 @@ export class Convertible {
     const steps = line.map(({ succession }) => present(succession, "versions that defineService made"));
     invariant(steps.length > 1, "a conversion needs at least two versions");
     if (this.#runningState.moveInto !== undefined)
-      return prepareCollections(mapOf(this.#runningState), steps, read);
+      return prepareCollections(mapOf(this.#runningState), steps, read, this.#checksOptions);
     const pages = pagesOf(this.#runningState);
     const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps));
     // A trial load, which throws if the new version cannot read the converted state.
@@ -92,7 +95,12 @@ function convertSnapshots(first: Uint8Array, steps: readonly Succession[]): Uint
   return bytes;
 }
 
-function prepareCollections(saved: EntryMap, steps: readonly Succession[], read: StoreRead): () => void {
+function prepareCollections(
+  saved: EntryMap,
+  steps: readonly Succession[],
+  read: StoreRead,
+  checksOptions: boolean,
+): () => void {
   const entries = new PendingEntries({
     get: (name) => read(() => saved.get(name)),
     put: (name, value) => saved.put(name, value),
@@ -102,7 +110,7 @@ function prepareCollections(saved: EntryMap, steps: readonly Succession[], read:
     for (const [index, { form, convert }] of steps.entries()) {
       const from = steps[index - 1]?.form;
       if (from?.kind === "collections" && form.kind === "collections")
-        convertCollections(entries, [from.names, form.names], convert);
+        convertCollections(entries, [from.names, form.names], convert, checksOptions);
     }
   } finally {
     entries.check();

@@ -5,12 +5,12 @@ const STACK_SETTINGS: readonly PropertyKey[] = ["stackTraceLimit", "prepareStack
 
 /**
  * Makes all built-in constructors, prototypes and functions of this process unchangeable, for good
- * (docs/adr/frozen-built-ins.md).
+ * (docs/adr/frozen-built-ins.md). `replaced` has the built-ins that accessors now hide.
  */
-export function freezeBuiltIns(): void {
+export function freezeBuiltIns(replaced: Iterable<object>): void {
   // Node 20 has no such member until a library sets it.
   if (!("prepareStackTrace" in Error)) Reflect.set(Error, "prepareStackTrace", undefined);
-  for (const object of listBuiltIns()) {
+  for (const object of new Set([...replaced, ...listBuiltIns()])) {
     for (const key of Reflect.ownKeys(object))
       Object.defineProperty(object, key, fixedDescriptor(object, key));
     // `Object.freeze` on the prototype of objects or arrays would make V8 fill all arrays five times slower.

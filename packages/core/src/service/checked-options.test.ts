@@ -1,0 +1,59 @@
+import { expect, test } from "vitest";
+import { decodeJson } from "./canonical-json.ts";
+import { type Collection, collection } from "./collection.ts";
+import { defineService } from "./define-service.ts";
+import { Convertible } from "./versions/convertible.ts";
+
+const collections = { notes: collection<number>() };
+const initial = ({ notes }: { notes: Collection<number> }): void => {
+  for (const key of ["a", "b"]) notes.set(key, 1);
+};
+const notes = defineService({
+  name: "notes",
+  collections,
+  initial,
+  commands: {
+    list: ({ notes }, range: unknown) => [...notes.entries(range as never)].map(([key]) => key),
+    set: ({ notes }, options: unknown) => Reflect.apply(notes.set, notes, ["a", 2, options]),
+  },
+});
+
+test.each<["list" | "set", unknown, string]>([
+  [
+    "list",
+    { prefx: "a" },
+    'a range of notes: there is no option "prefx" (did you mean "prefix"?), only prefix, from, to, reverse',
+  ],
+  ["list", { limit: 1 }, 'a range of notes: there is no option "limit", only prefix, from, to, reverse'],
+  ["list", "a", "a range of notes: the options must be an object with any of prefix, from, to, reverse"],
+  ["list", { from: 7 }, "a range of notes: from must be a string"],
+  ["list", { reverse: "no" }, "a range of notes: reverse must be a boolean"],
+  ["set", { ttl: 5 }, "notes.set takes no options"],
+])("%s with %j passes at level 3, and is refused once the level is 4", (name, options, message) => {
+  const service = notes.create();
+  service.state.setFeatureLevel?.(3);
+  service.apply(notes.command(name, options));
+  service.state.setFeatureLevel?.(4, undefined, true);
+  expect(() => service.apply(notes.command(name, options))).toThrow(new Error(message));
+  expect(decodeJson(service.apply(notes.command("list", { from: "a", reverse: true })))).toEqual(["b", "a"]);
+});
+
+test("the ranges of initial and of convert are checked from level 4 on", () => {
+  const list = ({ notes }: { notes: Collection<number> }): void => void notes.keys({ prefx: "a" } as never);
+  const next = defineService({
+    name: "notes",
+    version: 2,
+    previous: notes,
+    collections,
+    initial: list,
+    convert: list,
+    commands: {},
+  });
+  const convertAt = (level: number) => () =>
+    new Convertible(notes.create(), [notes, next], level).prepare("2");
+  const foundAt = (level: number) => () => next.create().state.setFeatureLevel?.(level);
+  for (const at of [convertAt, foundAt]) {
+    expect(at(3)).not.toThrow();
+    expect(at(4)).toThrow('no option "prefx"');
+  }
+});
