@@ -1,5 +1,8 @@
 import { loadAddon } from "@destiny/crypto/native-addon";
 
+/** The program and its arguments, before the loader of a service rewrites `process.argv`. */
+const ARGUMENTS = process.argv.slice(1);
+
 interface Addon {
   replaceProcess(strings: Uint8Array): void;
 }
@@ -14,7 +17,7 @@ interface ProcessWithExecve {
  * streams. Returns if this Node cannot replace a process and the native addon is absent.
  */
 export function restartWith(options: readonly string[]): void {
-  const args = [process.execPath, ...options, ...process.execArgv, ...process.argv.slice(1)];
+  const args = [process.execPath, ...options, ...process.execArgv, ...ARGUMENTS];
   const addon = loadAddon<Addon>();
   if (addon instanceof Error) (process as ProcessWithExecve).execve?.(process.execPath, args, process.env);
   else addon.replaceProcess(Buffer.from(`${args.join("\0")}\0`));
