@@ -1,7 +1,7 @@
 import { resultOf } from "@destiny/client/calls/operation-result";
 import type { ReceiptOption } from "@destiny/client/calls/receipt-option";
 import type { Sequencing } from "@destiny/client/calls/sequencing";
-import type { EventStreamOptions, PositionedStream } from "@destiny/client/events/stream-options";
+import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import { type Answer, Call } from "./call.ts";
 import { DestinyError, toDestinyError, toErrorAfterReply, withMayHaveExecuted } from "./errors.ts";
@@ -30,7 +30,7 @@ export interface EventAccess {
   /** The cluster's identity, which cursors name. */
   readonly cluster: string;
   /** Opens an `EventStream`. */
-  stream<T>(options: EventStreamOptions<T>): AsyncIterableIterator<T> & Partial<PositionedStream<T>>;
+  stream<T>(options: EventStreamOptions<T>): AsyncIterableIterator<T> & { readonly position?: number };
 }
 
 /** What carries operations to a cluster, and verifies what comes back. */

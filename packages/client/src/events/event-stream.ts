@@ -9,7 +9,7 @@ import type { CertifiedReader } from "../reads/certified-reader.ts";
 import type { EventPage } from "./read-log.ts";
 import { type NamedFilter, SharedPages } from "./shared-pages.ts";
 import type { Waiter } from "./shared-work.ts";
-import type { EventStreamOptions, PositionedStream } from "./stream-options.ts";
+import type { EventStreamOptions } from "./stream-options.ts";
 
 const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
 
@@ -20,7 +20,7 @@ const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
  * the next event has expired, and with `ReadRefusedError`. The class is not a generator, because a generator
  * costs several times more for each event and cannot be ended while it waits.
  */
-export class EventStream<T> implements PositionedStream<T> {
+export class EventStream<T> implements AsyncIterableIterator<T> {
   readonly #reader: CertifiedReader;
   readonly #options: EventStreamOptions<T>;
   readonly #filter: NamedFilter;
@@ -63,6 +63,7 @@ export class EventStream<T> implements PositionedStream<T> {
     this.#maySkipExpired = options.after === undefined;
   }
 
+  /** The number of the newest event up to which the stream has yielded every event that passes its filter. */
   get position(): number {
     const untaken = this.#events[this.#nextEventIndex];
     return untaken === undefined ? this.#position : untaken.number - 1;

@@ -27,9 +27,3 @@ export interface EventStreamOptions<T> {
   /** Translates the errors that the stream throws. */
   readonly explain?: ((error: unknown) => unknown) | undefined;
 }
-
-/** A stream of events that knows how far it has read. */
-export interface PositionedStream<T> extends AsyncIterableIterator<T> {
-  /** The number of the newest event up to which the stream has yielded every event that passes its filter. */
-  readonly position: number;
-}

@@ -97,3 +97,17 @@ test("where one replica proposes everything, nobody asks for another while it se
   expect(stage.reassignmentsIn(stage.takeSent())).toEqual([]);
   expect(serve(stage, 20, () => 900)).toEqual([]);
 });
+
+test("a new coordinator gets the requests in flight before any later request", () => {
+  const stage = begin();
+  serve(stage, 1, () => 10);
+  stage.submit(2);
+  stage.takeSent();
+  stage.session.prefer(3, stage.now);
+  stage.submit(3);
+  const sent = stage.takeRequests().map(({ to, request }) => [to, request.operations[0]?.[0]]);
+  expect(sent).toEqual([
+    [3, 2],
+    [3, 3],
+  ]);
+});

@@ -146,10 +146,10 @@ export interface WatchOptions extends ReadOptions {
 }
 
 /** An open watch. */
-export interface Changes<V = string> extends AsyncIterableIterator<WatchEvent<V>> {
+export type Changes<V = string> = AsyncIterableIterator<WatchEvent<V>> & {
   /** The newest cursor up to which the watch has yielded every change; undefined until the watch has begun. */
   readonly cursor: number | undefined;
-}
+};
 
 /** A change of a key. The events of one transaction have the same `revision` and different cursors. */
 export type WatchEvent<V = string> = { readonly revision: number; readonly cursor: number } & (

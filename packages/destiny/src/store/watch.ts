@@ -1,4 +1,4 @@
-import type { EventStreamOptions, PositionedStream } from "@destiny/client/events/stream-options";
+import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange } from "@destiny/core/service/key-value/results";
@@ -13,7 +13,7 @@ import type { Changes, WatchEvent, WatchOptions } from "./types.ts";
 /** Opens a stream of the cluster's certified events. */
 export type OpenEvents = <T>(options: EventStreamOptions<T>) => Stream<T>;
 
-type Stream<T> = AsyncIterableIterator<T> & Partial<PositionedStream<T>>;
+type Stream<T> = AsyncIterableIterator<T> & { readonly position?: number };
 
 /** The number of the event that says that the store keeps revisions. The changes follow that event. */
 const START = 1;

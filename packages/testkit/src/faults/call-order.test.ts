@@ -35,16 +35,6 @@ test.each([1, 2])("lost messages make some calls fail, and none executes out of 
   expect(failures).toBeLessThan(CALLS / 4);
 });
 
-test.each([1, 2, 3])(
-  "a slow coordinator is left with calls in flight, and no call fails: seed %i",
-  (seed) => {
-    const links = [0, 2].map(
-      (to): Decision => ({ kind: "slow-link", link: [1, to], micros: 0.3 * SECOND, from: 0, until: SPAN }),
-    );
-    expect(failuresUnder(seed, links)).toBe(0);
-  },
-);
-
 test.each<Decision>([
   { kind: "pause", replica: 1, at: SECOND, forMicros: 4.5 * SECOND },
   { kind: "crash", replica: 1, at: SECOND, downMicros: 2 * SECOND, boundary: null, kept: 0 },

@@ -17,6 +17,9 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "docs/clients.md",
     file: "packages/client/src/session/session.ts",
     find: "this.#sender.sendRequestsTo(next);",
-    test: [ORDER_TEST, "a slow coordinator"],
+    test: [
+      "packages/client/src/session/session-choice.test.ts",
+      "a new coordinator gets the requests in flight",
+    ],
   },
 });
