@@ -48,8 +48,9 @@ function kindOf(checker, type) {
   if (primitive !== undefined) return primitive[1];
   if (checker.isArrayType(type) || checker.isTupleType(type)) return "list";
   if (type.getCallSignatures().length > 0) return "function";
-  const name = type.getSymbol()?.name;
-  return isForeign(type.getSymbol()) && !name.startsWith("__") ? name : "object";
+  // An intersection that adds members to a type is still of that type.
+  const symbol = parts[0].getSymbol();
+  return isForeign(symbol) && !symbol.name.startsWith("__") ? symbol.name : "object";
 }
 
 function isForeign(symbol) {
