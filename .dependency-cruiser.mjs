@@ -90,7 +90,7 @@ const nodeFolderMayImport = {
 const nodeSubfolders = {
   store: ["checks", "file", "log", "state", "audit"],
   transport: ["mesh", "clients"],
-  service: ["loading"],
+  service: ["loading", "built-ins", "portable"],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup"],
   gateway: ["http", "live", "backend", "store", "openapi"],
   operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local"],

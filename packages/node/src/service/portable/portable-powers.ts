@@ -16,7 +16,7 @@ let mayChange = true;
  * Thrown in a process that needs portable powers, and has loaded its service without them. The constants of the
  * service's module would differ from those of a replica that starts later.
  */
-export class RestartNeeded extends Error {
+class RestartNeeded extends Error {
   override readonly name = "RestartNeeded";
 
   constructor() {
