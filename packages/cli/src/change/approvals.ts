@@ -82,8 +82,8 @@ export function saveProposal({ survey, options, output }: Scene, proposal: Propo
 }
 
 /**
- * Updates `client.json`. An administrator who only approves would otherwise keep one whose machines all
- * leave.
+ * Updates `client.json`. Otherwise, for an administrator who only approves, the file would one day list no
+ * present member.
  */
 function refreshClientFile({ clientFile, epochs }: Survey): void {
   try {

@@ -71,7 +71,7 @@ export function asTyped(text: string): string {
   return own === NAME ? text : text.replaceAll(MENTION, `${own} `);
 }
 
-/** What to type so that a shell finds this program. */
+/** The command by which the user's shell finds this program. */
 export function commandNameOf({ env, directory, script }: Caller): string {
   const folders = (env["PATH"] ?? "").split(delimiter).filter((folder) => !folder.endsWith(PROJECT_COMMANDS));
   if (folders.some((folder) => folder !== "" && isCommand(join(folder, NAME)))) return NAME;

@@ -24,7 +24,7 @@ export function watchExperiment(watched: {
   const shares = new Map<Scenario, { readonly label: string; share: number }>();
 
   estimate.learn(outcomeOf);
-  // An estimate replays every course, so it is made only when a run has ended.
+  // An estimate is expensive, so it is recomputed only when a run has ended.
   const estimated = (): string => {
     const left = estimate.secondsLeft(outcomeOf);
     return runs(estimate, outcomeOf) + (left === undefined ? "" : `, about ${formatSeconds(left)} left`);

@@ -22,7 +22,10 @@ export interface HostSurroundings {
   readonly n: number;
   readonly engine: Engine;
   readonly network: Network;
-  /** Carries what guests and members send each other. Guests have the ids from n on, which clients have in {@link network}. */
+  /**
+   * Carries the messages between guests and members. It is separate because guests have the ids from n on,
+   * which are the clients' addresses in {@link network}.
+   */
   readonly guestNetwork: Network;
   readonly trace: Trace;
   readonly trust: ClusterTrust;

@@ -16,7 +16,7 @@ export interface ReplicaClusterOptions
   readonly parameters?: Partial<Parameters> | undefined;
 }
 
-/** The options of one replica. Those that are absent follow from the cluster. */
+/** The options of one replica. Absent options are taken from the cluster. */
 export type ReplicaParts<S extends Service> = Partial<Omit<ReplicaOptions, "service">> &
   Pick<ReplicaOptions, "self" | "outbox"> & { readonly service: S };
 

@@ -30,7 +30,7 @@ export interface SimulationOptions<S extends Service> {
   readonly readmission?: boolean;
   /** Tells a starting replica where its stored data comes from. Absent if disks are never exchanged. */
   readonly memory?: (self: ReplicaId) => MemoryOrigin;
-  /** Makes the observer of what a replica executes, at each of its starts. */
+  /** Creates the observer of a replica's history. Called at each start of the replica. */
   readonly history?: (self: ReplicaId) => HistoryObserver;
   /** Creates the replicas' epoch, so that the cluster accepts changes of members, keys and versions. */
   readonly epoch?: (world: World) => Epoch;

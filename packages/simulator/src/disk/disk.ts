@@ -163,7 +163,7 @@ export class SimulatedDisk {
     this.#nodes = new SimulatedNodes();
   }
 
-  /** A copy of all that is durable. */
+  /** A copy of the disk's durable contents. */
   image(): DiskImage {
     return copyOf({
       epoch: this.#epoch,

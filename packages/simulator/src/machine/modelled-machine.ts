@@ -95,7 +95,7 @@ export class ModelledMachine implements Machine {
     this.#beside(Activity.Receive, receive.beside, now);
     const saved = isCacheable ? bills.verify(message.content as Message, self) : 0;
     if (saved === 0) return this.#work(Activity.Receive, receive.before, now);
-    // A copy still queues for a worker, so that it does not overtake the verification of the first copy.
+    // An already verified message still queues for a worker, so that it does not overtake its own first copy.
     this.lastWork = this.#spend(Activity.Receive, Math.max(0, receive.before - saved));
     return this.#workers.serve(now, this.lastWork);
   }
@@ -158,7 +158,8 @@ export class ModelledMachine implements Machine {
     if (!isCounted(claim)) return end;
     const done = this.#lane(claim.instance).follow(now, duration, end) + this.#options.lanes.delayMicros;
     if (!this.#isOwnProposal(claim)) return done;
-    // An O-proposal embeds the header of a batch that the same replica asked to have certified before.
+    // Keeps the order, because a proposal of the O-instance may embed the header of this replica's earlier
+    // batch.
     this.#proposalCertified = Math.max(this.#proposalCertified, done);
     return this.#proposalCertified;
   }

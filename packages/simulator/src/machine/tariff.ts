@@ -65,9 +65,12 @@ export interface PriceList {
   readonly receive: MessageTariffs;
   readonly send: MessageTariffs;
   readonly prepare: MessageTariffs;
-  /** By the name of a part of a message; null if the profile prices messages by their kinds alone. */
+  /**
+   * Returns the tariff of a named part of a message. Null if the profile prices messages by their kinds
+   * alone.
+   */
   readonly contents: ((name: string) => Tariff) | null;
-  /** The profile's factor on what one payer spends on a kind of message. */
+  /** The profile's factor on what a payer (`loop`, `before` or `beside`) spends on a kind of message. */
   factor(group: string, kind: number, payer: string): number;
   certify(claim: string): Tariff;
   combine(scheme: string): Tariff;

@@ -9,7 +9,7 @@ import type { Shipment, VoteCounter } from "./shipment.ts";
 /** Votes of several replicas for one digest in one object, which the core's `Votes` counts in one step. */
 class EqualVotes extends Vote {
   readonly voters = new ReplicaSet();
-  /** By sender; undefined if the votes are not signed. */
+  /** Each sender's signed vote; undefined if the votes are not signed. */
   readonly signed: (Vote | undefined)[] | undefined;
 
   constructor(n: number, vote: Vote) {
@@ -128,7 +128,10 @@ interface Receiver {
  * primary.
  */
 const SLOTS_MAX = 1_024;
-/** Further slots for each replica in instance 0, in which all replicas may be leaders at once. */
+/**
+ * How many further slots, for each replica, keep their ballots in instance 0, where all replicas may lead at
+ * once.
+ */
 const SLOTS_OF_LEADER = 64;
 
 /**

@@ -6,7 +6,7 @@ import type { Sent, VoteCounter } from "./shipment.ts";
 
 /** Votes that arrive within this span are charged to their receivers together. */
 const CHARGED_TOGETHER: Micros = 1_000;
-/** The kind of a message is one byte. */
+/** The number of possible message kinds, because a kind is one byte. */
 const KINDS = 256;
 
 /** Counted votes that reach every member of a group at one time. */
@@ -16,7 +16,7 @@ export interface VoteArrival {
    * The vote that completes its ballot, or else the first of `count` votes of one kind that only cost time.
    */
   readonly sent: Sent;
-  /** 0 if the vote completes its ballot. */
+  /** The number of votes that only cost time; 0 if `sent` completes its ballot. */
   readonly count: number;
 }
 

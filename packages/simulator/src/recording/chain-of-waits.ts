@@ -77,7 +77,7 @@ class Walk {
     return id === null ? undefined : (this.#recording.events[id] as Step);
   }
 
-  /** What happened between an earlier step and the input of this one. */
+  /** The piece of the chain that leads from an earlier step to the input of this step. */
   pieceBefore(step: Step): Piece {
     const cause = this.#causeOf(step);
     if (cause !== undefined && this.#own.has(cause)) return this.#follow(cause, step);

@@ -10,7 +10,7 @@ export class Commands {
   /** The address of each client, by its key. */
   readonly addresses: Map<Digest, Address> = new Map();
   readonly #log: EventLog;
-  /** By client: the highest timestamp that it has sent. */
+  /** The highest timestamp that each client has sent. */
   readonly #newest = new Map<Address, number>();
   readonly #commands = new Map<string, Draft<Command>>();
   /** By command: the client's step that handled its latest reply. */

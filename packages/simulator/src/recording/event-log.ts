@@ -27,7 +27,7 @@ export class EventLog {
   readonly events: RecordedEvent[] = [];
   readonly window: Window;
   engine: Pick<Engine, "now"> = { now: 0 };
-  /** When the limit refused the first event; null if it has refused none. */
+  /** The time at which the limit on events ended the window; null if it has not. */
   cutAt: Micros | null = null;
 
   constructor(window: Window) {

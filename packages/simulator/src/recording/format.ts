@@ -86,7 +86,9 @@ export interface Step extends Common {
   readonly start: number;
   readonly end: number;
   readonly trigger: "message" | "timer" | "job" | "start" | "other";
-  /** The message, timer or job; null if there is none, or if it began before the window. */
+  /**
+   * The message, timer or job that started the step; null if there is none, or if it began before the window.
+   */
   readonly cause: EventId | null;
   /** The fields of the replica's status that the step changed. A replica's first step has all fields. */
   readonly state: Fields | null;
@@ -96,7 +98,7 @@ export interface Step extends Common {
 export interface Transmission extends Consequence {
   readonly type: "message";
   readonly to: number;
-  /** Null between clients and replicas. */
+  /** The instance that the message is for; null between clients and replicas. */
   readonly instance: number | null;
   readonly kind: string;
   /** The first role of the kind in its message table, such as `proposal`, `vote` or `view-change`. */
@@ -175,7 +177,7 @@ export const MARK_KINDS = [
 /** An event without a duration, such as a crash or a decision. */
 export interface Mark extends Omit<Consequence, "party"> {
   readonly type: "mark";
-  /** Null if the mark concerns the whole cluster. */
+  /** The party that the mark concerns; null if it concerns the whole cluster. */
   readonly party: number | null;
   readonly kind: (typeof MARK_KINDS)[number];
   readonly text: string;

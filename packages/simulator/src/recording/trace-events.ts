@@ -163,7 +163,8 @@ class Threads {
    * Assigns a slice to a thread. The slices of one resource must be passed in the order of their start times.
    */
   place({ party, resource, from, to }: Slice): Place {
-    // Perfetto takes the process 0 for the idle process, and a thread with the number of its process for the main thread.
+    // Process numbers start at 1 and thread numbers above them, because Perfetto treats process 0 as idle,
+    // and a thread with its process's number as the main thread.
     const pid = Math.min(party, this.#header.replicas) + 1;
     const key = `${pid}/${resource}`;
     const lanes = this.#lanes.get(key) ?? [];
@@ -175,7 +176,7 @@ class Threads {
       const name = lanes.push(lane) === 1 ? resource : `${resource} ${lanes.length}`;
       this.names.push({ ph: "M", name: "thread_name", pid, tid: lane.tid, ts: 0, args: { name } });
     }
-    // A flow finds its slice by the time, so two slices of a thread never begin together.
+    // A message's arrow is bound to a slice by its time, so two slices of a thread must never begin together.
     lane.free = Math.max(to, from + 1);
     return { pid, tid: lane.tid, ts: from };
   }

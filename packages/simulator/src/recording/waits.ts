@@ -86,7 +86,7 @@ function stagesOfMessage(message: Transmission): readonly Stage[] {
   ];
 }
 
-/** What a cause is called in a sentence. */
+/** The name of a cause, for use in a sentence. */
 export function nameOf(cause: Cause): string {
   if (cause.type === "message") return cause.kind;
   if (cause.type === "timer") return `the timer "${cause.name}"`;

@@ -37,7 +37,7 @@ export class CrashTrust implements ClusterTrust {
   readonly #pi: JobResult & { readonly type: "certified" };
   readonly #aggregate: Uint8Array;
   readonly #resultAggregate: Uint8Array;
-  /** By replica and instance: the last value of its ordering counter. */
+  /** The value of each ordering counter, by replica and instance. */
   readonly #counters: CounterValue[][];
   readonly #watchers: ((signed: Signed) => void)[] = [];
 

@@ -34,7 +34,7 @@ export interface TrustOptions {
   /** The number of instances for which the trusted subsystems certify. */
   readonly instances: number;
   readonly seed: number;
-  /** Absent in a cluster whose members never change. */
+  /** The keys of this epoch. Absent in a cluster whose members never change. */
   readonly epoch?: EpochKeys;
   /** Whether the signers are external, so that a new one needs approvals. */
   readonly hasExternalSigners?: boolean | undefined;
