@@ -28,7 +28,7 @@ import { askPresentAndNextMembers, judgeRound } from "@destiny/node/operator/cha
 import { isThere } from "@destiny/system/files/read-text";
 import { fetchStatuses } from "./statuses.ts";
 
-/** Asking for the handovers after this epoch gives a report alone. */
+/** An epoch beyond all real ones. Asking for the handovers after it returns only the machine's report. */
 const NO_HANDOVERS = 0xffff_ffff;
 
 /** The change that the members have accepted. */
@@ -37,7 +37,7 @@ export interface PendingStatus {
   readonly difference: readonly string[];
   readonly ready: number;
   readonly required: number;
-  /** Who is not ready, and why. */
+  /** The members that are not ready, each with the reason. */
   readonly obstacles: readonly Obstacle[];
 }
 
@@ -50,7 +50,7 @@ export interface GuestStatus extends Pick<MachineReport, "role" | "fetched" | "e
 /** A cluster in its newest epoch. */
 export interface PresentEpoch {
   readonly genesis: Genesis;
-  /** By position; null where a member does not answer. */
+  /** Each member's status, by position; null if the member does not answer. */
   readonly statuses: readonly (StatusReport | null)[];
   readonly change: PendingStatus | null;
   readonly guests: readonly GuestStatus[];
@@ -101,7 +101,7 @@ function laterMachines(known: ClusterDescription | null, genesis: Genesis): read
   }));
 }
 
-/** The pending change that most members report. Null if there is none, or it has gone meanwhile. */
+/** The pending change that most members report. Null if there is none, or if it has ended meanwhile. */
 async function pendingOf(
   genesis: Genesis,
 ): Promise<{ readonly change: PendingStatus; readonly joiners: readonly GuestStatus[] } | null> {

@@ -8,14 +8,14 @@ import { printable } from "../output/user-text.ts";
 import { type ClientOptions, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
 import { keepClientFile } from "./keep-client-file.ts";
 
-/** The errors that wrong usage causes, for exit status 2. */
+/** The codes of the errors that mean wrong usage, which has exit status 2. */
 const USAGE: readonly ErrorCode[] = ["BAD_ARGUMENT", "BAD_CONFIGURATION", "BAD_CURSOR"];
 
 const RETRY_MILLIS = 1_000;
 
 /** Connects by the public client. Rejects with a `DestinyError`. */
 function openConnection(options: ClientOptions, key: Uint8Array | undefined): Promise<Connection> {
-  // The errors of these checks name the flags of the command line, and those of `connect` would not.
+  // Checked here, because the errors of `connect` would not name the flags of the command line.
   const { n } = findCluster(options).faults;
   if (options.coordinator !== undefined && options.coordinator >= n) {
     throw new UsageError(
@@ -32,7 +32,10 @@ function openConnection(options: ClientOptions, key: Uint8Array | undefined): Pr
   });
 }
 
-/** Does work over a connection and closes the connection. The client's errors become those of the command line. */
+/**
+ * Runs `work` with a connection, and then closes it. Converts a `DestinyError` to a `UsageError` or a
+ * `Failure`.
+ */
 export async function useConnection<T>(
   options: ClientOptions,
   work: (db: Connection) => Promise<T>,
@@ -44,7 +47,7 @@ export async function useConnection<T>(
     return await work(db);
   } catch (error) {
     if (!(error instanceof DestinyError)) throw error;
-    // A message may hold a service's text, and the service may have it from any client.
+    // The message may contain a service's text, which may come from any client.
     const message = printable(messageOf(error));
     throw new (USAGE.includes(error.code) ? UsageError : Failure)(message, { cause: error });
   } finally {

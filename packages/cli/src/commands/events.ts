@@ -19,7 +19,7 @@ interface EventsOptions extends ClientOptions {
   readonly count?: number;
 }
 
-/** `destiny events`: the events of the cluster's own service. */
+/** `destiny events`: prints the events of the cluster's own service. */
 export function eventsCommand(): Command {
   const command = new Command("events")
     .description("print the events of the cluster's own service as they come")

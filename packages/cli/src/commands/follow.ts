@@ -24,7 +24,7 @@ Writes pages of the history that the replicas have certified, from the genesis o
 continues where the folder ends. Begin while the replicas still have the first slot: each keeps limits.auditBytesMax
 bytes, and a new machine has no earlier slots. Otherwise begin with --from. destiny audit checks the folder.`;
 
-/** Without a terminal, the progress is a line at this interval at most. */
+/** The shortest interval between two lines of progress when there is no terminal. */
 const LINE_MILLIS = 10_000;
 
 interface FollowOptions extends Omit<ClientOptions, "coordinator"> {

@@ -18,7 +18,7 @@ Examples:
 
 When a lease ends, its keys are deleted. A lease belongs to the client's key: only that key may renew it, revoke it and attach keys.`;
 
-/** A lease is renewed so many times within its time to live. */
+/** How often a lease is renewed within its time to live. */
 const RENEWALS = 3;
 
 interface LeaseOptions extends ClientOptions {
@@ -26,7 +26,7 @@ interface LeaseOptions extends ClientOptions {
   readonly json?: true;
 }
 
-/** `destiny lease`: keys that end unless somebody renews them. */
+/** `destiny lease`: manages leases, whose keys are deleted unless the lease is renewed. */
 export function leaseCommand(): Command {
   const withId = (name: string): Command =>
     new Command(name).argument("<id>", "the lease", whole(1, COUNTER_MAX));

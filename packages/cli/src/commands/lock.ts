@@ -31,7 +31,7 @@ interface LockOptions extends ClientOptions {
   readonly keepBackground?: true;
 }
 
-/** `destiny lock`: mutual exclusion between programs. */
+/** `destiny lock`: holds a lock while a program runs. */
 export function lockCommand(): Command {
   const command = new Command("lock")
     .description("wait for a lock, and hold it while a command runs")
@@ -64,7 +64,8 @@ async function lock(name: string, command: readonly string[], options: LockOptio
     await hold(held, command, options).finally(() => held.release());
   };
   if (options.key !== undefined) return useConnection(options, work);
-  // Contenders on one machine would otherwise share client.key, and one process at a time may use a key.
+  // Uses a new key. Contenders on one machine would otherwise share client.key, which only one process may
+  // use at a time.
   try {
     await useConnection(options, work, randomBytes(SEED_BYTES));
   } catch (error) {

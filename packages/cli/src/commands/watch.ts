@@ -24,7 +24,7 @@ interface WatchOptions extends ClientOptions {
   readonly json?: true;
 }
 
-/** `destiny watch`: the changes of keys as they happen. */
+/** `destiny watch`: prints the changes of keys as they happen. */
 export function watchCommand(): Command {
   const command = new Command("watch")
     .description("print the changes of a key, or of all keys with a prefix")

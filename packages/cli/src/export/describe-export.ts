@@ -39,7 +39,10 @@ export function inMegabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-/** Does work that reads or writes a state, and shows how far it is: continuously on a terminal, elsewhere every five seconds. */
+/**
+ * Runs work that reads or writes a state, and shows its progress: continuously on a terminal, elsewhere every
+ * five seconds.
+ */
 export async function withProgress<T>(
   verb: string,
   work: (told: { readonly onProgress: OnProgress; readonly log: (line: string) => void }) => Promise<T>,
