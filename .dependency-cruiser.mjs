@@ -60,6 +60,7 @@ const nodeFolderMayImport = {
   host: ["files", "store", "genesis", "transport", "configuration", "observability", "service"],
   gateway: ["genesis", "network", "transport", "configuration", "observability"],
   process: [
+    "files",
     "genesis",
     "network",
     "transport",

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { changeCluster } from "@destiny/node/operator/changes/change-cluster";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { type Connection, connect } from "destiny";
@@ -251,7 +252,7 @@ test.for([
 ])(
   "the released store $name is restored at the newest feature level",
   async ({ version, name, level, more }) => {
-    expect(await restoreSample(version, name)).toContain(`raised from ${level} to 3`);
+    expect(await restoreSample(version, name)).toContain(`raised from ${level} to ${NEWEST_FEATURE_LEVEL}`);
     const { db } = await started(at(name));
     for (const [key, value] of Object.entries({ alpha: "second", empty: "", ...more }))
       expect(await db.get(key)).toBe(value);

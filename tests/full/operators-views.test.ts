@@ -69,7 +69,7 @@ test("a machine from destiny keys joins, and status, metrics and the offline com
   mkdirSync(onlyGenesis);
   copyFileSync(join(dir, "genesis.json"), join(onlyGenesis, "genesis.json"));
   const text = await statusWith(
-    /Epoch 2, since slot \d+: feature level 3\.\nAll 3 replicas work/,
+    /Epoch 2, since slot \d+: feature level \d+\.\nAll 3 replicas work/,
     onlyGenesis,
   );
   expect([...text.matchAll(/^ *(\d+) +serving /gm)].map(([, member]) => member)).toEqual(["0", "2", "3"]);

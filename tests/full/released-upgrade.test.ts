@@ -1,6 +1,7 @@
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { type Connection, connect, verifyProof, verifyReceipt } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
@@ -60,7 +61,10 @@ async function replaceMember({ cluster }: Sample): Promise<void> {
   await cluster.kill(1);
   await cluster.replace(1);
   await cluster.stopReplica(0);
-  expect(cluster.genesis).toMatchObject({ epoch: 2, parameters: { featureLevel: 3, treeFrom: 0 } });
+  expect(cluster.genesis).toMatchObject({
+    epoch: 2,
+    parameters: { featureLevel: NEWEST_FEATURE_LEVEL, treeFrom: 0 },
+  });
 }
 
 /** Uses ranges, revisions, transactions, watches, leases and receipts on keys that the released version wrote. */

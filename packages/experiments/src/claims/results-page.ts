@@ -31,7 +31,7 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
 }
 
 /** One row for each main result, for the README. */
-export function shortTable(results: readonly HeadlineResult[]): Table {
+export function shortTable(results: readonly HeadlineResult[]): Omit<Table, "title"> {
   return {
     headings: ["claim", "paper", "here (replicas)", "verdict"],
     rows: results.map((result) => [

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import promisedTimers from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { currentScope } from "./command-scope.ts";
+import { currentScope } from "./built-ins/command-scope.ts";
 import { type AgreedValues, agreedValues } from "./guarded-invocation.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;

@@ -2,7 +2,7 @@ import { runInNewContext } from "node:vm";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { Convertible, StoreRead } from "@destiny/core/service/versions/convertible";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { inScope } from "./command-scope.ts";
+import { inScope } from "./built-ins/command-scope.ts";
 import { withDeterminismGuard } from "./determinism-guard.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 

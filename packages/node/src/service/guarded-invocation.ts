@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { agreedRandom } from "@destiny/core/service/agreed-random";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
-import { inScope } from "./command-scope.ts";
+import { inScope } from "./built-ins/command-scope.ts";
 
 /** What `Date.now()` and `Math.random()` give inside a command or query. */
 export interface AgreedValues {

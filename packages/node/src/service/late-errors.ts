@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { promiseHooks } from "node:v8";
 import { StateOutsideCommandError } from "@destiny/core/service/transaction";
 import type { HostLog } from "../observability/host-log.ts";
-import { currentScope } from "./command-scope.ts";
+import { currentScope } from "./built-ins/command-scope.ts";
 
 /** The promises that a service created, in a command or in the continuation of such a promise. */
 const servicePromises = new WeakSet<Promise<unknown>>();

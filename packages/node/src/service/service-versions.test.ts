@@ -21,7 +21,7 @@ import { encodeDescription } from "../genesis/description.ts";
 import { administratorsOf } from "../genesis/epoch.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { factsInForce } from "../process/facts-on-demand.ts";
-import { currentScope } from "./command-scope.ts";
+import { currentScope } from "./built-ins/command-scope.ts";
 import { removeDeterminismGuard } from "./determinism-guard.ts";
 import { tryConversion } from "./guarded-conversion.ts";
 import { ServiceVersions } from "./service-versions.ts";

@@ -1,7 +1,7 @@
 import { freezeClass } from "@destiny/core/service/freeze-class";
+import { isPortableScope } from "../built-ins/command-scope.ts";
 import { shadowableAccessor } from "../built-ins/freeze-built-ins.ts";
 import { ITERATOR_PROTOTYPE } from "../built-ins/list-built-ins.ts";
-import { isPortableScope } from "../command-scope.ts";
 import {
   ITERATOR_FUNCTIONS,
   ITERATOR_METHODS,
