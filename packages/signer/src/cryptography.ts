@@ -1,9 +1,10 @@
 import { createPrivateKey, createPublicKey, hash, randomBytes, sign } from "node:crypto";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 
 /** The DER prefix before the 32 bytes of an Ed25519 seed (RFC 8410). */
-const PRIVATE_PREFIX: Uint8Array = Buffer.from("302e020100300506032b657004220420", "hex");
+const PRIVATE_PREFIX: Uint8Array = fromHex("302e020100300506032b657004220420");
 const KEY_BYTES = 32;
 
 /**
@@ -63,13 +64,13 @@ export const NODE_CRYPTOGRAPHY: SignerCryptography = {
   },
   drawShareSecret(scheme) {
     requireList(scheme);
-    return randomBytes(KEY_BYTES).toString("hex");
+    return toHex(randomBytes(KEY_BYTES));
   },
   close: async () => {},
 };
 
 function openEd25519(seed: string): ReturnType<SignerCryptography["openIdentity"]> {
-  const der = Buffer.concat([PRIVATE_PREFIX, Buffer.from(seed, "hex")]);
+  const der = Buffer.concat([PRIVATE_PREFIX, fromHex(seed)]);
   const key = createPrivateKey({ key: der, format: "der", type: "pkcs8" });
   const publicKey = createPublicKey(key).export({ format: "der", type: "spki" }).subarray(-KEY_BYTES);
   return { publicKey: Uint8Array.from(publicKey), sign: (bytes) => sign(null, bytes, key) };

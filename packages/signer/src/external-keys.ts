@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { toHex } from "@destiny/core/wire/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type SignerCard, signSignerCard } from "./card.ts";
 import { drawTlsIdentity, fingerprintOfCertificate, type TlsIdentity } from "./connection/tls-identity.ts";
@@ -40,6 +40,6 @@ export function drawExternalKeys(
 
 /** The key of a signer with these secrets and this binding. */
 export function boundKey(secrets: SignerSecrets, { cluster, replica, instances }: HostBinding): SignerKey {
-  const preamble = { cluster: toDigest(Buffer.from(cluster, "hex")), configuration: 0 };
+  const preamble = { cluster: toDigest(fromHex(cluster)), configuration: 0 };
   return { preamble, replica, instances, ...secrets };
 }

@@ -1,5 +1,6 @@
 import type { Digest, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
+import { toHex } from "@destiny/core/wire/hex";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Value } from "@destiny/core/wire/value";
 import type { Observer } from "../harness/observer.ts";
@@ -115,6 +116,6 @@ export class GlobalLog implements Observer {
 /** An entry in a few words. */
 function describeEntry(entry: LogEntry): string {
   if (entry.type === "assign") return `an assignment to ${entry.coordinator} (nonce ${entry.nonce})`;
-  const digest = Buffer.from(entry.value.digest.slice(0, 4), "latin1").toString("hex");
+  const digest = toHex(entry.value.digest.slice(0, 4));
   return `slot ${entry.seq}.${entry.entry} of coordinator ${entry.coordinator}, digest ${digest}`;
 }

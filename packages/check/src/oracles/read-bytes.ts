@@ -1,4 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
+import { toHex } from "@destiny/core/wire/hex";
 
 // Oracles read what replicas sign and order by hand: they must not share the mistakes of the product's codecs.
 
@@ -12,5 +13,5 @@ export function u48(view: DataView, at: number): number {
 
 /** The beginning of a digest, for people. */
 export function hex(digest: Digest): string {
-  return Buffer.from(digest.slice(0, 4), "latin1").toString("hex");
+  return toHex(digest.slice(0, 4));
 }

@@ -4,6 +4,7 @@ import { readClusterFile } from "@destiny/client/cluster-file";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readChange } from "@destiny/core/wire/change";
+import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { readHandovers } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
@@ -112,7 +113,7 @@ async function pendingOf(
   if (!pending) return null;
   try {
     const approved = readChange(new Reader(Buffer.from(pending.change, "base64").subarray(1)));
-    const proposal = proposalOf(Buffer.from(clusterOf(genesis), "latin1").toString("hex"), approved);
+    const proposal = proposalOf(toHex(clusterOf(genesis)), approved);
     const [round, joiners] = await Promise.all([
       askPresentAndNextMembers(genesis, proposal.next, undefined),
       guestsAmong(outsidersOf(genesis, proposal.next ?? undefined)),

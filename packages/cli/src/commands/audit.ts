@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { type AuditReport, auditHistory } from "@destiny/node/operator/history/audit";
 import type { AuditedChange } from "@destiny/node/operator/history/audited-changes";
@@ -54,7 +55,7 @@ export function auditCommand(): Command {
 
 function identityOf(text: string): Digest {
   if (!/^[0-9a-f]{64}$/i.test(text)) throw new InvalidArgumentError("Give 64 hexadecimal digits.");
-  return toDigest(Buffer.from(text, "hex"));
+  return toDigest(fromHex(text));
 }
 
 async function audit(folder: string, options: AuditOptions): Promise<void> {

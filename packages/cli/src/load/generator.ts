@@ -5,6 +5,7 @@ import { openClient } from "@destiny/client/calls/open-client";
 import { type ClusterDescription, parseClusterDescription } from "@destiny/client/cluster-description";
 import { LinkPool } from "@destiny/client/links/link-pool";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
+import { fromHex } from "@destiny/core/wire/hex";
 import { regionalLinks } from "../wan/regional-links.ts";
 import type { GeneratorPlan, LoadSample } from "./protocol.ts";
 import { Workload } from "./workload.ts";
@@ -50,7 +51,7 @@ export class Generator {
     const connectSome = async (): Promise<void> => {
       for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
         const [index, hex] = next;
-        const seed = Uint8Array.from(Buffer.from(hex, "hex"));
+        const seed = fromHex(hex);
         const options = { cluster, deadlineMillis, pipeline: 1, seed, ...placeOf(index) };
         clients[index] = await openClient(proofs === null ? options : { ...options, proofs });
       }

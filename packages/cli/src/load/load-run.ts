@@ -2,6 +2,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { type ClusterDescription, clusterDescriptionToJson } from "@destiny/client/cluster-description";
+import { toHex } from "@destiny/core/wire/hex";
 import { Failure } from "../output/failure.ts";
 import type { LocalWan } from "../wan/local-wan.ts";
 import { clientSeeds, seedsAt } from "./client-seeds.ts";
@@ -170,7 +171,7 @@ function generatorPlans(plan: LoadPlan): GeneratorPlan[] {
   return Array.from({ length: blocks }, (_, index) => ({
     cluster,
     // Each generator gets consecutive clients, so that it has clients at all coordinators.
-    seeds: blockOf(seeds, index, blocks).map((seed) => Buffer.from(seed).toString("hex")),
+    seeds: blockOf(seeds, index, blocks).map((seed) => toHex(seed)),
     bundle,
     payloadBytes,
     keys,

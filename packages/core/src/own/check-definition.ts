@@ -37,18 +37,17 @@ const AGREEMENT_PROPERTIES: readonly (keyof Agreement)[] = [
     "low",
   ] as const),
 ];
-const ORDERER_METHODS: readonly (keyof Orderer)[] = [
-  ...([
-    "start",
-    "propose",
-    "checks",
-    "receive",
-    "expire",
-    "complete",
-    "pursue",
-    "stabilise",
-    "status",
-  ] as const),
+/** The methods that every orderer must have. */
+export const ORDERER_METHODS: readonly (keyof Orderer)[] = [
+  "start",
+  "propose",
+  "checks",
+  "receive",
+  "expire",
+  "complete",
+  "pursue",
+  "stabilise",
+  "status",
 ];
 
 /** Throws {@link ConfigurationError} for the first mistake in a definition, which may come from untyped code. */

@@ -1,5 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { type BlsBackend, type Check, CheckKind, Domain, KEY_BYTES, SECRET_BYTES } from "../bls/backend.ts";
 import type { CheckQueue } from "../bls/check-queue.ts";
 import { evaluate, fromScalar, type RandomBytes, randomScalar } from "../bls/scalar.ts";
@@ -132,7 +133,7 @@ function openListScheme({ keys, threshold }: ListKeys): ListScheme {
       `a list of ${keys.length} signers: above ${LIST_SIGNERS_MAX} use multi-signatures or threshold signatures`,
     );
   }
-  const points = keys.map((key, i) => fromHex(key, PUBLIC_KEY_BYTES, `the key of signer ${i}`));
+  const points = keys.map((key, i) => bytesOfLength(key, PUBLIC_KEY_BYTES, `the key of signer ${i}`));
   const bad = points.findIndex((point) => !isSoundPoint(point));
   if (bad >= 0)
     throw new ConfigurationError(`the key of signer ${bad} is no sound Ed25519 key: deal keys anew`);
@@ -141,7 +142,7 @@ function openListScheme({ keys, threshold }: ListKeys): ListScheme {
 
 /** Returns the public key of a signer's secret in the scheme's encoding; undefined for an invalid secret. */
 export function shareKeyOf(backend: BlsBackend, kind: SchemeKind, secret: string): Uint8Array | undefined {
-  const bytes = fromHex(secret, SECRET_BYTES, "a signing secret");
+  const bytes = bytesOfLength(secret, SECRET_BYTES, "a signing secret");
   return kind === "list" ? openEd25519().publicKeyFromSeed(bytes) : backend.publicKey(bytes);
 }
 
@@ -151,7 +152,7 @@ export function shareKeyOf(backend: BlsBackend, kind: SchemeKind, secret: string
  */
 export function possessionProofOf(backend: BlsBackend, kind: SchemeKind, secret: string): Uint8Array {
   if (kind !== "multisig") return new Uint8Array(0);
-  const bytes = fromHex(secret, SECRET_BYTES, "a signing secret");
+  const bytes = bytesOfLength(secret, SECRET_BYTES, "a signing secret");
   return backend.signSync(bytes, Domain.Possession, derivePublicKey(backend, bytes));
 }
 
@@ -205,7 +206,7 @@ export function replaceKeys(
 
 /** Opens a share signer for a secret. Throws {@link ConfigurationError} if the secret is invalid. */
 export function openShareSigner(backend: BlsBackend, kind: SchemeKind, secret: string): ShareSigner {
-  const bytes = fromHex(secret, SECRET_BYTES, "a signing secret");
+  const bytes = bytesOfLength(secret, SECRET_BYTES, "a signing secret");
   if (kind === "list") {
     const key = openEd25519().keyFromSeed(bytes);
     return {
@@ -228,8 +229,8 @@ async function provePossession(
   keys: readonly Uint8Array[],
 ): Promise<void> {
   const proofs = members.map(async ({ publicKey, proof }, i) => {
-    const points = fromHex(proof, SHARE_BYTES, `the proof of possession of signer ${i}`);
-    const statement = fromHex(publicKey, KEY_BYTES, `the key of signer ${i}`);
+    const points = bytesOfLength(proof, SHARE_BYTES, `the proof of possession of signer ${i}`);
+    const statement = bytesOfLength(publicKey, KEY_BYTES, `the key of signer ${i}`);
     const key = keys[i] ?? new Uint8Array(0);
     return queue.check(possessionCheck(statement, points, key));
   });
@@ -245,7 +246,7 @@ function possessionCheck(statement: Uint8Array, points: Uint8Array, key: Uint8Ar
 }
 
 function parseKey(backend: BlsBackend, key: string, what: string): Uint8Array {
-  const point = backend.parseKey(fromHex(key, KEY_BYTES, what));
+  const point = backend.parseKey(bytesOfLength(key, KEY_BYTES, what));
   if (point === undefined) throw new ConfigurationError(`${what} is no key: copy it again, or make it anew`);
   return point;
 }
@@ -256,13 +257,9 @@ function derivePublicKey(backend: BlsBackend, secret: Uint8Array): Uint8Array {
   return key;
 }
 
-function toHex(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex");
-}
-
-function fromHex(text: string, length: number, what: string): Uint8Array {
+function bytesOfLength(text: string, length: number, what: string): Uint8Array {
   if (text.length !== length * 2 || !/^[0-9a-f]*$/.test(text)) {
     throw new ConfigurationError(`${what} must be ${length} bytes in lower-case hex`);
   }
-  return Uint8Array.from(Buffer.from(text, "hex"));
+  return fromHex(text);
 }

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import { bitmapBytes, encodeBitmap } from "./bitmap.ts";
 import {
   type CertificateScheme,
@@ -118,7 +119,7 @@ export class ModelScheme implements CertificateScheme {
   #makeCertificate(statement: Uint8Array, bitmap: Uint8Array): Uint8Array {
     const certificate = new Uint8Array(this.certificateBytes);
     certificate.set(bitmap);
-    const secret = bitmap.length === 0 ? this.#seed : this.#seed + Buffer.from(bitmap).toString("hex");
+    const secret = bitmap.length === 0 ? this.#seed : this.#seed + toHex(bitmap);
     certificate.set(keyedHash(secret, statement), bitmap.length);
     return certificate;
   }

@@ -1,6 +1,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
 import { createRequire } from "node:module";
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
+import { fromHex } from "@destiny/core/wire/hex";
 
 /** The Ed25519 operations of one library. The caller must check the lengths of keys and signatures. */
 export interface Primitives {
@@ -28,8 +29,8 @@ interface Sodium {
  */
 const PARSED_KEYS_MAX = 1024;
 /** The DER prefixes before the 32 bytes of an Ed25519 key (RFC 8410). */
-const PRIVATE_PREFIX: Uint8Array = Buffer.from("302e020100300506032b657004220420", "hex");
-const PUBLIC_PREFIX: Uint8Array = Buffer.from("302a300506032b6570032100", "hex");
+const PRIVATE_PREFIX: Uint8Array = fromHex("302e020100300506032b657004220420");
+const PUBLIC_PREFIX: Uint8Array = fromHex("302a300506032b6570032100");
 
 /** Ed25519 by libsodium, about twice as fast as OpenSSL; undefined if this platform has no binary. */
 export function sodiumPrimitives(): Primitives | undefined {

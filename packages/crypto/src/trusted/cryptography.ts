@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex } from "@destiny/core/wire/hex";
 import type { SignerCryptography } from "@destiny/signer/cryptography";
 import type { BlsBackend } from "../bls/backend.ts";
 import { drawShareSecret, openShareSigner, possessionProofOf, shareKeyOf } from "../certificates/keys.ts";
@@ -10,7 +11,7 @@ import { openEd25519 } from "../signatures/ed25519.ts";
 export function signerCryptographyOf(backend: BlsBackend): SignerCryptography {
   return {
     hash: digestOf,
-    openIdentity: (seed) => openEd25519().keyFromSeed(Buffer.from(seed, "hex")),
+    openIdentity: (seed) => openEd25519().keyFromSeed(fromHex(seed)),
     openShareKey(scheme, secret) {
       const publicKey = shareKeyOf(backend, scheme, secret);
       if (publicKey === undefined)

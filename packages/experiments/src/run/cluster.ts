@@ -5,6 +5,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
 import { Replica, STATUS_TIMER } from "@destiny/core/replica/replica";
+import { toHex } from "@destiny/core/wire/hex";
 import { World } from "@destiny/simulator/cluster/world";
 import { Bills } from "@destiny/simulator/machine/bills";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
@@ -142,7 +143,7 @@ export class EvaluationCluster {
     const known = new Map<number, readonly [ReplicaId, string]>();
     const found: string[] = [];
     for (const [replica, service] of this.services.entries()) {
-      const state = Buffer.from(service.state.page(0)).toString("hex");
+      const state = toHex(service.state.page(0));
       const other = known.get(service.count);
       if (other === undefined) known.set(service.count, [replica, state]);
       else if (other[1] !== state) {

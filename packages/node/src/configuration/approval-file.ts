@@ -2,6 +2,7 @@ import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { type AdmissionApprovals, digestOfReplacement } from "@destiny/core/wire/admission";
 import { ADMINISTRATORS_MAX } from "@destiny/core/wire/approval";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
+import { fromHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import type { SignerCard } from "@destiny/signer/card";
@@ -58,12 +59,12 @@ export type ApprovedSigner = Pick<SignerCard, "bootEpoch" | "identityKey" | "sha
  * The approvals in the form that the core's admission command has. That command replaces a replica's signer.
  */
 export function admissionApprovalsOf(file: ApprovalFile, card: ApprovedSigner): AdmissionApprovals {
-  const [identityKey, shareKey] = [Buffer.from(card.identityKey, "hex"), Buffer.from(card.shareKey, "hex")];
+  const [identityKey, shareKey] = [fromHex(card.identityKey), fromHex(card.shareKey)];
   const subsystem = { bootEpoch: card.bootEpoch, tier: TIERS.indexOf(card.tier), identityKey, shareKey };
   const evidence = digestOfHex(file.evidence);
   const replacement = { hostKey: digestOfHex(file.hostKey), predecessor: file.replaces, subsystem, evidence };
   const approvals = file.approvals.map(({ key, signature }) => {
-    return { key: digestOfHex(key), signature: Buffer.from(signature, "hex"), valid: null };
+    return { key: digestOfHex(key), signature: fromHex(signature), valid: null };
   });
   return { evidence, digest: digestOfReplacement(replacement, digestOf), approvals };
 }

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
@@ -59,12 +60,12 @@ export function writeClientKey(path: string, seedHex: string): void {
 /** A client's Ed25519 seed, 32 bytes. Throws {@link ConfigurationError} as {@link readReplicaKey} does. */
 export function readClientKey(path: string): Uint8Array {
   checkSecretFile(path, REMEDY);
-  return Uint8Array.from(Buffer.from(readJsonFile(path, clientKeyShape, REMEDY).seed, "hex"));
+  return fromHex(readJsonFile(path, clientKeyShape, REMEDY).seed);
 }
 
 /** Writes a new client key to a file that does not exist yet, and returns the key's id. */
 export function createClientKey(path: string): string {
-  writeClientKey(path, randomBytes(32).toString("hex"));
+  writeClientKey(path, toHex(randomBytes(32)));
   return readClientId(path);
 }
 
@@ -72,5 +73,5 @@ export function createClientKey(path: string): string {
  * The id of the client key in a file: its public key in hexadecimal. Throws as {@link readClientKey} does.
  */
 export function readClientId(path: string): string {
-  return Buffer.from(openEd25519().publicKeyFromSeed(readClientKey(path))).toString("hex");
+  return toHex(openEd25519().publicKeyFromSeed(readClientKey(path)));
 }

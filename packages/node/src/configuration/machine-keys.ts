@@ -2,6 +2,7 @@ import { hkdfSync } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex } from "@destiny/core/wire/hex";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { generateMultisigKey, type MultisigMember } from "@destiny/crypto/certificates/keys";
 import { readText } from "@destiny/system/files/read-text";
@@ -112,7 +113,7 @@ export function standbyKeyOf(
   { hostSeed }: Pick<ReplicaSecrets, "hostSeed">,
   backend: BlsBackend,
 ): { readonly secret: string; readonly member: MultisigMember } {
-  const seed = Buffer.from(hostSeed, "hex");
+  const seed = fromHex(hostSeed);
   const derive = (length: number): Uint8Array =>
     new Uint8Array(hkdfSync("sha256", seed, "", "destiny standby key for replies", length));
   return generateMultisigKey(backend, derive);

@@ -1,6 +1,7 @@
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { encodeJson } from "@destiny/core/service/canonical-json";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { PROTOCOL_VERSION, Purpose } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
@@ -68,8 +69,8 @@ const cardShape: z.ZodType<MemberCard> = z.strictObject({
 
 /** Signs a card with the host key whose seed is given in hex. */
 export function signCard(card: UnsignedCard, hostSeed: string): MemberCard {
-  const signature = openEd25519().keyFromSeed(Buffer.from(hostSeed, "hex")).sign(signedBytesOf(card));
-  return { ...card, signature: Buffer.from(signature).toString("hex") };
+  const signature = openEd25519().keyFromSeed(fromHex(hostSeed)).sign(signedBytesOf(card));
+  return { ...card, signature: toHex(signature) };
 }
 
 /**
@@ -78,7 +79,7 @@ export function signCard(card: UnsignedCard, hostSeed: string): MemberCard {
  */
 export function readMemberCard(path: string): MemberCard {
   const card = readJsonFile(path, cardShape, REMEDY);
-  const [publicKey, signature] = [Buffer.from(card.hostKey, "hex"), Buffer.from(card.signature, "hex")];
+  const [publicKey, signature] = [fromHex(card.hostKey), fromHex(card.signature)];
   if (openEd25519().verify({ publicKey, signature, message: signedBytesOf(card) })) return card;
   throw new ConfigurationError(
     `${path} was changed after destiny keys wrote it: copy it again, or for other addresses run destiny keys with a new folder`,

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { fromHex } from "@destiny/core/wire/hex";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { SignerKeys } from "./change-flaws.ts";
 import { type MachineKeys, NEXT_FOLDER, readNextKeys } from "./machine-keys.ts";
@@ -38,10 +39,7 @@ export function nextConfigurationOf(
 /** The signer in `next/`. */
 export function nextSignerOf(directory: string): SignerKeys {
   const { signer, commitKey } = present(readNextKeys(directory) ?? undefined, "next keys").card;
-  const [identityKey, shareKey] = [
-    Buffer.from(signer.identityKey, "hex"),
-    Buffer.from(commitKey.publicKey, "hex"),
-  ];
+  const [identityKey, shareKey] = [fromHex(signer.identityKey), fromHex(commitKey.publicKey)];
   return { bootEpoch: signer.bootEpoch, identityKey, shareKey };
 }
 

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openShareSigner, type SchemeKeys, shareKeyOf, shareKeysOf } from "@destiny/crypto/certificates/keys";
@@ -183,7 +184,7 @@ function openShares(
   if (secret === "") throw wrongSecretError(field, directory);
   const signer = openShareSigner(backend, scheme.kind, secret);
   const key = shareKeyOf(backend, scheme.kind, secret);
-  if (key === undefined || Buffer.from(key).toString("hex") !== shareKeysOf(scheme)[id]) {
+  if (key === undefined || toHex(key) !== shareKeysOf(scheme)[id]) {
     throw wrongSecretError(field, directory);
   }
   return signer;
@@ -205,7 +206,7 @@ function socketPathFor(signerDirectory: string): string {
 }
 
 function publicKeyOf(seed: string): string {
-  return Buffer.from(openEd25519().publicKeyFromSeed(Buffer.from(seed, "hex"))).toString("hex");
+  return toHex(openEd25519().publicKeyFromSeed(fromHex(seed)));
 }
 
 function wrongSecretError(field: keyof ReplicaSecrets, directory: string): ConfigurationError {

@@ -1,5 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { fromHex } from "@destiny/core/wire/hex";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
 import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
@@ -51,8 +52,8 @@ export function readSignerCard(path: string): SignerCard {
   const message = cardStatement(card);
   const isBy = (key: string, signature: string): boolean =>
     openEd25519().verify({
-      publicKey: Buffer.from(key, "hex"),
-      signature: Buffer.from(signature, "hex"),
+      publicKey: fromHex(key),
+      signature: fromHex(signature),
       message,
     });
   if (

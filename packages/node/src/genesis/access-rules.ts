@@ -3,6 +3,7 @@ import { hasFeature } from "@destiny/core/kernel/features";
 import { KEY_BYTES_MAX, KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import type { Service } from "@destiny/core/service/service";
+import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
@@ -44,7 +45,7 @@ export function checkAccessRules(genesis: Genesis): void {
   const admitted = admission.type === "list" ? new Set(admission.clients) : null;
   for (const client of new Set(access.flatMap(({ clients }) => clients))) {
     if (client === ANYONE) continue;
-    if (!isSoundPoint(Buffer.from(client, "hex")))
+    if (!isSoundPoint(fromHex(client)))
       throw new ConfigurationError(
         `the access rules name ${client}, which is no Ed25519 public key: check its digits`,
       );
@@ -62,7 +63,7 @@ export function checkAccessRules(genesis: Genesis): void {
 export function applyAccessRules(service: Service, { access }: Genesis): void {
   if (access === undefined) return;
   if (!(service instanceof KeyValue)) throw notKeyValueStoreError();
-  const keysOf = (clients: readonly string[]) => clients.map((key) => toDigest(Buffer.from(key, "hex")));
+  const keysOf = (clients: readonly string[]) => clients.map((key) => toDigest(fromHex(key)));
   service.restrict(
     access.map(({ clients, ...granted }) => ({
       clients: clients.includes(ANYONE) ? ANYONE : keysOf(clients),

@@ -6,6 +6,7 @@ import { InvariantViolation } from "@destiny/core/kernel/invariant";
 import { nearest } from "@destiny/core/kernel/nearest";
 import { checkParameters, type Parameters, repliesOf } from "@destiny/core/parameters";
 import { ENTRIES, entriesMaxOf } from "@destiny/core/replica/execution-proofs";
+import { fromHex } from "@destiny/core/wire/hex";
 import { type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { fingerprintOfPem } from "../identity/fingerprint.ts";
@@ -133,7 +134,7 @@ function ed25519KeysOf({ hostKey, signer, gatewayKey }: GenesisReplica): [string
 }
 
 function checkEd25519Key(name: string, key: string): void {
-  if (isSoundPoint(Buffer.from(key, "hex"))) return;
+  if (isSoundPoint(fromHex(key))) return;
   throw new ConfigurationError(
     `${name} is no sound Ed25519 key (it has small order, or an invalid encoding): make a new key`,
   );

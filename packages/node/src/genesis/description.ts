@@ -2,7 +2,8 @@ import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { decodeJson, encodeJson } from "@destiny/core/service/canonical-json";
 import type { Handover } from "@destiny/core/wire/handover";
-import { fromDigest, unlessMalformed } from "@destiny/core/wire/reader";
+import { toHex } from "@destiny/core/wire/hex";
+import { unlessMalformed } from "@destiny/core/wire/reader";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { describeCluster } from "./describe-cluster.ts";
 import type { Genesis } from "./genesis.ts";
@@ -31,6 +32,6 @@ export function decodeDescription(bytes: Uint8Array): Genesis {
 
 /** The configuration of the epoch that a verified handover begins. Throws {@link ConfigurationError}. */
 export function genesisAfter({ approved, slot, state }: Handover): Genesis {
-  const start = { slot, state: Buffer.from(fromDigest(state)).toString("hex") };
+  const start = { slot, state: toHex(state) };
   return { ...decodeDescription(approved.change.description), start };
 }

@@ -1,5 +1,6 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { Epoch } from "@destiny/core/wire/handover";
+import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { faultsOfGenesis } from "./check-genesis.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
@@ -30,5 +31,5 @@ export function memberOf({ id, member }: GenesisReplica): number {
 
 /** Converts a key or a digest from hex, as files have it, to the core's `Digest` type. */
 export function digestOfHex(hex: string): Digest {
-  return toDigest(Buffer.from(hex, "hex"));
+  return toDigest(fromHex(hex));
 }

@@ -3,6 +3,7 @@ import type { Composition } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
 import { encodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
+import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
@@ -156,7 +157,7 @@ export interface Genesis {
  * From format 2 on, addresses are excluded, so that replicas can move without changing the identity.
  */
 export function clusterOf(genesis: Genesis): Digest {
-  if (genesis.identity !== undefined) return toDigest(Buffer.from(genesis.identity, "hex"));
+  if (genesis.identity !== undefined) return toDigest(fromHex(genesis.identity));
   return digestOf(identityOf(genesis));
 }
 

@@ -1,6 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import type { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openScheme, type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
@@ -100,8 +101,4 @@ export async function bindSubsystem(
     await signer.advance(binding);
   }
   checkSubsystem(genesis, self, signer.description);
-}
-
-function toHex(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("hex");
 }

@@ -7,6 +7,7 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { Replica } from "@destiny/core/replica/replica";
+import { fromHex } from "@destiny/core/wire/hex";
 import type { Roster } from "@destiny/core/wire/roster";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
@@ -306,7 +307,7 @@ export class EpochRun {
       },
       jobs: {
         ...{ ...keys, preamble: preambleOf(epoch), subsystem: disk.signer },
-        hostKey: openEd25519().keyFromSeed(Buffer.from(configuration.secrets.hostSeed, "hex")),
+        hostKey: openEd25519().keyFromSeed(fromHex(configuration.secrets.hostSeed)),
         shareSigner: openReplyShares(configuration, backend),
         fastSigner: openFastShares(configuration, backend),
       },

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
-import { toHex } from "@destiny/core/wire/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { readyFields } from "@destiny/core/wire/ready";
 import { Request } from "@destiny/core/wire/request";
@@ -204,8 +204,8 @@ export class Readiness {
   #announceReady({ self, secrets }: ReplicaConfiguration): void {
     const { epoch, driver, shared } = this.#run;
     const { change, digest } = this.#change.approved;
-    const key = openEd25519().keyFromSeed(Buffer.from(secrets.hostSeed, "hex"));
-    const fields = readyFields(toDigest(Buffer.from(self.hostKey, "hex")), { ...change, change: digest });
+    const key = openEd25519().keyFromSeed(fromHex(secrets.hostSeed));
+    const fields = readyFields(toDigest(fromHex(self.hostKey)), { ...change, change: digest });
     const request = Request.create(fields, digestOf, (own) =>
       key.sign(clientStatementOf({ type: "request", digest: own }, preambleOf(epoch))),
     );

@@ -3,6 +3,7 @@ import { randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
+import { toHex } from "@destiny/core/wire/hex";
 import {
   BasicConstraintsExtension,
   ExtendedKeyUsage,
@@ -101,7 +102,7 @@ function checkSubject({ replica = 0, cluster, hosts }: CertificateSubject): void
 function serialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;
-  return bytes.toString("hex");
+  return toHex(bytes);
 }
 
 function toPem(label: string, der: Buffer): string {

@@ -3,7 +3,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
 import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
-import { fromDigest } from "@destiny/core/wire/reader";
+import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
@@ -203,8 +203,4 @@ function epochFieldsOf(
     unready,
   };
   return { member, role, epoch, engine, services, change };
-}
-
-function toHex(digest: Digest): string {
-  return Buffer.from(fromDigest(digest)).toString("hex");
 }

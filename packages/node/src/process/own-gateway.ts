@@ -5,6 +5,7 @@ import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { present } from "@destiny/core/kernel/invariant";
+import { fromHex } from "@destiny/core/wire/hex";
 import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts";
 import { ClientRelays } from "../gateway/backend/client-relays.ts";
 import { EventStreams } from "../gateway/backend/event-streams.ts";
@@ -92,7 +93,7 @@ export class OwnGateway {
     const client = await openClient({
       cluster,
       pool,
-      seed: Uint8Array.from(Buffer.from(secrets.gatewaySeed, "hex")),
+      seed: fromHex(secrets.gatewaySeed),
       coordinator: replica.role === "leaving" ? "assigned" : id,
       // The other replicas may start much later, so the gateway does not wait for them.
       awaitReplicas: false,

@@ -6,7 +6,8 @@ import type { Invocation } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import { withState } from "@destiny/core/service/with-state";
 import { requestsOf } from "@destiny/core/wire/batch";
-import { fromDigest, unlessMalformed } from "@destiny/core/wire/reader";
+import { toHex } from "@destiny/core/wire/hex";
+import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Logger } from "pino";
 import { releaseStopSignals } from "./stop-requests.ts";
@@ -126,7 +127,7 @@ export class WatchedService {
       buffer === body.buffer && byteOffset + length === body.byteOffset + body.length;
     const requests = this.#delivery === null ? [] : requestsOf(this.#delivery.value, digestOf);
     const request = requests.find(({ operations }) => operations.some(contains));
-    return request === undefined ? null : Buffer.from(fromDigest(request.client)).toString("hex");
+    return request === undefined ? null : toHex(request.client);
   }
 }
 

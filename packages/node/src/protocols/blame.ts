@@ -1,21 +1,10 @@
 import { pathToFileURL } from "node:url";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
+import { ORDERER_METHODS } from "@destiny/core/own/check-definition";
 import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
 import { VOTE } from "@destiny/core/wire/common-codecs";
 import type { MessageTable } from "@destiny/core/wire/message-table";
 import { DecodeError } from "@destiny/core/wire/reader";
-
-const PROTOCOL_METHODS = [
-  "start",
-  "propose",
-  "checks",
-  "receive",
-  "expire",
-  "complete",
-  "pursue",
-  "stabilise",
-  "status",
-];
 
 /**
  * The number of the running call into a user's protocol, or 0 between calls. The watchdog's thread reads it.
@@ -44,8 +33,8 @@ export function blaming(ordering: OrderingProtocol, files: readonly string[]): O
   blameCodecs(ordering.messages, files);
   const create: OrderingProtocol["create"] = (context) => {
     const orderer = ordering.create(context);
-    for (const name of PROTOCOL_METHODS)
-      Reflect.set(orderer, name, wrapUserFunction(Reflect.get(orderer, name).bind(orderer), files));
+    for (const name of ORDERER_METHODS)
+      Reflect.set(orderer, name, wrapUserFunction(Reflect.get(orderer, name as string).bind(orderer), files));
     return orderer;
   };
   return { ...ordering, create: wrapUserFunction(create, files) };

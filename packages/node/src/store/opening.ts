@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { toHex } from "@destiny/core/wire/hex";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
@@ -62,7 +63,7 @@ export function checkNodes(dir: string, file: NodeFile): void {
 
 /** The identity as it is stored. */
 export function identityOf(cluster: Digest, replica: ReplicaId): Identity {
-  return { format: FORMAT, cluster: Buffer.from(cluster, "latin1").toString("hex"), replica };
+  return { format: FORMAT, cluster: toHex(cluster), replica };
 }
 
 /** Makes the directory, readable by its owner only, if it is not there. */

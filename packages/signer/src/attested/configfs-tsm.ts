@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { toHex } from "@destiny/core/wire/hex";
 import { type Evidence, SNP_PROVIDER } from "./evidence.ts";
 
 // Linux describes this interface in Documentation/ABI/testing/configfs-tsm.
@@ -60,8 +61,8 @@ function ask(reportData: Uint8Array, entry: string, files: ReportFiles): Evidenc
   // The default level is 0, which a kernel that runs at a lower privilege may not ask for.
   const writes = Object.entries({ privlevel: Buffer.from(text("privlevel_floor")), inblob: reportData });
   for (const [name, bytes] of writes) files.writeFileSync(join(entry, name), bytes);
-  const report = read("outblob").toString("hex");
-  const certificates = unlessAbsent(() => read("auxblob").toString("hex"));
+  const report = toHex(read("outblob"));
+  const certificates = unlessAbsent(() => toHex(read("auxblob")));
   if (Number(text("generation")) !== generation + writes.length)
     throw new ConfigurationError(
       `another process wrote to ${entry}: stop that process, and start the signer again`,

@@ -3,7 +3,8 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from
 import { join } from "node:path";
 import { COUNTER_MAX, DIGEST_BYTES, type Digest, REPLICAS_MAX, ROOT } from "@destiny/core/kernel/ids";
 import type { Shape } from "@destiny/core/kernel/json-shape";
-import { fromDigest, toDigest } from "@destiny/core/wire/reader";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { renameDurably } from "@destiny/system/files/replace-file";
@@ -43,7 +44,7 @@ export function createSignerDirectory(directory: string, key: SignerKey): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   chmodSync(directory, 0o700);
   const { preamble, ...rest } = key;
-  const cluster = Buffer.from(fromDigest(preamble.cluster)).toString("hex");
+  const cluster = toHex(preamble.cluster);
   writeKeyFile(join(directory, KEY_FILE), { cluster, configuration: preamble.configuration, ...rest });
   Journal.create(directory, journalOwner(key));
 }
@@ -71,7 +72,7 @@ export function bearSigner(directory: string, birth: SignerBirth, cryptography: 
   rmSync(draft, { recursive: true, force: true });
   createSignerDirectory(draft, {
     ...rest,
-    preamble: { cluster: toDigest(Buffer.from(cluster, "hex")), configuration: epoch },
+    preamble: { cluster: toDigest(fromHex(cluster)), configuration: epoch },
     ...drawSecrets(birth.scheme, cryptography),
   });
   if (existsSync(directory)) rmdirSync(directory);
@@ -83,7 +84,7 @@ export function bearSigner(directory: string, birth: SignerBirth, cryptography: 
 export function readSignerKey(directory: string): SignerKey {
   return readKeyFile(join(directory, KEY_FILE), REMEDY, (fields) => ({
     preamble: {
-      cluster: toDigest(Buffer.from(fields.hex("cluster", DIGEST_BYTES), "hex")),
+      cluster: toDigest(fromHex(fields.hex("cluster", DIGEST_BYTES))),
       configuration: fields.integer("configuration", 0, 0xffff_ffff),
     },
     replica: fields.integer("replica", 0, REPLICAS_MAX - 1),
@@ -108,13 +109,13 @@ export function drawSecrets(scheme: SchemeKind, cryptography: SignerCryptography
     bootEpoch: randomBytes(EPOCH_BYTES).readUIntBE(0, EPOCH_BYTES),
     scheme,
     shareSecret: cryptography.drawShareSecret(scheme),
-    identitySeed: randomBytes(SECRET_BYTES).toString("hex"),
+    identitySeed: toHex(randomBytes(SECRET_BYTES)),
   };
 }
 
 /** Ties a journal to the identity whose counters it keeps, without giving its keys away. */
 export function journalOwner(key: SignerKey): Digest {
   const out = new Writer().digest(key.preamble.cluster).u16(key.replica).u48(key.bootEpoch);
-  for (const secret of [key.shareSecret, key.identitySeed]) out.bytes(Buffer.from(secret, "hex"));
+  for (const secret of [key.shareSecret, key.identitySeed]) out.bytes(fromHex(secret));
   return sha256(out.finish());
 }

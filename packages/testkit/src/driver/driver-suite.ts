@@ -4,6 +4,7 @@ import type { ReplicaId, SequenceNumber, TimerId } from "@destiny/core/kernel/id
 import { ROOT } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { SlotClaim } from "@destiny/core/wire/claim";
+import { fromHex } from "@destiny/core/wire/hex";
 import { expect, test } from "vitest";
 import { marked, markedRecord, markOf, ScriptedReplica } from "./scripted-replica.ts";
 
@@ -56,9 +57,7 @@ const serveState = (seq: SequenceNumber, ticket: number, ...pieces: [number, num
   return { type: "serve-state", request: { to: 1, seq, ticket, pieces: asked } };
 };
 const saveCheckpoint = (seq: SequenceNumber, pages: readonly string[], kept: number[]): Effect => {
-  const changed = pages.flatMap((hex, index) =>
-    hex === "" ? [] : [{ index, bytes: new Uint8Array(Buffer.from(hex, "hex")) }],
-  );
+  const changed = pages.flatMap((hex, index) => (hex === "" ? [] : [{ index, bytes: fromHex(hex) }]));
   return { type: "save-checkpoint", checkpoint: { seq, pages: changed, pageCount: pages.length, kept } };
 };
 const setTimer = (timer: TimerId, delay: number): Effect => {

@@ -5,6 +5,7 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import type { RestoredCheckpoint } from "@destiny/core/replica/checkpointer";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Check } from "@destiny/core/wire/check";
+import { toHex } from "@destiny/core/wire/hex";
 import { Certificate, type Message, MessageKind, Pull } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
@@ -40,7 +41,7 @@ export function markOf(message: Message): number {
 /** The pieces of a state that it carries, in hexadecimal, if any. */
 export function stateIn(message: Message): { readonly state?: readonly string[] } {
   if (!(message instanceof StatePages)) return {};
-  return { state: message.pieces.map((bytes) => Buffer.from(bytes).toString("hex")) };
+  return { state: message.pieces.map((bytes) => toHex(bytes)) };
 }
 
 /** Stands in for a replica: it notes what the driver does, and asks for what the test told it to. */

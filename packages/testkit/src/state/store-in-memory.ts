@@ -9,6 +9,7 @@ import { MalformedOperation } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { toHex } from "@destiny/core/wire/hex";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
@@ -70,8 +71,7 @@ export class StoreInMemory {
 
   /** All entries of the tree in hexadecimal, the store's own included. */
   dump(): string[] {
-    const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
-    return [...this.tree.entries()].map(({ key, value }) => `${hex(key)}=${hex(value)}`);
+    return [...this.tree.entries()].map(({ key, value }) => `${toHex(key)}=${toHex(value)}`);
   }
 
   #invoke(caller: Digest, isScheduled: boolean, run: (invocation: Invocation) => Uint8Array): Uint8Array {

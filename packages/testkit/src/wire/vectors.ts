@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { Message } from "@destiny/core/wire/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { Hash } from "@destiny/core/wire/value";
@@ -36,8 +37,8 @@ export function pin<T>(file: URL, samples: Record<string, T>, codec: SampleCodec
     expect(Object.keys(pinned)).toEqual(Object.keys(samples));
   });
   test.each(Object.entries(samples))("%s", (name, sample) => {
-    expect(hex(codec.encode(sample))).toBe(pinned[name]);
-    expect(codec.decode?.(Buffer.from(pinned[name] ?? "", "hex")) ?? sample).toStrictEqual(sample);
+    expect(toHex(codec.encode(sample))).toBe(pinned[name]);
+    expect(codec.decode?.(fromHex(pinned[name] ?? "")) ?? sample).toStrictEqual(sample);
   });
 }
 
@@ -60,12 +61,8 @@ export function pinFrames(file: URL, samples: Record<string, Message>): void {
 /** The vectors in a file; those of the samples when they are to be written. */
 function pinnedIn<T>(file: URL, samples: Record<string, T>, codec: SampleCodec<T>): Record<string, string> {
   if (process.env["WRITE_VECTORS"] === "1") {
-    const made = Object.entries(samples).map(([name, sample]) => [name, hex(codec.encode(sample))]);
+    const made = Object.entries(samples).map(([name, sample]) => [name, toHex(codec.encode(sample))]);
     writeFileSync(file, `${JSON.stringify(Object.fromEntries(made), null, 2)}\n`);
   }
   return JSON.parse(readFileSync(file, "utf8")) as Record<string, string>;
-}
-
-function hex(array: Uint8Array): string {
-  return Buffer.from(array).toString("hex");
 }

@@ -13,6 +13,7 @@ import {
 } from "@destiny/core/wire/client-protocol";
 import { encodeReadReply } from "@destiny/core/wire/client-reads";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
+import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import {
   decodeRelayed,
@@ -80,7 +81,7 @@ export class ClientRelays {
         "Retry-After": "1",
       });
     }
-    const name = randomBytes(16).toString("hex");
+    const name = toHex(randomBytes(16));
     const begin = (response: ServerResponse): void => {
       // Check the limit again: other relays may have started while this response waited for its socket.
       if (this.#relays.size >= RELAYS_MAX) return void response.end();

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import type { Comparison } from "@destiny/core/service/key-value/requests";
+import { fromHex } from "@destiny/core/wire/hex";
 import { HttpError } from "../http/http-error.ts";
 
 /** The most entity tags in one header. A conditional write may need one operation for each tag. */
@@ -64,7 +65,7 @@ export function matchesTag(tags: Tags | undefined, tag: string): boolean {
 export function alternativesOf(key: string, { match, noneMatch }: Preconditions): Comparison[][] {
   const exists = (operand: 0 | 1): Comparison[] => [{ key, target: "exists", operator: "=", operand }];
   const digest = (operator: "=" | "!=", tag: string): Comparison => {
-    return { key, target: "digest", operator, operand: Buffer.from(tag.slice(1, -1), "hex") };
+    return { key, target: "digest", operator, operand: fromHex(tag.slice(1, -1)) };
   };
   const matching = match === "*" ? [exists(1)] : (match?.map((tag) => [digest("=", tag)]) ?? [[]]);
   if (noneMatch === undefined) return matching;

@@ -7,6 +7,7 @@ import {
   type Step,
   type TransactionRequest,
 } from "@destiny/core/service/key-value/requests";
+import { fromHex } from "@destiny/core/wire/hex";
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { z } from "zod";
 import { HttpError } from "../http/http-error.ts";
@@ -121,7 +122,7 @@ function operandOf(
 ): Pick<Comparison, "target" | "operand"> {
   if (typeof operand !== "string")
     return { target: target as Comparison["target"], operand: Number(operand) };
-  if (target === "digest") return { target, operand: Buffer.from(operand, "hex") };
+  if (target === "digest") return { target, operand: fromHex(operand) };
   return { target: "value", operand: Buffer.from(operand, target === "value" ? "utf8" : "base64") };
 }
 

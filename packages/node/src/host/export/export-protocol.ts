@@ -1,5 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { toHex } from "@destiny/core/wire/hex";
 import { Reader, toDigest } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
@@ -41,7 +42,7 @@ export function openRequest(
 ): number | null {
   const input = new Reader(request);
   const [publicKey, slot, signature] = [input.raw(PUBLIC_KEY_BYTES), input.u48(), input.raw(SIGNATURE_BYTES)];
-  if (!keys.includes(Buffer.from(publicKey).toString("hex"))) return null;
+  if (!keys.includes(toHex(publicKey))) return null;
   return openEd25519().verify({ publicKey, message: statementOf(socket, cluster), signature }) ? slot : null;
 }
 

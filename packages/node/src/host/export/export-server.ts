@@ -3,6 +3,7 @@ import { setImmediate, setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
 import type { Anchor } from "@destiny/core/wire/anchor";
+import { toHex } from "@destiny/core/wire/hex";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { administratorsOf, epochOf } from "../../genesis/epoch.ts";
@@ -86,7 +87,7 @@ export class ExportServer {
     try {
       const held = await this.#pinStableCheckpoint(slot - epochOf(genesis).slotsBefore, socket);
       if (typeof held === "number") return await refuse(socket, held, signal);
-      const administrator = Buffer.from(request.subarray(0, 32)).toString("hex");
+      const administrator = toHex(request.subarray(0, 32));
       log("info", "exporting the state", { administrator, to: socket.remoteAddress ?? "" });
       await this.#send(held, socket, signal).finally(held.release);
     } finally {

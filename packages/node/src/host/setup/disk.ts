@@ -5,7 +5,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
-import { fromDigest } from "@destiny/core/wire/reader";
+import { toHex } from "@destiny/core/wire/hex";
 import { spawnSigner } from "@destiny/crypto/trusted/spawn";
 import type { RecordKeeper, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import type { SignerBirth } from "@destiny/signer/folder/signer-directory";
@@ -154,7 +154,7 @@ export async function enterAsMember(disk: Disk, configuration: ReplicaConfigurat
  */
 function replacementSignerParameters(genesis: Genesis, replica: ReplicaId): SignerBirth | undefined {
   if (!canReadmit(genesis)) return undefined;
-  const cluster = Buffer.from(fromDigest(preambleOf(genesis).cluster)).toString("hex");
+  const cluster = toHex(preambleOf(genesis).cluster);
   const birth = {
     cluster,
     replica,

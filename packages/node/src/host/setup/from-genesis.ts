@@ -2,6 +2,7 @@ import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { ExecutionStateOptions } from "@destiny/core/replica/execution-state";
 import type { ClientPolicy } from "@destiny/core/replica/executor";
+import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
@@ -36,7 +37,7 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
     clientPolicy: clientPolicyOf(genesis),
     explainsFailures: hasFeature(parameters, "failureTexts"),
     hash: digestOf,
-    hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(Buffer.from(hostKey, "hex"))),
+    hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(fromHex(hostKey))),
   };
 }
 
@@ -44,7 +45,7 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
 export function clientPolicyOf(genesis: Genesis): ClientPolicy {
   const { admission, parameters } = genesis;
   if (admission.type === "anyone") return { type: "anyone", clientsMax: parameters.clientsMax };
-  const clients = new Set<Digest>(admission.clients.map((key) => toDigest(Buffer.from(key, "hex"))));
+  const clients = new Set<Digest>(admission.clients.map((key) => toDigest(fromHex(key))));
   return { type: "list", clients };
 }
 
@@ -77,6 +78,6 @@ export async function openVerifier(
 
 function signerIdentitiesOf(genesis: Genesis): { bootEpoch: number; publicKey: Uint8Array }[] {
   return genesis.replicas.map(({ signer: { bootEpoch, identityKey } }) => {
-    return { bootEpoch, publicKey: Uint8Array.from(Buffer.from(identityKey, "hex")) };
+    return { bootEpoch, publicKey: fromHex(identityKey) };
   });
 }

@@ -1,6 +1,7 @@
 import type { Identities } from "@destiny/core/replica/membership";
 import type { GenesisMember } from "@destiny/core/wire/admission";
 import type { AdmissionCheck } from "@destiny/core/wire/check";
+import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { SubsystemIdentity } from "@destiny/core/wire/subsystem-identity";
@@ -73,8 +74,4 @@ export function admissionVerifier(
     if (!verifyAttestation({ description, signature }, NO_NONCE, ed25519)) return false;
     return isAdmissibleKey(cryptography, kind, keys);
   };
-}
-
-function fromHex(hex: string): Uint8Array {
-  return Uint8Array.from(Buffer.from(hex, "hex"));
 }

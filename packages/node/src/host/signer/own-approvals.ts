@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { AdmissionApprovals } from "@destiny/core/wire/admission";
-import { toHex } from "@destiny/core/wire/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import {
@@ -70,8 +70,8 @@ function readValidApprovals(
   const message = approvedStatementOf(file, card);
   const isValid = ({ key, signature }: ApprovalFile["approvals"][number]): boolean =>
     openEd25519().verify({
-      publicKey: Buffer.from(key, "hex"),
-      signature: Buffer.from(signature, "hex"),
+      publicKey: fromHex(key),
+      signature: fromHex(signature),
       message,
     });
   const approvals = keys.flatMap(

@@ -1,3 +1,4 @@
+import { fromHex } from "@destiny/core/wire/hex";
 import { readJson } from "@destiny/system/files/read-json";
 import { readClientKey, readReplicaKey } from "../../configuration/key-files.ts";
 
@@ -6,5 +7,5 @@ import { readClientKey, readReplicaKey } from "../../configuration/key-files.ts"
  */
 export function readExportKey(path: string): Uint8Array {
   const isOfReplica = "hostSeed" in Object(readJson(path, "name the key file of an administrator"));
-  return isOfReplica ? Buffer.from(readReplicaKey(path).hostSeed, "hex") : readClientKey(path);
+  return isOfReplica ? fromHex(readReplicaKey(path).hostSeed) : readClientKey(path);
 }

@@ -3,6 +3,7 @@ import { closeSync, createReadStream, openSync, readSync, rmSync, statSync } fro
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { toHex } from "@destiny/core/wire/hex";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { ExportError, FORMAT_NAME } from "../../host/export/format.ts";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
@@ -87,7 +88,7 @@ export async function saveExport(
   options: ReadOptions,
 ): Promise<ExportFacts> {
   const folder = dirname(resolve(path));
-  const draft = join(folder, `.${basename(path)}-${randomBytes(4).toString("hex")}`);
+  const draft = join(folder, `.${basename(path)}-${toHex(randomBytes(4))}`);
   const file = await withWriteAdvice(path, open(draft, "wx", 0o600));
   const removeAtExit = (): void => rmSync(draft, { force: true });
   process.once("exit", removeAtExit);

@@ -2,6 +2,7 @@ import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
 import { encodeJson } from "@destiny/core/service/canonical-json";
+import { fromHex } from "@destiny/core/wire/hex";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
@@ -104,7 +105,7 @@ async function contentWithoutCertificate(
   const service = encodeJson(id === undefined ? null : { name: id.name, version: id.version });
   const word = { replica, service, signature: new Uint8Array(0) };
   const header = { ...chainOf(configuration), slot, state: digestOfTree(tree), anchor: null, word };
-  const key = openEd25519().keyFromSeed(Buffer.from(secrets.hostSeed, "hex"));
+  const key = openEd25519().keyFromSeed(fromHex(secrets.hostSeed));
   const signature = key.sign(exportStatement(preamble, "word", wordSubjectOf(header)));
   return { header: { ...header, word: { ...word, signature } }, tree };
 }

@@ -6,7 +6,7 @@ import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
 import { decodeJson } from "@destiny/core/service/canonical-json";
 import { type Anchor, anchorCheck, openAnchor } from "@destiny/core/wire/anchor";
 import type { Check } from "@destiny/core/wire/check";
-import { toHex } from "@destiny/core/wire/hex";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
@@ -152,7 +152,7 @@ function checkSurvivorSignature(
 ): Pick<ExportHead, "genesis" | "survivor"> {
   const signer = genesis.replicas[replica];
   const message = exportStatement(preambleOf(genesis), "word", wordSubjectOf(header));
-  const publicKey = Buffer.from(signer?.hostKey ?? "", "hex");
+  const publicKey = fromHex(signer?.hostKey ?? "");
   if (signer === undefined || !openEd25519().verify({ publicKey, message, signature }))
     throw new ExportError("the signature of the replica that wrote it is not valid");
   const ran = serviceId.safeParse(decodeJson(service)).data;

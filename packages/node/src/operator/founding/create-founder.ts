@@ -1,5 +1,6 @@
 import { join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex } from "@destiny/core/wire/hex";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { CARD_FILE } from "../../configuration/member-card.ts";
 import { FILES } from "../../configuration/replica-files.ts";
@@ -48,5 +49,5 @@ export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
 }
 
 function isValidPublicKey(text: string): boolean {
-  return /^[0-9a-f]{64}$/.test(text) && isSoundPoint(Buffer.from(text, "hex"));
+  return /^[0-9a-f]{64}$/.test(text) && isSoundPoint(fromHex(text));
 }

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
@@ -40,7 +41,7 @@ export function withAccessRules(
   const { genesis, clientSeed } = cluster;
   return {
     ...cluster,
-    genesis: { ...genesis, access: resolveAccessRules(rules, genesis, () => Buffer.from(clientSeed, "hex")) },
+    genesis: { ...genesis, access: resolveAccessRules(rules, genesis, () => fromHex(clientSeed)) },
   };
 }
 
@@ -63,7 +64,7 @@ export function resolveAccessRules(
   const keysOf = (name: string): string[] => {
     if (name === GATEWAYS) return replicas.map(({ gatewayKey }) => gatewayKey);
     if (name !== CLUSTER_FILES.clientKey) return [name];
-    return [Buffer.from(openEd25519().publicKeyFromSeed(clientSeed())).toString("hex")];
+    return [toHex(openEd25519().publicKeyFromSeed(clientSeed()))];
   };
   return rules.map(({ clients, read, write }) => ({
     clients: [...new Set(clients.flatMap(keysOf))],

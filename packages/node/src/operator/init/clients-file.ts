@@ -1,4 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { fromHex } from "@destiny/core/wire/hex";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readText } from "@destiny/system/files/read-text";
@@ -59,7 +60,7 @@ function idsInJson(value: unknown, path: string, member: string): string[] {
 
 function checkId(word: string, place: string): string {
   const id = word.toLowerCase().replace(/^0x/, "");
-  if (/^[0-9a-f]{64}$/.test(id) && isSoundPoint(Buffer.from(id, "hex"))) return id;
+  if (/^[0-9a-f]{64}$/.test(id) && isSoundPoint(fromHex(id))) return id;
   throw invalidIdError(place);
 }
 

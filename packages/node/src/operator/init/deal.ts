@@ -5,6 +5,7 @@ import type { Parameters } from "@destiny/core/parameters";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import {
@@ -164,7 +165,7 @@ function drawGatewayKeys(n: number): readonly KeyPair[] {
   const gateways = new Map<number, KeyPair>();
   while (gateways.size < n) {
     const pair = drawKeyPair();
-    const coordinator = defaultCoordinatorOf(toDigest(Buffer.from(pair.publicKey, "hex")), n);
+    const coordinator = defaultCoordinatorOf(toDigest(fromHex(pair.publicKey)), n);
     if (!gateways.has(coordinator)) gateways.set(coordinator, pair);
   }
   invariant(gateways.size === n, "default coordinators are replicas");
@@ -173,6 +174,6 @@ function drawGatewayKeys(n: number): readonly KeyPair[] {
 
 function drawKeyPair(): KeyPair {
   const seed = randomBytes(SEED_BYTES);
-  const publicKey = Buffer.from(openEd25519().publicKeyFromSeed(seed)).toString("hex");
-  return { seed: seed.toString("hex"), publicKey };
+  const publicKey = toHex(openEd25519().publicKeyFromSeed(seed));
+  return { seed: toHex(seed), publicKey };
 }

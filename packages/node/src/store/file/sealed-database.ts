@@ -1,5 +1,6 @@
 import { closeSync, fdatasync, openSync } from "node:fs";
 import { promisify } from "node:util";
+import { toHex } from "@destiny/core/wire/hex";
 import type { RootDatabase } from "lmdb";
 import { open } from "lmdb";
 import type { LogKey } from "./layout.ts";
@@ -133,7 +134,7 @@ function damagedRecordError(bytes: Buffer): DamagedRecordError {
   const key: LogKey | null = parseLogKey(bytes);
   const where =
     key === null
-      ? `record ${bytes.toString("hex")} of the checkpoint`
+      ? `record ${toHex(bytes)} of the checkpoint`
       : `log record of instance ${key.instance}, kind ${key.kind}, sequence number ${key.seq}`;
   return new DamagedRecordError(`The ${where} is damaged: its checksum does not match.`, key);
 }

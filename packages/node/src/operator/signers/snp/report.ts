@@ -1,4 +1,5 @@
 import { type KeyObject, verify } from "node:crypto";
+import { toHex } from "@destiny/core/wire/hex";
 
 // The layout is ATTESTATION_REPORT of AMD's "SEV Secure Nested Paging Firmware ABI Specification" (document
 // 56860). Numbers are little-endian. The versions after 2 add fields only where version 2 has reserved bytes.
@@ -53,7 +54,7 @@ export function parseReport(bytes: Buffer): Report {
     allowsMigrationAgent: allows(MIGRATION_AGENT_BIT),
     vmpl: bytes.readUInt32LE(0x30),
     reportData: field(0x50, 64),
-    measurement: field(0x90, 48).toString("hex"),
+    measurement: toHex(field(0x90, 48)),
     chipId: field(0x1a0, 64),
     firmware: {
       reported: field(0x180, 8),
