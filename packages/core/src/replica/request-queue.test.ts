@@ -68,6 +68,15 @@ test("when there is no room, whoever comes must wait", () => {
   expect(queue.add(request("c", 1, 500), true)).toBe("taken");
 });
 
+test("one client with a long pipeline gets half of the room, and the next client half of the rest", () => {
+  const queue = new RequestQueue({ ...limits, pipeline: 100, bytesMax: 8_000 });
+  const takenOf = (client: string): number =>
+    Array.from({ length: 20 }, (_, index) => queue.add(request(client, index + 1, 500), true)).filter(
+      (outcome) => outcome === "taken",
+    ).length;
+  expect(["a", "b", "c"].map(takenOf)).toEqual([8, 4, 2]);
+});
+
 test("requests of clients that others coordinate wait apart, and never keep out those that count here", () => {
   const queue = new RequestQueue({ ...limits, bytesMax: 1_000 });
   for (const client of ["a", "b", "c"]) expect(queue.add(request(client, 1, 400), false)).toBe("taken");

@@ -1,3 +1,4 @@
+import { isWithinShare } from "../kernel/fair-share.ts";
 import type { Digest } from "../kernel/ids.ts";
 import type { Request } from "../wire/request.ts";
 
@@ -56,7 +57,7 @@ export class RequestQueue {
     const ofClient = this.#heldRequests.get(request.client);
     if (ofClient?.has(request.timestamp) === true) return "known";
     if ((ofClient?.size ?? 0) >= this.#limits.pipeline) return "busy";
-    if (this.#heldBytes - this.#parkedBytes + request.bytes.length > this.#limits.bytesMax) return "busy";
+    if (!this.#hasRoomFor(request, ofClient)) return "busy";
     this.#hold(request);
     if (ours) this.#enqueue(request);
     else this.#park(request);
@@ -172,6 +173,16 @@ export class RequestQueue {
     }
     this.#queue = [...again, ...this.#queue];
     return parked;
+  }
+
+  /** A client's first request may take any free room. Further requests must keep the client within its share. */
+  #hasRoomFor({ bytes }: Request, ofClient: ReadonlyMap<number, Request> | undefined): boolean {
+    const { bytesMax } = this.#limits;
+    const total = this.#heldBytes - this.#parkedBytes + bytes.length;
+    if (ofClient === undefined || 2 * total <= bytesMax) return total <= bytesMax;
+    let own = bytes.length;
+    for (const held of ofClient.values()) own += held.bytes.length;
+    return isWithinShare(own, total, bytesMax);
   }
 
   /** The held request with the same client, timestamp and digest. */

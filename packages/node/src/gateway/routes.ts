@@ -138,7 +138,7 @@ async function relayRoute(
     relays.send(path.slice(RELAY_PATH.length + 1), await readBody(request, RELAYED_BYTES_MAX));
     return { status: 204, headers: {}, body: "" };
   }
-  const { name, begin } = relays.open(await readBody(request, HELLO_BYTES_MAX));
+  const { name, begin } = relays.open(await readBody(request, HELLO_BYTES_MAX), request.socket.remoteAddress);
   // `X-Accel-Buffering` stops nginx from buffering the stream, which would delay small replies.
   const headers = { ...BYTES_TYPE, "Destiny-Relay": name, "X-Accel-Buffering": "no" };
   return { status: 200, headers, body: "", stream: begin };

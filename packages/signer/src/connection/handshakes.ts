@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { sourceOf } from "@destiny/system/network/source";
 
 /** Most connections that have not finished their TLS handshake. */
 export const HANDSHAKES_MAX = 256;
@@ -69,12 +70,4 @@ export class Handshakes {
 
 function keyOf({ remoteAddress, remotePort, localAddress }: Dialler): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
-}
-
-/** An IPv4 address, or the first 64 bits of an IPv6 address, because one machine may have all addresses with these bits. */
-function sourceOf(address: string): string {
-  if (address.includes(".")) return address;
-  const [head = [], tail = []] = address.split("::").map((part) => (part === "" ? [] : part.split(":")));
-  const zeroes = Array.from({ length: 8 - head.length - tail.length }, () => "0");
-  return [...head, ...zeroes, ...tail].slice(0, 4).join(":");
 }

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { connect } from "node:net";
+import { PassThrough } from "node:stream";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeHeartbeat, HEARTBEAT_MILLIS } from "@destiny/core/wire/relayed";
@@ -47,6 +48,16 @@ test("relays that are pipelined on one connection take no places from others", a
   socket.destroy();
   const pages = [await post("/relay", hello), await post("/relay", hello), await post("/relay", hello)];
   expect(pages.map(({ status }) => status)).toEqual([200, 200, 200]);
+});
+
+test("one address cannot take the relays of other addresses, and a relay that ends frees its place", () => {
+  const relays = new ClientRelays(cluster);
+  const responses = Array.from({ length: 256 }, () => new PassThrough());
+  for (const response of responses) relays.open(hello, "192.0.2.1").begin(response as never);
+  expect(() => relays.open(hello, "192.0.2.1")).toThrow("its share");
+  expect(() => relays.open(hello, "192.0.2.2")).not.toThrow();
+  for (const response of responses) response.emit("close");
+  expect(() => relays.open(hello, "192.0.2.1")).not.toThrow();
 });
 
 test("a relay that is pipelined behind an ordinary request begins after it", async () => {

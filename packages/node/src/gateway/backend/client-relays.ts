@@ -24,9 +24,10 @@ import {
   RELAYED_OVERHEAD_BYTES,
 } from "@destiny/core/wire/relayed";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { AddressShares } from "../http/address-shares.ts";
 import { HttpError } from "../http/http-error.ts";
 
-/** Maximum number of concurrent relays. Each relay may have a connection to every replica. */
+/** Maximum number of concurrent relays for one address. Each relay may have a connection to every replica. */
 const RELAYS_MAX = 256;
 /** Bytes that may wait for a client that does not read, before its relay ends. */
 const BACKLOG_BYTES_MAX = 16_777_216;
@@ -60,6 +61,7 @@ export interface OpenRelay {
 export class ClientRelays {
   readonly #cluster: ClusterDescription;
   readonly #relays = new Map<string, Relay>();
+  readonly #places = new AddressShares(RELAYS_MAX);
   readonly #poolOptions: LinkPoolOptions;
 
   constructor(
@@ -72,19 +74,19 @@ export class ClientRelays {
 
   /**
    * Prepares a relay for the client named in `hello`. The relay starts when `begin` is called. Throws an
-   * {@link HttpError} if the hello is invalid or there are too many relays.
+   * {@link HttpError} if the hello is invalid or the caller's address has too many relays.
    */
-  open(hello: Uint8Array): OpenRelay {
+  open(hello: Uint8Array, address?: string): OpenRelay {
     const client = this.#clientOf(hello);
-    if (this.#relays.size >= RELAYS_MAX) {
-      throw new HttpError(503, "busy", `The gateway relays for ${RELAYS_MAX} clients at most.`, {
-        "Retry-After": "1",
-      });
+    if (!this.#places.hasRoom(address)) {
+      const message = `This address has used up its share of the gateway's relays, which is at most ${RELAYS_MAX}.`;
+      throw new HttpError(503, "busy", message, { "Retry-After": "1" });
     }
     const name = toHex(randomBytes(16));
     const begin = (response: ServerResponse): void => {
       // Check the limit again: other relays may have started while this response waited for its socket.
-      if (this.#relays.size >= RELAYS_MAX) return void response.end();
+      if (!this.#places.hasRoom(address)) return void response.end();
+      const free = this.#places.take(address);
       const relay: Relay = {
         pool: new LinkPool(this.#cluster, this.#poolOptions),
         user: { client, hello },
@@ -110,6 +112,7 @@ export class ClientRelays {
       const stopFollowing = relay.pool.epochs.listen({ leave: release, enter });
       response.once("close", () => {
         release();
+        free();
         stopFollowing();
       });
     };

@@ -1,10 +1,11 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
+import { AddressShares } from "../http/address-shares.ts";
 import type { Answer } from "../http/answer.ts";
 import { HttpError, httpErrorOf } from "../http/http-error.ts";
 
-/** The most streams of events and waits for locks that one gateway serves at a time. */
+/** The most streams of events and waits for locks that one gateway serves to one address at a time. */
 const STREAMS_MAX = 128;
 /**
  * The interval between heartbeats on a stream. It is shorter than the read timeouts of proxies (nginx 60 s).
@@ -67,11 +68,12 @@ export function lastEventIdOf({ headers }: IncomingMessage): string | undefined 
  */
 export class EventStreams {
   readonly #options: Required<StreamOptions>;
-  #reservationCount = 0;
+  readonly #places: AddressShares;
 
   constructor(options: StreamOptions) {
     const usual = { streamsMax: STREAMS_MAX, heartbeatMillis: HEARTBEAT_MILLIS, stallMillis: STALL_MILLIS };
     this.#options = { ...usual, ...options };
+    this.#places = new AddressShares(this.#options.streamsMax);
   }
 
   /**
@@ -112,18 +114,18 @@ export class EventStreams {
   reserve({ socket }: IncomingMessage): Reservation {
     const { streamsMax } = this.#options;
     if (socket.destroyed) throw new HttpError(400, "aborted", "The request broke off.");
-    if (this.#reservationCount >= streamsMax) {
-      const message = `The gateway has reached its limit of ${streamsMax} streams of events and waits for locks.`;
+    if (!this.#places.hasRoom(socket.remoteAddress)) {
+      const message = `This address has used up its share of the gateway's streams of events and waits for locks, which is at most ${streamsMax}.`;
       throw new HttpError(503, "busy", message, { "Retry-After": "1" });
     }
+    const free = this.#places.take(socket.remoteAddress);
     const controller = new AbortController();
     const end = (): void => {
       if (controller.signal.aborted) return;
-      this.#reservationCount -= 1;
+      free();
       socket.off("close", end);
       controller.abort();
     };
-    this.#reservationCount += 1;
     // Also free the reservation when the connection closes: a pipelined response that never gets the socket
     // emits no `close`.
     socket.once("close", end);

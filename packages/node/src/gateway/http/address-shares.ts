@@ -1,0 +1,36 @@
+import { isWithinShare } from "@destiny/core/kernel/fair-share";
+import { sourceOf } from "@destiny/system/network/source";
+
+/**
+ * Shares the places for long-lived responses among the callers' addresses, because users of a gateway have no keys. One address can
+ * take `perAddressMax` places, a second address half as many, and so on.
+ */
+export class AddressShares {
+  readonly #placesMax: number;
+  readonly #takenBySource = new Map<string, number>();
+  #taken = 0;
+
+  constructor(perAddressMax: number) {
+    this.#placesMax = 2 * perAddressMax;
+  }
+
+  hasRoom(address = ""): boolean {
+    const own = this.#takenBySource.get(sourceOf(address)) ?? 0;
+    // An address without a place may take the last one.
+    return isWithinShare(own === 0 ? 0 : own + 1, this.#taken + 1, this.#placesMax);
+  }
+
+  /** Takes a place, and returns the function that frees the place. That function must be called once. */
+  take(address = ""): () => void {
+    const source = sourceOf(address);
+    this.#add(source, 1);
+    return () => this.#add(source, -1);
+  }
+
+  #add(source: string, places: number): void {
+    const own = (this.#takenBySource.get(source) ?? 0) + places;
+    if (own === 0) this.#takenBySource.delete(source);
+    else this.#takenBySource.set(source, own);
+    this.#taken += places;
+  }
+}
