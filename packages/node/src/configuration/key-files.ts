@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import { checkSecretFile, toJsonText, writeNewFile } from "../files/secret-file.ts";
@@ -73,5 +73,5 @@ export function createClientKey(path: string): string {
  * The id of the client key in a file: its public key in hexadecimal. Throws as {@link readClientKey} does.
  */
 export function readClientId(path: string): string {
-  return toHex(openEd25519().publicKeyFromSeed(readClientKey(path)));
+  return publicKeyOf(readClientKey(path));
 }

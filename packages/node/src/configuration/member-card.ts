@@ -1,14 +1,15 @@
 import type { MemberAddresses } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { encodeJson } from "@destiny/core/service/canonical-json";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { fromHex } from "@destiny/core/wire/hex";
 import { PROTOCOL_VERSION, Purpose } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
 import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
 import { sha256 } from "@destiny/crypto/hash/sha256";
-import { openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { isValidHexSignature, signInHex } from "@destiny/crypto/signatures/hex-keys";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import type { GenesisReplica } from "../genesis/genesis.ts";
@@ -69,8 +70,7 @@ const cardShape: z.ZodType<MemberCard> = z.strictObject({
 
 /** Signs a card with the host key whose seed is given in hex. */
 export function signCard(card: UnsignedCard, hostSeed: string): MemberCard {
-  const signature = openEd25519().keyFromSeed(fromHex(hostSeed)).sign(signedBytesOf(card));
-  return { ...card, signature: toHex(signature) };
+  return { ...card, signature: signInHex(fromHex(hostSeed), signedBytesOf(card)).signature };
 }
 
 /**
@@ -79,8 +79,7 @@ export function signCard(card: UnsignedCard, hostSeed: string): MemberCard {
  */
 export function readMemberCard(path: string): MemberCard {
   const card = readJsonFile(path, cardShape, REMEDY);
-  const [publicKey, signature] = [fromHex(card.hostKey), fromHex(card.signature)];
-  if (openEd25519().verify({ publicKey, signature, message: signedBytesOf(card) })) return card;
+  if (isValidHexSignature({ key: card.hostKey, signature: card.signature }, signedBytesOf(card))) return card;
   throw new ConfigurationError(
     `${path} was changed after destiny keys wrote it: copy it again, or for other addresses run destiny keys with a new folder`,
   );

@@ -10,7 +10,7 @@ import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openShareSigner, type SchemeKeys, shareKeyOf, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { ShareSigner } from "@destiny/crypto/certificates/scheme";
 import { sha256 } from "@destiny/crypto/hash/sha256";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { SOCKET_PATH_BYTES_MAX } from "@destiny/crypto/trusted/socket-path";
 import { readText } from "@destiny/system/files/read-text";
 import { checkSecretFile } from "../files/secret-file.ts";
@@ -115,7 +115,7 @@ export function configurationIn(
 ): ReplicaConfiguration | null {
   const settings = readSettings(join(directory, FILES.settings));
   const secrets = readReplicaKey(join(keys, FILES.key));
-  const hostKey = publicKeyOf(secrets.hostSeed);
+  const hostKey = publicKeyOf(fromHex(secrets.hostSeed));
   const entryIn = ({ replicas }: Genesis): GenesisReplica | undefined =>
     replicas.find(
       (replica) => replica.hostKey === hostKey && memberOf(replica) === (settings.id ?? memberOf(replica)),
@@ -124,7 +124,8 @@ export function configurationIn(
   const genesis = known.findLast((epoch) => entryIn(epoch) !== undefined);
   const self = genesis && entryIn(genesis);
   if (genesis === undefined || self === undefined) return null;
-  if (publicKeyOf(secrets.gatewaySeed) !== self.gatewayKey) throw wrongSecretError("gatewaySeed", keys);
+  if (publicKeyOf(fromHex(secrets.gatewaySeed)) !== self.gatewayKey)
+    throw wrongSecretError("gatewaySeed", keys);
   const signerDirectory = resolve(directory, settings.signer);
   const entries = known
     .slice(0, known.indexOf(genesis) + 1)
@@ -203,10 +204,6 @@ function socketPathFor(signerDirectory: string): string {
   // `os.userInfo` is avoided because it throws for a user without a passwd entry, which is common in
   // containers.
   return join(tmpdir(), `destiny-${process.getuid?.() ?? ""}-${name}`, "socket");
-}
-
-function publicKeyOf(seed: string): string {
-  return toHex(openEd25519().publicKeyFromSeed(fromHex(seed)));
 }
 
 function wrongSecretError(field: keyof ReplicaSecrets, directory: string): ConfigurationError {

@@ -1,10 +1,10 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { fromHex } from "@destiny/core/wire/hex";
 import { KEY_BYTES } from "@destiny/crypto/bls/backend";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
 import { SHARE_BYTES } from "@destiny/crypto/certificates/scheme";
-import { openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { isValidHexSignature } from "@destiny/crypto/signatures/hex-keys";
 import { cardStatement, type SignerCard } from "@destiny/signer/card";
 import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
@@ -50,12 +50,7 @@ const cardShape: z.ZodType<SignerCard> = z.discriminatedUnion(
 export function readSignerCard(path: string): SignerCard {
   const card = readJsonFile(path, cardShape, REMEDY);
   const message = cardStatement(card);
-  const isBy = (key: string, signature: string): boolean =>
-    openEd25519().verify({
-      publicKey: fromHex(key),
-      signature: fromHex(signature),
-      message,
-    });
+  const isBy = (key: string, signature: string): boolean => isValidHexSignature({ key, signature }, message);
   if (
     isBy(card.identityKey, card.signature) &&
     (card.scheme !== "list" || isBy(card.shareKey, card.shareProof))

@@ -7,12 +7,11 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { Replica } from "@destiny/core/replica/replica";
-import { fromHex } from "@destiny/core/wire/hex";
 import type { Roster } from "@destiny/core/wire/roster";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
 import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { standbyKeyOf } from "../configuration/machine-keys.ts";
 import {
@@ -307,7 +306,7 @@ export class EpochRun {
       },
       jobs: {
         ...{ ...keys, preamble: preambleOf(epoch), subsystem: disk.signer },
-        hostKey: openEd25519().keyFromSeed(fromHex(configuration.secrets.hostSeed)),
+        hostKey: openHexSeed(configuration.secrets.hostSeed),
         shareSigner: openReplyShares(configuration, backend),
         fastSigner: openFastShares(configuration, backend),
       },

@@ -1,12 +1,12 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { readyFields } from "@destiny/core/wire/ready";
 import { Request } from "@destiny/core/wire/request";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
 import { flawOfChange, flawOfExternalSigners, flawOfSigner } from "../configuration/change-flaws.ts";
 import { readNextKeys } from "../configuration/machine-keys.ts";
 import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "../configuration/next-keys.ts";
@@ -201,11 +201,11 @@ export class Readiness {
     this.#areKeysSound = true;
   }
 
-  #announceReady({ self, secrets }: ReplicaConfiguration): void {
+  #announceReady({ secrets }: ReplicaConfiguration): void {
     const { epoch, driver, shared } = this.#run;
     const { change, digest } = this.#change.approved;
-    const key = openEd25519().keyFromSeed(fromHex(secrets.hostSeed));
-    const fields = readyFields(toDigest(fromHex(self.hostKey)), { ...change, change: digest });
+    const key = openHexSeed(secrets.hostSeed);
+    const fields = readyFields(toDigest(key.publicKey), { ...change, change: digest });
     const request = Request.create(fields, digestOf, (own) =>
       key.sign(clientStatementOf({ type: "request", digest: own }, preambleOf(epoch))),
     );

@@ -2,8 +2,8 @@ import { existsSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { AdmissionApprovals } from "@destiny/core/wire/admission";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { toHex } from "@destiny/core/wire/hex";
+import { isValidHexSignature } from "@destiny/crypto/signatures/hex-keys";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import {
   type ApprovalFile,
@@ -68,14 +68,8 @@ function readValidApprovals(
     return `${approvalsPath} is for another cluster, replica or signer`;
   const { keys, threshold } = administratorsOf(genesis);
   const message = approvedStatementOf(file, card);
-  const isValid = ({ key, signature }: ApprovalFile["approvals"][number]): boolean =>
-    openEd25519().verify({
-      publicKey: fromHex(key),
-      signature: fromHex(signature),
-      message,
-    });
   const approvals = keys.flatMap(
-    (key) => file.approvals.find((each) => each.key === key && isValid(each)) ?? [],
+    (key) => file.approvals.find((each) => each.key === key && isValidHexSignature(each, message)) ?? [],
   );
   if (approvals.length >= threshold) return { ...file, approvals };
   return `${approvalsPath} has ${approvals.length} of the ${threshold} approvals that it needs from the present administrators`;

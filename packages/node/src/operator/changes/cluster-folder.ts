@@ -5,6 +5,7 @@ import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { isThere } from "@destiny/system/files/read-text";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { readClientKey, readReplicaKey, writeClientKey } from "../../configuration/key-files.ts";
@@ -15,7 +16,6 @@ import { administratorsOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { replaceJsonFile } from "./change-file.ts";
 import type { AdministratorKeys } from "./intent.ts";
-import { publicKeyOf } from "./proposal.ts";
 import type { Survey } from "./survey.ts";
 
 const SEED_BYTES = 32;

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
 import { fingerprintOfCard } from "../../configuration/member-card.ts";
@@ -12,7 +13,7 @@ import { describeDifference } from "./difference.ts";
 import { draftNext } from "./draft.ts";
 import { checkProposal, checkReachable, propose, proposeCancellation } from "./plan.ts";
 import { describeProgress } from "./progress.ts";
-import { approve, digestOfProposal, missingApprovals, publicKeyOf } from "./proposal.ts";
+import { approve, digestOfProposal, missingApprovals } from "./proposal.ts";
 import { seatsOf, withSeats } from "./seats.ts";
 import { judgeRound } from "./watch.ts";
 

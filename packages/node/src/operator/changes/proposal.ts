@@ -3,7 +3,7 @@ import { type ApprovedChange, digestOfChange } from "@destiny/core/wire/change";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { isValidHexSignature, publicKeyOf, signInHex } from "@destiny/crypto/signatures/hex-keys";
 import { decodeDescription, encodeDescription } from "../../genesis/description.ts";
 import { administratorsOf, digestOfHex } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
@@ -59,31 +59,23 @@ export function digestOfProposal(proposal: Proposal): string {
   return toHex(approvedChangeOf(proposal).digest);
 }
 
-/** The public key of an Ed25519 seed, in hex. */
-export function publicKeyOf(seed: Uint8Array): string {
-  return toHex(openEd25519().publicKeyFromSeed(seed));
-}
-
 /**
  * The proposal with a new approval by each of these seeds, and without the approvals whose key or signature
  * is invalid. Throws {@link ConfigurationError} for a seed that is no administrator's in the present epoch.
  */
 export function approve(proposal: Proposal, current: Genesis, seeds: readonly Uint8Array[]): Proposal {
-  const ed25519 = openEd25519();
   const { keys } = administratorsOf(current);
   const statement = clientStatementOf(
     { type: "approval", change: approvedChangeOf(proposal).digest },
     { cluster: digestOfHex(proposal.cluster), configuration: 0 },
   );
-  const holds = ({ key, signature }: Proposal["approvals"][number]): boolean =>
-    keys.includes(key) &&
-    ed25519.verify({ publicKey: fromHex(key), message: statement, signature: fromHex(signature) });
+  const holds = (approval: Proposal["approvals"][number]): boolean =>
+    keys.includes(approval.key) && isValidHexSignature(approval, statement);
   const approvals = new Map(proposal.approvals.filter(holds).map((each) => [each.key, each]));
   for (const seed of seeds) {
     const key = publicKeyOf(seed);
     if (!keys.includes(key)) throw new ConfigurationError(`the key ${key} is no administrator's`);
-    const signature = toHex(ed25519.keyFromSeed(seed).sign(statement));
-    approvals.set(key, { key, signature });
+    approvals.set(key, signInHex(seed, statement));
   }
   return { ...proposal, approvals: [...approvals.values()] };
 }

@@ -2,9 +2,8 @@ import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { TREE_LEAVES } from "@destiny/core/replica/tree-form";
 import { encodeJson } from "@destiny/core/service/canonical-json";
-import { fromHex } from "@destiny/core/wire/hex";
 import { exportStatement } from "@destiny/core/wire/statement";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf, firstStateOf } from "../../genesis/epoch.ts";
 import { ExportError, type ExportHeader, wordSubjectOf } from "../../host/export/format.ts";
@@ -105,7 +104,7 @@ async function contentWithoutCertificate(
   const service = encodeJson(id === undefined ? null : { name: id.name, version: id.version });
   const word = { replica, service, signature: new Uint8Array(0) };
   const header = { ...chainOf(configuration), slot, state: digestOfTree(tree), anchor: null, word };
-  const key = openEd25519().keyFromSeed(fromHex(secrets.hostSeed));
+  const key = openHexSeed(secrets.hostSeed);
   const signature = key.sign(exportStatement(preamble, "word", wordSubjectOf(header)));
   return { header: { ...header, word: { ...word, signature } }, tree };
 }

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { fromHex } from "@destiny/core/wire/hex";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { z } from "zod";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { readClientKey } from "../../configuration/key-files.ts";
@@ -64,7 +64,7 @@ export function resolveAccessRules(
   const keysOf = (name: string): string[] => {
     if (name === GATEWAYS) return replicas.map(({ gatewayKey }) => gatewayKey);
     if (name !== CLUSTER_FILES.clientKey) return [name];
-    return [toHex(openEd25519().publicKeyFromSeed(clientSeed()))];
+    return [publicKeyOf(clientSeed())];
   };
   return rules.map(({ clients, read, write }) => ({
     clients: [...new Set(clients.flatMap(keysOf))],

@@ -14,7 +14,7 @@ import {
   generateMultisigKey,
   type SchemeKeys,
 } from "@destiny/crypto/certificates/keys";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import type { ReplicaAddresses } from "../../configuration/addresses.ts";
 import type { ReplicaSecrets } from "../../configuration/key-files.ts";
 import { faultsOf, protocolOf } from "../../genesis/check-genesis.ts";
@@ -174,6 +174,5 @@ function drawGatewayKeys(n: number): readonly KeyPair[] {
 
 function drawKeyPair(): KeyPair {
   const seed = randomBytes(SEED_BYTES);
-  const publicKey = toHex(openEd25519().publicKeyFromSeed(seed));
-  return { seed: toHex(seed), publicKey };
+  return { seed: toHex(seed), publicKey: publicKeyOf(seed) };
 }

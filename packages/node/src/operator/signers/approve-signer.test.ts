@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { fromHex } from "@destiny/core/wire/hex";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
 import { reportDataOf } from "@destiny/signer/card";
 import { makeSurvey } from "@destiny/testkit/node/drafts";
@@ -12,7 +13,6 @@ import { createTestChip, policyOf } from "@destiny/testkit/snp/test-root";
 import { expect, test } from "vitest";
 import { approvedStatementOf, NO_EVIDENCE } from "../../configuration/approval-file.ts";
 import type { KnownSigners } from "../changes/known-signers.ts";
-import { publicKeyOf } from "../changes/proposal.ts";
 import { approveSigner, type ReplacementRequest } from "./approve-signer.ts";
 
 const seed = randomBytes(32);

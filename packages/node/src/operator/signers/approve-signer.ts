@@ -4,7 +4,8 @@ import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { isAdmissibleKey } from "@destiny/crypto/certificates/keys";
-import { isSoundPoint, openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf, signInHex } from "@destiny/crypto/signatures/hex-keys";
 import { fingerprintOfSigner, type SignerCard } from "@destiny/signer/card";
 import { type ApprovalFile, approvedStatementOf } from "../../configuration/approval-file.ts";
 import { administratorsOf } from "../../genesis/epoch.ts";
@@ -17,7 +18,6 @@ import {
   newestOf,
   presentSeats,
 } from "../changes/known-signers.ts";
-import { publicKeyOf } from "../changes/proposal.ts";
 import type { Seat } from "../changes/seats.ts";
 import { type EvidenceFiles, requiredEvidenceOf } from "./required-evidence.ts";
 
@@ -61,10 +61,8 @@ export async function approveSigner(
     ...{ replaces, bootEpoch: card.bootEpoch, evidence, approvals: [] },
   };
   const statement = approvedStatementOf(subject, card);
-  const signatures = new Map(
-    seeds.map((seed) => [publicKeyOf(seed), toHex(openEd25519().keyFromSeed(seed).sign(statement))]),
-  );
-  const approvals = [...signatures].map(([key, signature]) => ({ key, signature }));
+  const signed = seeds.map((seed) => signInHex(seed, statement));
+  const approvals = [...new Map(signed.map((each) => [each.key, each])).values()];
   return { approval: { ...subject, approvals }, seat };
 }
 

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
-import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { toHex } from "@destiny/core/wire/hex";
+import { isValidHexSignature } from "@destiny/crypto/signatures/hex-keys";
 import { fingerprintOfSigner, type SignerCard } from "@destiny/signer/card";
 import { type ApprovalFile, approvedStatementOf } from "../../configuration/approval-file.ts";
 import { administratorsOf } from "../../genesis/epoch.ts";
@@ -85,7 +85,7 @@ function flawOfSignatures({ known, card }: ExpectedReplacement, file: ApprovalFi
   for (const { key, signature } of file.approvals) {
     if (!administratorsOf(current).keys.includes(key))
       return `is signed by ${key}, which is no administrator's key in epoch ${current.epoch ?? 0}`;
-    if (!openEd25519().verify({ publicKey: fromHex(key), signature: fromHex(signature), message }))
+    if (!isValidHexSignature({ key, signature }, message))
       return `has a signature of ${key} that does not cover this card: the file was changed, or approves other keys`;
   }
   return null;

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { dirname, join } from "node:path";
 import { toHex } from "@destiny/core/wire/hex";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { SIGNER_CARD_FILE } from "@destiny/signer/card";
 import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";
 import { makeSignerCard, readmitted, withExternalSigners } from "@destiny/testkit/node/signer-cards";
@@ -16,7 +17,6 @@ import {
 } from "../../configuration/approval-file.ts";
 import { signCard } from "../../configuration/member-card.ts";
 import { entryOfSigner, readSignerCard } from "../../configuration/signer-card.ts";
-import { publicKeyOf } from "../changes/proposal.ts";
 import { useSigner } from "./use-signer.ts";
 
 const [ada, bob, eve] = [randomBytes(32), randomBytes(32), randomBytes(32)];

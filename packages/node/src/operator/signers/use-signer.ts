@@ -1,6 +1,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { fingerprintOfSigner, SIGNER_CARD_FILE, type SignerCard } from "@destiny/signer/card";
 import { APPROVALS_FILE, type ApprovalFile, readApprovalFile } from "../../configuration/approval-file.ts";
 import { NEXT_FOLDER } from "../../configuration/machine-keys.ts";
@@ -9,7 +10,6 @@ import { readSignerCard } from "../../configuration/signer-card.ts";
 import { replaceJsonFile } from "../changes/change-file.ts";
 import { hostSeedOf } from "../changes/cluster-folder.ts";
 import { checkReplacement, type KnownSigners, namesSigner, presentSeats } from "../changes/known-signers.ts";
-import { publicKeyOf } from "../changes/proposal.ts";
 import type { Seat } from "../changes/seats.ts";
 import { flawOfApprovals, mergeApprovals, type NamedApprovals } from "./merge-approvals.ts";
 
