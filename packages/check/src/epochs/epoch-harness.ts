@@ -67,7 +67,7 @@ export class EpochHarness extends Harness {
     this.oracles = setUpOracles(this, { epoch: this.model, bootEpochs, previous: previous?.oracles });
     const { faulty, model, world, faults } = this;
     const disk = (self: ReplicaId) => world.host(self).disk;
-    this.handovers = new Handovers({ n: faults.n, faulty, model, firstState, disk });
+    this.handovers = new Handovers({ n: faults.n, leavers: this.leavers, faulty, model, firstState, disk });
     this.departures.push(({ self }, effect) => this.#onDeparture(self, effect));
     world.guestNetwork.drop(({ from, to }) => !this.#areLinked(Math.min(from, to), Math.max(from, to)));
   }
@@ -140,6 +140,7 @@ export class EpochHarness extends Harness {
     return {
       epoch: this.epoch,
       hostKeys: this.allHostKeys,
+      leavers: this.leavers,
       keptBytesMax: this.plan.keptBytesMax,
       memory: this.#memoryOf(self),
       convert: (change) => this.#convert(change, (body) => void service.apply(body)),

@@ -9,6 +9,7 @@ import type { Decision } from "../plan/decisions.ts";
 import type { Step, StepCrashDecision } from "../plan/epoch-decisions.ts";
 import type { EpochCluster } from "./cluster.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
+import { askWithRetiredKeys } from "./lies.ts";
 import type { Machine } from "./machine.ts";
 import { forgeHandovers } from "./sabotage.ts";
 
@@ -29,6 +30,8 @@ function apply(cluster: EpochCluster, decision: Decision, isOver: () => boolean)
       return crashAtStep(cluster, decision);
     case "forged-handovers":
       return forgeHandovers(cluster, decision.seed);
+    case "retired-keys":
+      return askWithRetiredKeys(cluster);
     case "sabotage":
       cluster.machine(decision.replica).sabotage = decision.sabotage;
       return;

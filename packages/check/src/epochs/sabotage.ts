@@ -16,6 +16,7 @@ import type { EpochCluster } from "./cluster.ts";
 import { descriptionOf, encodeDescription } from "./description.ts";
 import { Drafts } from "./drafts.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
+import { lieAboutTheEnd, replayReady } from "./lies.ts";
 
 const WITHHELD = [StatePages, StateDigests, Anchor, HandoverShare];
 /** The frames of an epoch that are kept for the next one, and how many of them are replayed there. */
@@ -46,8 +47,11 @@ export class Saboteurs {
     const sabotages = new Map(
       [...harness.machines].map(([id, { number }]) => [id, this.#cluster.machine(number).sabotage]),
     );
-    for (const [self, sabotage] of sabotages)
+    for (const [self, sabotage] of sabotages) {
       if (sabotage === "withholds state") this.#withhold(harness, self);
+      if (sabotage === "lies about the end") lieAboutTheEnd(this.#cluster, harness, self);
+      if (sabotage === "replays Ready" && self < n) replayReady(this.#cluster, harness, self);
+    }
     for (const self of harness.faulty)
       if (sabotages.get(self) === "replays old frames") this.#replay(harness, self);
     const frames: Frame[] = [];

@@ -4,6 +4,7 @@ import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { checkpointOf } from "@destiny/core/wire/checkpoint-claim";
 import { type Handover, HandoverShare, handoverClaim } from "@destiny/core/wire/handover";
+import { StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { SimulatedDisk } from "@destiny/simulator/disk/disk";
 import type { Signed } from "@destiny/simulator/trust/trust";
@@ -13,6 +14,8 @@ import { demand } from "./violation.ts";
 
 export interface HandoversOptions {
   readonly n: number;
+  /** The number of former members. They have the ids from n on. */
+  readonly leavers: number;
   readonly faulty: ReadonlySet<ReplicaId>;
   readonly model: ModelEpoch;
   /** The digest of the tree with which the epoch began; null in the first epoch. */
@@ -23,7 +26,8 @@ export interface HandoversOptions {
 /**
  * Watches the beginning and the end of one epoch. E1: correct members sign one handover, with the model's slot and change, and with a
  * state that is durable on their disks. E2: they act only on changes that the model has accepted. E3: a member votes only on the state
- * with which the epoch began, or on a later one. E4: whoever follows adopts that one handover. L13: no leaver exits too early.
+ * with which the epoch began, or on a later one. E4: whoever follows adopts that one handover. E5: correct members send
+ * former members no state. L13: no leaver exits too early.
  */
 export class Handovers implements Observer {
   readonly #options: HandoversOptions;
@@ -50,8 +54,14 @@ export class Handovers implements Observer {
   }
 
   left(replica: ReplicaId, effect: Effect): void {
-    const { n, faulty, model } = this.#options;
+    const { n, leavers, faulty, model } = this.#options;
     if (replica >= n || faulty.has(replica)) return;
+    if (effect.type === "send" && effect.message instanceof StatePages)
+      demand(
+        effect.to < n || effect.to >= n + leavers,
+        "E5 retired keys",
+        () => `replica ${replica} sends its state to the former member with the id ${effect.to}`,
+      );
     if (effect.type === "broadcast" && effect.message instanceof HandoverShare)
       this.#onShare(replica, effect.message);
     if (effect.type !== "epoch" || effect.news.type !== "change" || effect.news.pending === null) return;

@@ -25,6 +25,7 @@ export type OracleName =
   | "E2 authorised change"
   | "E3 votes in their epoch"
   | "E4 real handovers"
+  | "E5 retired keys"
   | "L1 liveness"
   | "L2 convergence"
   | "L8 amplification"

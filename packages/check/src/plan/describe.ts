@@ -81,6 +81,7 @@ function describeOther(
       return `${at(decision.at)} ${describeEpochDecision(decision)}`;
     case "step-crash":
     case "forged-handovers":
+    case "retired-keys":
     case "sabotage":
       return describeEpochDecision(decision);
     default:

@@ -122,11 +122,12 @@ function drawStepCrashes(random: Random, epochs: number): Decision[] {
   }));
 }
 
-/** A client that sleeps, and forged handovers. */
+/** A client that sleeps, forged handovers, and retired keys that ask for the state. */
 function drawOutsiders(random: Random, { homes, troubleMicros }: Plan): Decision[] {
   const decisions: Decision[] = [
     { kind: "client-sleep", client: random.below(homes.length), at: random.below(troubleMicros >> 2) },
     { kind: "forged-handovers", seed: random.next() },
+    { kind: "retired-keys" },
   ];
   return decisions.filter(() => random.chance(0.4));
 }

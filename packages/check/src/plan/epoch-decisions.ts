@@ -29,6 +29,8 @@ export const SABOTAGES = [
   "replays old frames",
   "claims Ready falsely",
   "withholds state",
+  "lies about the end",
+  "replays Ready",
 ] as const;
 export type Sabotage = (typeof SABOTAGES)[number];
 
@@ -87,7 +89,9 @@ export type EpochDecision =
   | { readonly kind: "sleep"; readonly replica: ReplicaId; readonly at: Micros }
   | { readonly kind: "client-sleep"; readonly client: number; readonly at: Micros }
   /** Whoever fetches handovers also gets forged ones. The forger has all keys of the members of ended epochs. */
-  | { readonly kind: "forged-handovers"; readonly seed: number };
+  | { readonly kind: "forged-handovers"; readonly seed: number }
+  /** A thief with the keys of all former members asks the members for their state. */
+  | { readonly kind: "retired-keys" };
 
 export function describeEpochDecision(decision: EpochDecision | SabotageDecision): string {
   switch (decision.kind) {
@@ -103,6 +107,8 @@ export function describeEpochDecision(decision: EpochDecision | SabotageDecision
       return `client ${decision.client} sleeps through two epochs`;
     case "forged-handovers":
       return "handovers are forged with retired keys";
+    case "retired-keys":
+      return "retired keys ask for the state";
     case "sabotage":
       return `replica ${decision.replica} ${decision.sabotage} (faulty)`;
   }

@@ -18,6 +18,11 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
    * return different values at different replicas.
    */
   readonly needsPlainReplies?: ((client: Digest) => boolean) | undefined;
+  /**
+   * The number of members that have left with the previous epoch. They have the ids from n on, and get no
+   * state.
+   */
+  readonly leavers?: number | undefined;
   readonly outbox: Outbox;
   readonly observer?: BatchObserver | undefined;
   /**

@@ -136,7 +136,7 @@ export class Replica {
       ...common,
     });
     this.#epochs = new Epochs({
-      ...{ ...common, epoch, checkpointer, handler, hostKeys: given.hostKeys },
+      ...{ ...common, epoch, checkpointer, handler, hostKeys: given.hostKeys, leavers: given.leavers },
       awaitsProofs: () => proofs.waiting,
       tell: (news) => this.#pushEffect({ type: "epoch", news }),
     });

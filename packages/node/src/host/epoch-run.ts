@@ -237,6 +237,10 @@ export class EpochRun {
     this.#stopList.onStop(async () => clearInterval(timer));
   }
 
+  get #leavers(): number {
+    return outsidersOf(this.epoch, this.#previousEpoch).length;
+  }
+
   #ownId(): ReplicaId {
     const { id, self } = this.configuration;
     if (this.role === "member" || this.role === "fetching") return id;
@@ -265,7 +269,7 @@ export class EpochRun {
     const { ordering, replies } = protocolOfGenesis(epoch);
     const options = {
       ...{ self: configuration.id, ordering, replies, identities, memory: this.#options.memory },
-      ...{ observer: observerOf?.(configuration), convert: services.convert },
+      ...{ observer: observerOf?.(configuration), convert: services.convert, leavers: this.#leavers },
       ...(hasGainedProofs(known.all) && {
         needsPlainReplies: (client: Digest) => this.#clients?.hasOldLibrary(client) === true,
       }),
@@ -283,7 +287,7 @@ export class EpochRun {
       role: LEARNER_ROLES[this.role as keyof typeof LEARNER_ROLES],
       faults: faultsOfGenesis(epoch),
       parameters: parametersOf(epoch),
-      leavers: outsidersOf(epoch, this.#previousEpoch).length,
+      leavers: this.#leavers,
     };
     return (outbox) => new Learner({ ...options, outbox });
   }

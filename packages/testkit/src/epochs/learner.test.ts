@@ -216,6 +216,16 @@ test("a learner answers a member's question for milestones, and takes no votes",
   expect(learner.admits(1, 0, new FetchAnchor(0))).toBe(false);
 });
 
+test("a learner gives a guest no state", () => {
+  const { stage, tree } = withFetchedState();
+  stage.disk.beginEpoch(1);
+  const learner = stage.start({ role: "member", self: 1, firstState: tree, leavers: 1 });
+  stage.effects.length = 0;
+  learner.receive(N, ROOT, new FetchNodes({ seq: 0, ticket: 1, places: ROOT_NODE }));
+  expect(stage.effects).toEqual([]);
+  expect(stage.answerOf(learner, 0)).toBeInstanceOf(StatePages);
+});
+
 test("a member takes nothing from a guest but requests for the state, and Ready", () => {
   const { simulation } = new Stage();
   const status = new Status({ executed: 9, stable: 0, decided: [], views: [] });

@@ -1,5 +1,6 @@
 import { DIGEST_BYTES, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { Anchor } from "../../wire/anchor.ts";
 import { Forward } from "../../wire/forward.ts";
 import { FetchAnchor, HandoverShare } from "../../wire/handover.ts";
 import type { Message } from "../../wire/messages.ts";
@@ -16,6 +17,8 @@ const NO_CHANGE: Digest = "\0".repeat(DIGEST_BYTES);
 
 export interface EpochsOptions extends Omit<EpochEndOptions, "finalState"> {
   readonly hostKeys?: readonly Digest[] | undefined;
+  /** The number of members that have left with the previous epoch. Their ids follow those of the members. */
+  readonly leavers?: number | undefined;
   readonly checkpointer: Checkpointer;
   readonly handler: Pick<RequestHandler, "onReady">;
 }
@@ -38,7 +41,7 @@ export interface EpochStatus {
 /**
  * A member's part in a change of epoch (docs/adr/epochs.md). The driver is told of a pending change, checks the description, and
  * passes a signed `Ready` to {@link sayReady}. The last `Ready` in the order ends the epoch, and `EpochEnd` certifies the handover.
- * Meanwhile guests, which are peers with ids from n on, may fetch the state.
+ * Guests are peers with ids from n on. A guest that the pending change adds may fetch the state. A former member gets no state.
  */
 export class Epochs {
   readonly #options: EpochsOptions;
@@ -48,6 +51,8 @@ export class Epochs {
   /** The digest of the pending change that was last reported to the driver. */
   #reportedChange: Digest | null = null;
   #readyRequest: Request | null = null;
+  /** The one stable checkpoint that former members are told of, so that retired keys cannot watch the progress. */
+  #anchorForLeavers: Anchor | null = null;
 
   constructor(options: EpochsOptions) {
     this.#options = options;
@@ -72,11 +77,8 @@ export class Epochs {
 
   /** Handles a message about epochs, and any message of a guest. Returns false for other messages. */
   receive(from: ReplicaId, message: Message): boolean {
-    const { faults, port, checkpointer } = this.#options;
-    if (message instanceof FetchAnchor) {
-      const { newest } = checkpointer.anchors;
-      if (newest !== null && newest.seq > message.stable) port.send(from, newest);
-    } else if (from >= faults.n) this.#onGuestMessage(from, message);
+    if (message instanceof FetchAnchor) this.#sendAnchor(from, message);
+    else if (from >= this.#options.faults.n) this.#onGuestMessage(from, message);
     else if (message instanceof HandoverShare) this.#end.onShare(from, message);
     else return false;
     return true;
@@ -131,9 +133,23 @@ export class Epochs {
     port.broadcast(new Forward(request));
   }
 
+  #hasLeft(peer: ReplicaId): boolean {
+    const { faults, leavers = 0 } = this.#options;
+    return peer >= faults.n && peer < faults.n + leavers;
+  }
+
+  /** A former member exits when it sees any stable checkpoint of this epoch, however long it was down. */
+  #sendAnchor(to: ReplicaId, { stable }: FetchAnchor): void {
+    const { newest } = this.#options.checkpointer.anchors;
+    this.#anchorForLeavers ??= newest;
+    const anchor = this.#hasLeft(to) ? this.#anchorForLeavers : newest;
+    if (anchor !== null && anchor.seq > stable) this.#options.port.send(to, anchor);
+  }
+
   #onGuestMessage(from: ReplicaId, message: Message): void {
     const { port, checkpointer, handler } = this.#options;
-    if (message instanceof FetchNodes) checkpointer.receive(from, message);
+    if (this.#hasLeft(from)) port.report(from, Misbehaviour.NotForUs);
+    else if (message instanceof FetchNodes) checkpointer.receive(from, message);
     else if (message instanceof Forward && message.request.valid === true) handler.onReady(message.request);
     else port.report(from, Misbehaviour.NotForUs);
   }

@@ -154,7 +154,7 @@ export class Learner implements Driven {
 
   receive(from: ReplicaId, _instance: InstanceId, message: Message): void {
     if (message instanceof Anchor) this.#onAnchor(from, message);
-    else if (message instanceof FetchNodes) this.#snapshots.onFetch(from, message);
+    else if (message instanceof FetchNodes) this.#onFetch(from, message);
     else if (message instanceof StatePages || message instanceof StateDigests)
       this.#transfer.onAnswer(from, message);
     // A member that has started signs nothing until enough peers have answered its request for milestones.
@@ -205,6 +205,11 @@ export class Learner implements Driven {
   announce(): void {
     this.#port.broadcast(new FetchAnchor(this.#newest?.seq ?? 0));
     if (this.#readyRequest !== null) this.#port.broadcast(new Forward(this.#readyRequest));
+  }
+
+  /** Only members get a learner's state. A guest may be a former member, whose keys are retired. */
+  #onFetch(from: ReplicaId, request: FetchNodes): void {
+    if (from < this.#options.faults.n) this.#snapshots.onFetch(from, request);
   }
 
   #onAnchor(from: ReplicaId, anchor: Anchor): void {

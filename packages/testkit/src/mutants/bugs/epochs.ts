@@ -101,6 +101,28 @@ const SIMULATED = plant("single-hybster", 3, {
     replace: "if (newest >= 0) this.#finish",
     oracle: "L13 change",
   },
+  "epoch-leaver-gets-state": {
+    title: "serves its state to a former member: retired keys read what is written later",
+    source: "a real bug",
+    file: "packages/core/src/replica/epochs/epochs.ts",
+    find: "if (this.#hasLeft(from)) port.report",
+    replace: "if (from < 0) port.report",
+    oracle: "E5 retired keys",
+  },
+  "epoch-ready-of-other-change": {
+    title: "counts a Ready for any change: a member replays the Ready of a change that was replaced",
+    source: "E2",
+    file: EPOCH_STATE,
+    find: " || readyOf(request)?.change !== pending.digest",
+  },
+  "epoch-anchor-unchecked": {
+    title: "believes a checkpoint without a certificate: one member makes leavers delete the final state",
+    source: "L13",
+    file: LEARNER,
+    find: "return [anchorCheck(this.#options.faults, message)];",
+    replace: "return [];",
+    oracle: "L13 change",
+  },
 });
 
 /** Those of code that the simulator does not run, and those that chance does not reach. */
