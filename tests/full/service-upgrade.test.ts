@@ -74,13 +74,7 @@ test("a service is upgraded once its conversion works, and is taken back", {
     await local.startReplica(id);
   }
 
-  const command = new Command([
-    "upgrade",
-    "--dir",
-    local.directory,
-    "--program",
-    programOf("v2.mjs", "export default v2;"),
-  ]);
+  const command = new Command(upgrade("2"));
   onTestFinished(() => void command.child.kill());
   const says = (text: string) =>
     until(text, () => (command.stdout + command.stderr).includes(text), HANG_MILLIS);

@@ -8,13 +8,14 @@ import { checkProposal } from "@destiny/node/operator/changes/plan";
 import { approve } from "@destiny/node/operator/changes/proposal";
 import { checkNewSigners } from "@destiny/node/operator/changes/signer-rules";
 import { type Survey, surveyCluster } from "@destiny/node/operator/changes/survey";
+import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
 import { Command } from "commander";
 import { describeApprovals, readSeeds, saveProposal } from "../change/approvals.ts";
 import { type ChangeOptions, withApprovalOptions } from "../change/change-options.ts";
 import { ChangeOutput } from "../change/change-output.ts";
 import { beginRun, type ChangeRun, showDifference } from "../change/run-change.ts";
 import { signerChoicesOf, withSignerOptions } from "../change/signer-options.ts";
-import { UsageError } from "../output/failure.ts";
+import { Failure, UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 
 const EXAMPLES = `
@@ -22,12 +23,14 @@ Examples:
   destiny approve change.json --connect client.json --dry-run
   destiny approve change.json --connect client.json --key ada.key
   destiny approve change.json --connect client.json --key ada.key --signer signer-card.json
+  destiny approve change.json --connect client.json --key ada.key --program shop.js
   destiny approve change.json --config replica-2        in a cluster that has no administrators yet
 
 The difference is computed from the running cluster, and the approval is added to the file.`;
 
 interface ApproveOptions extends ChangeOptions {
   readonly config?: string;
+  readonly program?: string;
 }
 
 /** `destiny approve`: adds an approval to a `change.json`. */
@@ -35,6 +38,7 @@ export function approveCommand(): Command {
   const command = new Command("approve")
     .description("show what a change.json changes, and sign it")
     .argument("<file>", "the change.json")
+    .option("--program <file>", "refuse unless the change names the digest of this program, which is not run")
     .option(
       "--config <folder>",
       "sign with the host key of this replica, if the cluster has no administrators",
@@ -51,11 +55,24 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   const choices = await signerChoicesOf(options);
   // The difference is shown first, because it contains the fingerprint that a refusal may mention.
   showDifference(run, proposal);
+  if (options.program !== undefined) {
+    checkProgram(options.program, proposal.next?.programDigest);
+    output.line(`${options.program} is the program that the change names`);
+  }
   if (!options.dryRun || choices.signerCard !== undefined) checkNewSigners(survey, proposal.next, choices);
   const approved = approve(proposal, survey.current, seeds);
   output.line(describeApprovals(survey, approved));
   if (options.dryRun) output.end("dry-run", survey.epochs.length - 1);
   else saveProposal(run, approved, file);
+}
+
+/** Throws unless `named`, the digest in the change, is the digest of the program in `file`. */
+function checkProgram(file: string, named: string | undefined): void {
+  const digest = digestOfProgram(file);
+  if (digest === named) return;
+  throw new Failure(
+    `not approved: ${file} has the digest ${digest}, and the change names ${named ?? "no digest"}`,
+  );
 }
 
 /**

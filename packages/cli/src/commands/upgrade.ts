@@ -1,6 +1,8 @@
 import type { ServiceId } from "@destiny/core/service/service";
+import { reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
+import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
 import { Command, Option } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
 import { runChange } from "../change/run-change.ts";
@@ -26,7 +28,7 @@ export function upgradeCommand(): Command {
   const command = new Command("upgrade")
     .description("bring a new version of the service, or a higher feature level, into force")
     .addOption(new Option("--service <version>", "the version of the service").conflicts("program"))
-    .option("--program <file>", "take the version from this program")
+    .option("--program <file>", "take the version and the digest from this program")
     .option(
       "--features <level>",
       "the feature level (default: the newest, unless a version is named)",
@@ -38,9 +40,16 @@ export function upgradeCommand(): Command {
       runChange(options, async (survey) => ({
         type: "upgrade",
         service: await serviceOf(survey, options),
+        programDigest: digestOf(survey, options),
         featureLevel: options.features,
       })),
     );
+}
+
+function digestOf(survey: Survey, { service: version, program }: UpgradeOptions): string | undefined {
+  if (program !== undefined) return digestOfProgram(program);
+  const isInForce = version === survey.current.service?.version;
+  return version === undefined || isInForce ? undefined : reportedProgramOf(survey, version);
 }
 
 async function serviceOf(

@@ -54,6 +54,8 @@ export interface MachineReport {
   readonly engine: { readonly version: string; readonly featureLevel: number };
   /** The versions of the service that the machine's program can run. */
   readonly services: readonly ServiceVersion[];
+  /** The digest of the machine's program, in hex. Absent for the key-value store, and before version 0.4.0. */
+  readonly programDigest?: string | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,
    * or null if the member still has the signer that the epoch's description names.

@@ -1,6 +1,6 @@
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { EpochSource, MachineReport } from "./epoch-messages.ts";
-import { isMachineReport } from "./report-shape.ts";
+import { readMachineReport } from "./report-shape.ts";
 
 /** The ALPN name of a connection to the client port that carries one question for handovers, and one page in answer. */
 export const EPOCH_PROTOCOL = "destiny-epochs/1";
@@ -10,6 +10,8 @@ export const QUESTION_BYTES = 4;
 export const PAGE_BYTES_MAX: number = 16 * 1_048_576;
 /** A page ends with the handover that brings its handovers above this size. */
 const HANDOVER_BYTES_PER_PAGE = 262_144;
+/** The most commas and opening brackets of a page. Parsing millions of tiny values would take seconds. */
+const VALUES_MAX = 65_536;
 /** More handovers than a correct machine puts into one page: each handover has hundreds of bytes. */
 const HANDOVERS_PER_PAGE_MAX = 4_096;
 
@@ -43,19 +45,25 @@ export function writeEpochPage(source: EpochSource, after: number): string {
 
 /** Decodes the output of {@link writeEpochPage}. Throws `DecodeError`. */
 export function readEpochPage(text: string): EpochPage {
-  const { epoch, report, handovers, identity } = parseJson(text) ?? {};
+  const { epoch, report, handovers, identity } = (hasFewValues(text) ? parseJson(text) : null) ?? {};
   const isList =
     Array.isArray(handovers) &&
     handovers.length <= HANDOVERS_PER_PAGE_MAX &&
     handovers.every((each) => typeof each === "string");
-  if (!isList || typeof identity !== "string" || !Number.isSafeInteger(epoch) || !isMachineReport(report))
+  if (!isList || typeof identity !== "string" || !Number.isSafeInteger(epoch))
     throw new DecodeError("the answer is no list of epochs");
   return {
     identity: fromBase64(identity),
     epoch: epoch as number,
     handovers: handovers.map(fromBase64),
-    report,
+    report: readMachineReport(report),
   };
+}
+
+function hasFewValues(text: string): boolean {
+  const separators = /[,[{]/g;
+  for (let count = 0; count <= VALUES_MAX; count += 1) if (!separators.test(text)) return true;
+  return false;
 }
 
 function parseJson(text: string): Record<string, unknown> | null {

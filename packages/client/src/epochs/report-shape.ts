@@ -1,53 +1,63 @@
+import { DecodeError } from "@destiny/core/wire/reader";
 import type { MachineReport } from "./epoch-messages.ts";
 
-type ValueCheck = (value: unknown) => boolean;
+/** Returns a copy of a valid value. Throws `DecodeError` for any other. */
+type ValueReader = (value: unknown) => unknown;
 
-const isText: ValueCheck = (value) => typeof value === "string";
-const isNumber: ValueCheck = (value) => typeof value === "number";
+/** A sentence for operators is cut to this many characters. */
+const SENTENCE_LENGTH_MAX = 4_096;
+
+function refuse(): never {
+  throw new DecodeError("the answer is no list of epochs");
+}
+
+const text = (value: unknown): string => (typeof value === "string" ? value : refuse());
+const sentence: ValueReader = (value) => text(value).slice(0, SENTENCE_LENGTH_MAX);
+const number: ValueReader = (value) => (typeof value === "number" ? value : refuse());
 const orNull =
-  (test: ValueCheck): ValueCheck =>
+  (read: ValueReader): ValueReader =>
   (value) =>
-    value === null || test(value);
+    value === null ? null : read(value);
 const listOf =
-  (test: ValueCheck): ValueCheck =>
+  (read: ValueReader): ValueReader =>
   (value) =>
-    Array.isArray(value) && value.every(test);
+    Array.isArray(value) ? value.map(read) : refuse();
 const objectOf =
-  (tests: Record<string, ValueCheck>): ValueCheck =>
-  (value) =>
-    typeof value === "object" &&
-    value !== null &&
-    Object.entries(tests).every(([name, test]) => test(Reflect.get(value, name)));
+  (fields: Record<string, ValueReader>): ValueReader =>
+  (value) => {
+    if (typeof value !== "object" || value === null) refuse();
+    const entries = Object.entries(fields).map(([name, read]) => [name, read(Reflect.get(value, name))]);
+    return Object.fromEntries(entries.filter(([, field]) => field !== undefined));
+  };
 
-const isAddress = objectOf({ host: isText, port: isNumber });
+const address = objectOf({ host: text, port: number });
 
-const hasReportFields = objectOf({
-  hostKey: isText,
-  role: isText,
-  epoch: isNumber,
-  serial: isNumber,
-  pending: orNull(
-    objectOf({ change: isText, digest: isText, ready: listOf(isText), readmitted: listOf(isText) }),
-  ),
-  unready: orNull(isText),
-  failure: orNull(isText),
-  fetched: orNull(isNumber),
-  isStable: (value) => typeof value === "boolean",
-  engine: objectOf({ version: isText, featureLevel: isNumber }),
-  services: listOf(objectOf({ name: isText, version: isText })),
+const report = objectOf({
+  hostKey: text,
+  role: sentence,
+  epoch: number,
+  serial: number,
+  pending: orNull(objectOf({ change: text, digest: text, ready: listOf(text), readmitted: listOf(text) })),
+  unready: orNull(sentence),
+  failure: orNull(sentence),
+  fetched: orNull(number),
+  isStable: (value) => (typeof value === "boolean" ? value : refuse()),
+  engine: objectOf({ version: sentence, featureLevel: number }),
+  services: listOf(objectOf({ name: sentence, version: sentence })),
+  programDigest: (value) => (value === undefined || /^[0-9a-f]{64}$/.test(text(value)) ? value : refuse()),
   signers: listOf(
-    orNull(objectOf({ bootEpoch: isNumber, identityKey: isText, shareKey: isText, shareProof: isText })),
+    orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),
-  standbyKey: orNull(objectOf({ publicKey: isText, proof: isText })),
+  standbyKey: orNull(objectOf({ publicKey: text, proof: text })),
   addresses: listOf(
-    objectOf({ mesh: isAddress, client: isAddress, http: orNull(isAddress), status: orNull(isAddress) }),
+    objectOf({ mesh: address, client: address, http: orNull(address), status: orNull(address) }),
   ),
 });
 
 /**
- * Whether parsed JSON from another machine has the fields and types of a report. The content of strings is
- * not checked.
+ * Copies the known fields of a report from another machine's parsed JSON, and drops all others. Throws
+ * `DecodeError` if a field has the wrong type.
  */
-export function isMachineReport(value: unknown): value is MachineReport {
-  return hasReportFields(value);
+export function readMachineReport(value: unknown): MachineReport {
+  return report(value) as MachineReport;
 }

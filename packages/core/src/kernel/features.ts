@@ -39,6 +39,8 @@ const FIRST_LEVEL = {
   portableBuiltIns: 4,
   /** Collections and the context refuse options that they do not know. */
   checkedOptions: 4,
+  /** An upgrade of the service names the digest of its program. Earlier versions cannot read such a description. */
+  programDigests: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -129,6 +129,8 @@ export interface Genesis {
    * when the cluster was created.
    */
   readonly service?: ServiceId | undefined;
+  /** The digest of the program that the administrators approved with this version of the service, in hex. */
+  readonly programDigest?: string | undefined;
   /** The value that the service's function `initial` gets. Absent if none was given. */
   readonly founding?: Json | undefined;
   /** Replica i is at index i. */

@@ -153,7 +153,7 @@ export class Readiness {
     const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING_REASON;
-    return shared.services.readiness(next) ?? own;
+    return shared.services.readiness(next, epoch) ?? own;
   }
 
   /**

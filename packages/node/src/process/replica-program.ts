@@ -8,6 +8,7 @@ import { checkAndRecordService } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import { guardProcess, guardService, hardenProcess } from "../service/guard-service.ts";
+import { digestOfProgram } from "../service/loading/program-digest.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { endProcess } from "./end-process.ts";
 import { restartWith } from "./restart.ts";
@@ -70,6 +71,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   const { argv } = process;
   const needsRestart = fixPowers();
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
+  const programDigest = program === null ? undefined : digestIfReadable(program);
   const replicated = service ?? STORE_PROGRAM;
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
@@ -92,12 +94,26 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
         checkAndRecordRuntime(configuration);
       }
       const openSocket = wanSocketOpener(argv.slice(2), configuration.member);
-      return serve(configuration, log, replicated, { parent, stopping: stopping.signal, openSocket });
+      return serve(configuration, log, replicated, {
+        parent,
+        stopping: stopping.signal,
+        openSocket,
+        programDigest,
+      });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
   );
   if (needsRestart()) restartWith([PORTABLE_POWERS_OPTION]);
   return endProcess(code);
+}
+
+/** The program's digest; undefined if its file is gone, or if the code came from the command line. */
+function digestIfReadable(program: string): string | undefined {
+  try {
+    return digestOfProgram(program);
+  } catch {
+    return undefined;
+  }
 }
 
 /**

@@ -33,6 +33,8 @@ export interface Serving {
 
 /** The links between a replica and the life of its process. */
 export interface ProcessTies {
+  /** The digest of the program's files, taken when the process loaded them. */
+  readonly programDigest?: string | undefined;
   /**
    * The id of a process that this process must not outlive, even while a function of the service does not
    * return.
@@ -52,11 +54,12 @@ export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
   program: Program = STORE_PROGRAM,
-  { parent = null, ...ties }: ProcessTies = {},
+  { parent = null, programDigest, ...ties }: ProcessTies = {},
 ): Promise<Serving> {
   const options = {
     log: hostLog(log, "service"),
     assumed: readServiceMemory(configuration.directory)?.service,
+    code: { digest: programDigest, mayDiffer: configuration.acceptsChangedResults === true },
   };
   if (program === STORE_PROGRAM || program instanceof KeyValue)
     return serveWith(configuration, log, { services: new ServiceVersions(program, options), ...ties });

@@ -227,3 +227,28 @@ test("access rules hold in every epoch, also for an instance", async () => {
     }
   }
 });
+
+const [APPROVED, OTHER] = ["a".repeat(64), "b".repeat(64)];
+const withCode = (program: Program, digest: string, mayDiffer = false) =>
+  new ServiceVersions(program, { log: () => undefined, code: { digest, mayDiffer } });
+
+test("a program with another digest is not ready for an upgrade, and does not convert", async () => {
+  const [first, unnamed] = [await epoch(0, v1, 4), await epoch(1, v2, 4)];
+  const next = { ...unnamed, programDigest: APPROVED };
+  const other = withCode(v2, OTHER);
+  inTree(other.open(first));
+  expect(other.readiness(next)).toContain(`this program has ${OTHER}`);
+  expect(() => other.convert(changeTo(next))).toThrow(ConfigurationError);
+  expect(other.readiness(unnamed)).toBeNull();
+  expect(withCode(v2, OTHER, true).readiness(next, first)).toContain(OTHER);
+  expect(withCode(v2, APPROVED).readiness(next, first)).toBeNull();
+});
+
+test("after an upgrade, other code starts only with a later version or the operator's consent", async () => {
+  const inForce = { ...(await epoch(1, v1, 4)), programDigest: APPROVED };
+  expect(() => withCode(v1, OTHER).open(inForce)).toThrow("needs a new version");
+  for (const versions of [withCode(v1, APPROVED), withCode(v2, OTHER), withCode(v1, OTHER, true)]) {
+    expect(versions.open(inForce).id?.version).toBe("1");
+    expect(versions.readiness({ ...inForce, epoch: 2 })).toBeNull();
+  }
+});

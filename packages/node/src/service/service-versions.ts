@@ -29,10 +29,20 @@ import { lastingState } from "./lasting-state.ts";
  */
 const CACHE_TIME_FACTOR = 30;
 
+/** The code of a replica's program, to compare with the digest that an epoch names. */
+export interface ProgramCode {
+  /** Undefined if the program has no file. */
+  readonly digest: string | undefined;
+  /** Whether the operator has chosen to run edited code, with `--accept-changed-results`. */
+  readonly mayDiffer: boolean;
+}
+
 export interface ServiceVersionsOptions {
   readonly log: HostLog;
   /** The version in force where a genesis names no service. The program's oldest version if absent. */
   readonly assumed?: ServiceId | null | undefined;
+  /** The program that a replica runs. Absent in audits and replays, which accept any program. */
+  readonly code?: ProgramCode | undefined;
   /** Wraps each service that has code of a user, as `WatchedService` does. */
   readonly watch?: ((service: Service) => Service) | undefined;
 }
@@ -85,6 +95,10 @@ export class ServiceVersions {
     return this.#createService(Math.max(0, this.#versionIndexOf(genesis)));
   }
 
+  get programDigest(): string | undefined {
+    return this.#options.code?.digest;
+  }
+
   /** Why the last conversion in this epoch has failed; null if none has. */
   get failure(): string | null {
     return this.#conversionFailure;
@@ -99,6 +113,9 @@ export class ServiceVersions {
     const { log, watch } = this.#options;
     const place = this.#versionIndexOf(genesis);
     if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
+    this.#checkCode(genesis, genesis);
+    if (this.#reasonOfOtherCode(genesis) !== null)
+      log("warn", "the program is not the approved one", { approved: genesis.programDigest ?? "" });
     const made = this.#createService(place);
     applyAccessRules(made, genesis);
     const line = isInstance(this.#program) ? [] : lineOf(this.#program).slice(place);
@@ -121,11 +138,13 @@ export class ServiceVersions {
   /**
    * Why this program is not ready for the next epoch, as a sentence for operators; null if it is ready. If
    * the epoch before is open and the version changes, the conversion is tried on the present state. To be
-   * called between events. The call may be repeated.
+   * called between events. The call may be repeated. `before` is the epoch that the change ends.
    */
-  readiness(next: Genesis): string | null {
+  readiness(next: Genesis, before: Genesis | undefined = this.#runningEpoch?.genesis): string | null {
     const place = this.#versionIndexOf(next);
     if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
+    const otherCode = this.#flawOfCode(next, before);
+    if (otherCode !== null) return otherCode;
     const running = (this.#runningEpoch?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#runningEpoch : null;
     if (running !== null && next.service === undefined && running.genesis.service !== undefined)
       return "the next epoch names no service, although the cluster has one";
@@ -138,7 +157,7 @@ export class ServiceVersions {
   /**
    * Converts the running service's data to the version of the next epoch, and returns whether that has
    * succeeded. Passed to the core as `ReplicaOptions.convert`. Throws {@link ConfigurationError} if the
-   * program lacks that version, or the version is older than the running one.
+   * program lacks that version or is not the approved one, or the version is older than the running one.
    */
   readonly convert = ({ description }: Change): boolean => {
     const running = present(this.#runningEpoch ?? undefined, "an open epoch");
@@ -146,12 +165,44 @@ export class ServiceVersions {
     const place = this.#versionIndexOf(next);
     if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
     if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
+    this.#checkCode(next, running.genesis);
     this.#conversionFailure =
       place === running.place ? null : runConversion(running.convertible, this.#versionAt(place));
     if (this.#conversionFailure !== null)
       this.#options.log("error", "the change is cancelled", { why: this.#conversionFailure });
     return this.#conversionFailure === null;
   };
+
+  /** Why the program is not the one that an epoch names; null if it is, or if the epoch names none. */
+  #reasonOfOtherCode({ programDigest: approved, service }: Genesis): string | null {
+    const { code } = this.#options;
+    if (approved === undefined || code === undefined || code.digest === approved) return null;
+    return (
+      `the administrators approved ${describeService(service ?? null)} as the program with the digest ${approved}, ` +
+      `and this program has ${code.digest ?? "none"}: start the replica with the approved program`
+    );
+  }
+
+  /**
+   * Why the program may not run `epoch`; null if it may. Only the approved program brings a new digest into
+   * force. Afterwards a program with a later version may run too, because the next upgrade begins so.
+   */
+  #flawOfCode(epoch: Genesis, before: Genesis | undefined): string | null {
+    const isInForce =
+      before?.programDigest === epoch.programDigest &&
+      isSameService(before?.service ?? null, epoch.service ?? null);
+    const hasLaterVersion = this.#versionIndexOf(epoch) < this.#ids.length - 1;
+    const isExcused = hasLaterVersion || this.#options.code?.mayDiffer === true;
+    return isInForce && isExcused ? null : this.#reasonOfOtherCode(epoch);
+  }
+
+  #checkCode(epoch: Genesis, before: Genesis): void {
+    const flaw = this.#flawOfCode(epoch, before);
+    if (flaw === null || this.#options.code?.mayDiffer === true) return;
+    throw new ConfigurationError(
+      `${flaw}. Changed code needs a new version of the service; --accept-changed-results skips this check for one start`,
+    );
+  }
 
   #runTrial(running: OpenEpoch, place: number): string | null {
     const start = performance.now();

@@ -30,6 +30,7 @@ export function describeDifference(current: Genesis, { cluster, epoch, next, req
   const omitted = seatsOf(next).filter(({ hostKey }) => !required.includes(hostKey));
   const lines = [
     ...signerWarnings(current, next),
+    ...programWarnings(current, next),
     ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
     ...describeAdministratorChanges(current, next),
     ...describeSettingChanges(current, next),
@@ -94,6 +95,14 @@ function signerWarnings(current: Genesis, next: Genesis): string[] {
     );
 }
 
+function programWarnings(current: Genesis, next: Genesis): string[] {
+  if (next.programDigest !== undefined || isDeepStrictEqual(current.service, next.service)) return [];
+  return [
+    "WARNING: the change names no digest of the program, so any code with this version can come into force. " +
+      "A digest needs feature level 4",
+  ];
+}
+
 /** An address as operators type it. */
 export function formatAddress({ host, port }: HostPort): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
@@ -149,6 +158,7 @@ function settingsOf(genesis: Genesis, rights: Genesis): Record<string, unknown> 
   ]);
   return {
     ...{ name, protocol, service: service?.name, "version of the service": service?.version },
+    "digest of the program": genesis.programDigest,
     ...{ "feature level": featureLevel, ...parameters, ...Object.fromEntries(kinds) },
     ...{ "founding data": founding, admission: rights.admission.type, "access rules": rights.access },
   };

@@ -124,7 +124,7 @@ test("an earlier cluster allows only an upgrade, which gives it the level, the t
   const first = { keys: [card.hostKey], threshold: 1 };
   expect(() => draftNext(old, { type: "remove", member: 0 }, first)).toThrow("run destiny upgrade first");
   expect(draftNext(old, { type: "upgrade" }, first)).toMatchObject({
-    parameters: { featureLevel: 3, treeFrom: 0, replies: "proven" },
+    parameters: { featureLevel: 4, treeFrom: 0, replies: "proven" },
     administrators: first,
   });
   expect(() => draftNext(old, { type: "upgrade", featureLevel: 2 }, first)).toThrow("below 3");

@@ -26,6 +26,8 @@ export type Intent =
   | {
       readonly type: "upgrade";
       readonly service?: ServiceId | undefined;
+      /** The digest of the program that has this version of the service. */
+      readonly programDigest?: string | undefined;
       readonly featureLevel?: number | undefined;
     };
 

@@ -13,11 +13,11 @@ import { isThere } from "@destiny/system/files/read-text";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { memberOf } from "../../genesis/epoch.ts";
-import { clusterOf, type Genesis, type GenesisReplica } from "../../genesis/genesis.ts";
+import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { parseGenesis, parseIdentity, readGenesis } from "../../genesis/read-genesis.ts";
 import { VerifiedEpochs } from "../../genesis/verified-epochs.ts";
 import { type Answer, agreeingReports, askMachine, extendChain, type Machine } from "./ask-machine.ts";
-import { ChangeError, nameReplicas } from "./change-error.ts";
+import { ChangeError, nameReplicas, oldEngineError } from "./change-error.ts";
 import type { Basis } from "./draft.ts";
 import { type Proposal, proposalOf } from "./proposal.ts";
 
@@ -28,8 +28,6 @@ import { type Proposal, proposalOf } from "./proposal.ts";
 const ATTEMPTS_MAX = 8;
 const RETRY_PAUSE_MILLIS = 500;
 const REMEDY = "name the folder of a cluster with --dir, or its client.json with --connect";
-
-type Member = Machine & { readonly member: number };
 
 /** A running cluster, as its verified handovers and f + 1 of its members describe it. */
 export interface Survey extends Basis {
@@ -49,11 +47,13 @@ export interface Survey extends Basis {
   readonly serviceName: string | undefined;
   /** The numbers of the members that do not answer. */
   readonly silent: readonly number[];
+  /** The programs of the members that answer. */
+  readonly programs?: readonly Pick<MachineReport, "services" | "programDigest">[];
 }
 
 /**
  * Finds the present epoch of the cluster that a `client.json` of any epoch describes. Throws
- * {@link ChangeError} if too few members answer, or one answers with a version that has no epochs. `known`
+ * {@link ChangeError} if too few members answer. `known`
  * stands in for the file's content.
  */
 export async function surveyCluster(
@@ -79,39 +79,20 @@ export async function surveyCluster(
       await setTimeout(RETRY_PAUSE_MILLIS);
     }
     asked = chain.epoch;
-    answers = await askAll(
-      asked === 0 ? machinesOf(known) : current.replicas.map(withMemberNumber),
-      asked,
-      signal,
-    );
+    answers = await askAll(asked === 0 ? machinesOf(known) : current.replicas, asked, signal);
   }
 }
 
-/**
- * Asks all these members for their reports. Throws {@link ChangeError} if one runs a version without epochs:
- * that member would execute a change as a malformed command, and its state would diverge.
- */
-async function askAll(
-  machines: readonly Member[],
+function askAll(
+  machines: readonly Machine[],
   after: number,
   signal: AbortSignal | undefined,
 ): Promise<Answer[]> {
-  const answers = await Promise.all(machines.map((machine) => askMachine(machine, after, signal)));
-  const old = machines.filter((_, at) => answers[at]?.isOldEngine).map(({ member }) => member);
-  if (old.length === 0) return answers;
-  throw new ChangeError(
-    `${nameReplicas(old)} ${old.length === 1 ? "runs" : "run"} a version of Destiny that has no epochs: restart every replica ` +
-      "with this version first, one at a time. A replica that is down must get this version before it starts again",
-  );
+  return Promise.all(machines.map((machine) => askMachine(machine, after, signal)));
 }
 
-function withMemberNumber(replica: GenesisReplica): Member {
-  return { ...replica, member: memberOf(replica) };
-}
-
-function machinesOf({ replicas }: ClusterDescription): Member[] {
-  return replicas.map(({ id, clientHost: host, clientPort: port, fingerprint }) => ({
-    member: id,
+function machinesOf({ replicas }: ClusterDescription): Machine[] {
+  return replicas.map(({ clientHost: host, clientPort: port, fingerprint }) => ({
     client: { host, port },
     certificate: { fingerprint },
   }));
@@ -125,7 +106,7 @@ function readLocalGenesis(clientFile: string, known: ClusterDescription): Genesi
 
 function genesisFromAnswers(known: ClusterDescription, answers: readonly Answer[]): Genesis {
   const identities = answers.flatMap(({ identity }) => identity ?? []);
-  if (identities.length === 0) throw noAnswerError();
+  if (identities.length === 0) throw noAnswerError(answers);
   const identity = identities.find((bytes) => digestOf(bytes) === known.cluster);
   if (identity === undefined) {
     throw new ChangeError(
@@ -146,7 +127,7 @@ async function reachKnownEpoch(
   known: ClusterDescription,
   { first, signal }: { readonly first: readonly Answer[]; readonly signal: AbortSignal | undefined },
 ): Promise<void> {
-  if (first.every(({ identity }) => identity === undefined)) throw noAnswerError();
+  if (first.every(({ identity }) => identity === undefined)) throw noAnswerError(first);
   for (let after = chain.epoch; after < (known.epoch ?? 0); after = chain.epoch) {
     await extendChain(
       chain,
@@ -159,7 +140,14 @@ async function reachKnownEpoch(
   }
 }
 
-function noAnswerError(): ChangeError {
+/** The numbers of the members that answer as a version without epochs. Such a cluster is in epoch 0. */
+function oldMembersOf(answers: readonly Answer[]): number[] {
+  return answers.flatMap(({ isOldEngine }, member) => (isOldEngine ? member : []));
+}
+
+function noAnswerError(answers: readonly Answer[]): ChangeError {
+  const old = oldMembersOf(answers);
+  if (old.length > 0) return oldEngineError(old);
   return new ChangeError("no replica answers at the addresses in client.json: is the cluster running?");
 }
 
@@ -174,8 +162,12 @@ function silentMembersOf({ replicas }: Genesis, answers: readonly Answer[]): num
 function checkMayRetry(current: Genesis, answers: readonly Answer[], attempt: number): void {
   const { oneCorrect, n } = faultsOfGenesis(current);
   const silent = silentMembersOf(current, answers);
-  if (n - silent.length < oneCorrect)
-    throw new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
+  if (n - silent.length < oneCorrect) {
+    const old = current.epoch === undefined ? oldMembersOf(answers) : [];
+    throw old.length > 0
+      ? oldEngineError(old)
+      : new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
+  }
   if (attempt < ATTEMPTS_MAX) return;
   throw new ChangeError(
     `no ${oneCorrect} replicas report the same members and the same pending change: see destiny status`,
@@ -217,6 +209,7 @@ function agreedSurvey(
     ...{ failure: agreed.failure, silent: silentMembersOf(current, answers) },
     serviceName:
       current.service?.name ?? agreeingReports(voters, oneCorrect, serviceNameOf).map(serviceNameOf)[0],
+    programs: voters,
     standbyKeys: answers.map(({ report }) => report?.standbyKey ?? null),
   };
 }

@@ -1,10 +1,16 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 
 /** The lowest feature level that a later epoch can have. */
 const EPOCHS_LEVEL = 3;
+
+interface Upgrade {
+  readonly service?: ServiceId | undefined;
+  readonly programDigest?: string | undefined;
+  readonly featureLevel?: number | undefined;
+}
 
 /**
  * Whether the only change that the cluster allows is an upgrade, because its level is too low or its state is
@@ -19,10 +25,7 @@ export function needsUpgrade(genesis: Genesis): boolean {
  * The configuration with another version of the service, or a higher feature level; with neither, the newest
  * level. Throws {@link ConfigurationError} for another service, and for a level that is lower or unknown.
  */
-export function upgraded(
-  current: Genesis,
-  wanted: { readonly service?: ServiceId | undefined; readonly featureLevel?: number | undefined },
-): Genesis {
+export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
   const { service } = wanted;
   const before = parametersOf(current);
   const lowest = Math.max(before.featureLevel, EPOCHS_LEVEL);
@@ -43,9 +46,27 @@ export function upgraded(
         "name a version of the same service",
     );
   }
+  const { programDigest: _, ...kept } = current;
+  const programDigest = nextDigest(current, wanted, featureLevel);
   return {
-    ...current,
+    ...kept,
+    ...(programDigest !== undefined && { programDigest }),
     parameters: { ...before, featureLevel, treeFrom: 0, replies: before.replies ?? "proven" },
     ...(service !== undefined && { service: { name: service.name, version: service.version } }),
   };
+}
+
+/** The digest that the next epoch names. Throws {@link ConfigurationError} for other code under the present version. */
+function nextDigest(current: Genesis, wanted: Upgrade, featureLevel: number): string | undefined {
+  const { service, programDigest } = wanted;
+  if (service === undefined) return current.programDigest;
+  if (!hasFeature({ featureLevel }, "programDigests")) return undefined;
+  if (service.version !== current.service?.version) return programDigest;
+  if (current.programDigest === undefined)
+    return featureLevel > parametersOf(current).featureLevel ? programDigest : undefined;
+  if (programDigest === undefined || programDigest === current.programDigest) return current.programDigest;
+  throw new ConfigurationError(
+    `version ${service.version} is in force as the program with the digest ${current.programDigest}, ` +
+      `and this program has ${programDigest}: give the changed code a new version`,
+  );
 }
