@@ -49,7 +49,7 @@ export function withDraftOptions(command: Command): Command {
     .addOption(
       new Option(
         "--without <member>",
-        "do not wait for this member, which is down; may be repeated",
+        "do not wait for this member, which is down or faulty; may be repeated",
       ).argParser((text, others: readonly number[] = []) => [
         ...others,
         ...text.split(",").map(memberNumber),

@@ -15,7 +15,7 @@ const PATIENCE_MILLIS = 3_000;
 const ADVICE: Partial<Record<Obstacle["kind"], (member: number) => string>> = {
   silent: (member) =>
     `start it and wait. If it is to stay down, draft the change again with --without ${member}`,
-  readmitted: () => "draft the change again",
+  readmitted: (member) => `draft the change again. If that replica is faulty, give --without ${member}`,
 };
 
 /** How a command has ended. */

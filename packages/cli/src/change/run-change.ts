@@ -10,6 +10,7 @@ import { draftNext } from "@destiny/node/operator/changes/draft";
 import { type Intent, isInForce } from "@destiny/node/operator/changes/intent";
 import { isPending, propose } from "@destiny/node/operator/changes/plan";
 import { approve, missingApprovals, type Proposal } from "@destiny/node/operator/changes/proposal";
+import { withUsableStandbyKeys } from "@destiny/node/operator/changes/standby-keys";
 import { type Survey, surveyCluster } from "@destiny/node/operator/changes/survey";
 import { descriptionPath } from "../cluster/find-cluster.ts";
 import { Failure } from "../output/failure.ts";
@@ -53,7 +54,8 @@ export async function runChange(
   const first =
     hasNone && intent.type !== "admins" ? firstAdministrator(survey, options.key?.[0]) : undefined;
   const seeds = hasNone || options.key === undefined ? seedsAtHand(survey) : readSeeds(survey, options.key);
-  const proposal = propose(survey, draftNext(survey, intent, first?.administrators), choices);
+  const basis = await withUsableStandbyKeys(survey, intent, options.without);
+  const proposal = propose(survey, draftNext(basis, intent, first?.administrators), choices);
   await checkNextMembers(survey, proposal, interruption());
   showDifference(run, proposal);
   if (first !== undefined) {

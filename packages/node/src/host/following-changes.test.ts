@@ -64,7 +64,7 @@ test("guests follow the members, leavers first, and only the hello of epoch 0 na
   expect([names[0], new Set(names).size]).toEqual([clusterOf(genesis), 3]);
 });
 
-test("a new machine follows the newest approved change, until f + 1 members report that it is gone", () => {
+test("a new machine follows an approved change that f + 1 members report, until f + 1 members report that it is gone", () => {
   const finder = new ChangeFinder(genesis);
   const administrator = readClientKey(join(directory, "admin.key"));
   const tell = (id: number, serial: number, seeds: Uint8Array[] | null): number | undefined => {
@@ -74,8 +74,10 @@ test("a new machine follows the newest approved change, until f + 1 members repo
     finder.note(genesis.replicas[id]?.certificate.fingerprint, { ...report, serial, pending });
     return finder.pending?.approved.change.serial;
   };
-  expect(tell(0, 9, [])).toBeUndefined();
-  expect([tell(0, 2, [administrator]), tell(1, 1, [administrator])]).toEqual([2, 2]);
+  expect([tell(0, 8, []), tell(1, 8, [])]).toEqual([undefined, undefined]);
+  expect([tell(2, 9, [administrator]), tell(2, 1, [administrator])]).toEqual([undefined, undefined]);
+  expect([tell(0, 2, [administrator]), tell(1, 2, [administrator])]).toEqual([undefined, 2]);
+  expect(tell(1, 1, [administrator])).toBe(2);
   const stranger = 3;
   expect([tell(0, 3, null), tell(0, 3, null), tell(stranger, 3, null)]).toEqual([2, 2, 2]);
   expect(tell(1, 3, null)).toBeUndefined();

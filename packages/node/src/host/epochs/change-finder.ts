@@ -2,6 +2,7 @@ import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { type ApprovedChange, approvalChecks, isApproved, readChange } from "@destiny/core/wire/change";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
+import { toHex } from "@destiny/core/wire/hex";
 import { fromDigest, Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -34,8 +35,9 @@ export function nextOf(change: DescribedChange | null): Genesis | undefined {
 }
 
 /**
- * Finds the pending change of one epoch in the members' reports, for a machine that does not execute. The change with the highest serial
- * number and valid approvals counts, until f + 1 members report that it is gone.
+ * Finds the pending change of one epoch in the members' reports, for a machine that does not execute. A change with valid approvals
+ * counts once f + 1 members report it, and until f + 1 members report that it is gone. Approvals alone do not suffice: a faulty member
+ * may hold an approved change that the cluster never accepted.
  */
 export class ChangeFinder {
   readonly epoch: Genesis;
@@ -44,6 +46,8 @@ export class ChangeFinder {
    * no longer pending.
    */
   readonly #endedSerials = new Map<string, number>();
+  /** By a member's certificate fingerprint: the digest of the pending change that the member last reported. */
+  readonly #reportedDigests = new Map<string, string | undefined>();
   #newestChange: DescribedChange | null = null;
 
   constructor(epoch: Genesis) {
@@ -51,8 +55,8 @@ export class ChangeFinder {
   }
 
   /**
-   * Whether {@link pending} is reliable: a member has reported an approved change, or f + 1 members have
-   * reported that none is pending.
+   * Whether {@link pending} is reliable: f + 1 members have reported an approved change, or that none is
+   * pending.
    */
   get hasFound(): boolean {
     return this.#newestChange !== null || this.#hasChangeEnded();
@@ -77,11 +81,15 @@ export class ChangeFinder {
     if (member === undefined || role !== "member" || epoch !== epochOf(this.epoch).number) return;
     this.#endedSerials.set(member.certificate.fingerprint, pending === null ? serial : serial - 1);
     const known = this.#newestChange?.approved.change.serial ?? 0;
+    this.#reportedDigests.set(member.certificate.fingerprint, pending?.digest);
     if (pending === null || serial <= known) return;
+    const reporters = [...this.#reportedDigests.values()].filter((digest) => digest === pending.digest);
+    if (reporters.length < faultsOfGenesis(this.epoch).oneCorrect) return;
     const approved = unlessMalformed(() =>
       readChange(new Reader(Uint8Array.from(Buffer.from(pending.change, "base64").subarray(1)))),
     );
-    if (approved !== null && approved.change.serial > known && this.#hasValidApprovals(approved))
+    if (approved === null || toHex(approved.digest) !== pending.digest) return;
+    if (approved.change.serial > known && this.#hasValidApprovals(approved))
       this.#newestChange = describeChange(approved);
   }
 

@@ -5,11 +5,12 @@ import { encodeChange } from "@destiny/core/wire/change";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
-import { ChangeError } from "./change-error.ts";
+import { ChangeError, oldEngineError } from "./change-error.ts";
 import { submitterSeed, updateClientFile } from "./cluster-folder.ts";
 import { checkReachable, isPending } from "./plan.ts";
 import { approvedChangeOf, type Proposal } from "./proposal.ts";
 import type { Survey } from "./survey.ts";
+import { needsUpgrade } from "./upgraded.ts";
 import { askPresentAndNextMembers, awaitEnd, awaitStable, type WatchOptions } from "./watch.ts";
 
 const SUBMIT_TIMEOUT_MILLIS = 60_000;
@@ -33,7 +34,14 @@ export async function checkNextMembers(
 ): Promise<void> {
   const { next } = proposal;
   if (next === null || isPending(survey, proposal)) return;
-  checkReachable(next, (await askPresentAndNextMembers(survey.current, next, signal)).next);
+  const round = await askPresentAndNextMembers(survey.current, next, signal);
+  // A version without epochs would execute the change as a malformed command, and its state would diverge.
+  // Such a version cannot run a cluster that needs no upgrade, so there the answer counts as silence.
+  const old = survey.current.replicas.filter(
+    ({ id, hostKey }) => round.answers[id]?.isOldEngine && proposal.required.includes(hostKey),
+  );
+  if (old.length > 0 && needsUpgrade(survey.current)) throw oldEngineError(old.map(memberOf));
+  checkReachable(next, round.next, proposal.required);
 }
 
 /**

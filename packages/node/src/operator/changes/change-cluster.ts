@@ -9,6 +9,7 @@ import { draftNext } from "./draft.ts";
 import { type Intent, isInForce } from "./intent.ts";
 import { type Choices, propose, proposeCancellation } from "./plan.ts";
 import { approve, missingApprovals, type Proposal } from "./proposal.ts";
+import { withUsableStandbyKeys } from "./standby-keys.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
 import { awaitStable, type WatchOptions } from "./watch.ts";
 
@@ -45,7 +46,11 @@ export async function changeCluster(
   if (isInForce(survey.epochs, survey.current, intent)) return settle(survey, options);
   const needsOne = survey.current.administrators === undefined && intent.type !== "admins";
   const first = needsOne ? firstAdministrator(survey) : undefined;
-  const next = draftNext(survey, intent, first?.administrators);
+  const next = draftNext(
+    await withUsableStandbyKeys(survey, intent, options.without),
+    intent,
+    first?.administrators,
+  );
   const proposal = propose(survey, next, options);
   await checkNextMembers(survey, proposal, options.signal);
   options.onProgress?.({ type: "drafted", difference: describeDifference(survey.current, proposal) });

@@ -14,7 +14,7 @@ import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { seatOfCard } from "./card-seat.ts";
 import { withGateways } from "./gateway-keys.ts";
 import { type AdministratorKeys, addressesOf, type Intent } from "./intent.ts";
-import { type Seat, seatsOf, withSeats, withSigner } from "./seats.ts";
+import { keysOfSeat, type Seat, seatsOf, withSeats, withSigner } from "./seats.ts";
 import { needsUpgrade, upgraded } from "./upgraded.ts";
 
 /**
@@ -68,7 +68,9 @@ export function positionOf({ replicas }: Genesis, member: number): number {
 }
 
 function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Seat[] {
-  const seats = seatsOf(current).map((seat, position) => withSigner(seat, basis.signers[position] ?? null));
+  const seats = seatsOf(current).map((seat, position) =>
+    withSigner(seat, usableSigner(basis, current, position)),
+  );
   if (intent.type === "admins" || intent.type === "upgrade") return seats;
   const position = intent.type === "add" ? seats.length : positionOf(current, intent.member);
   const old = (): Seat => present(seats[position], "a member has a seat");
@@ -84,6 +86,21 @@ function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Sea
   throw new ConfigurationError(
     `this member.json has another address than replica ${intent.member}: run destiny keys in that replica's folder, or use destiny replace`,
   );
+}
+
+/**
+ * The signer that was readmitted at a position. Null if a faulty host has given that signer a key that has
+ * another use, because no description can name a key twice. The description then keeps the former signer.
+ */
+function usableSigner({ signers }: Basis, current: Genesis, position: number): ReadmittedSigner | null {
+  const signer = signers[position] ?? null;
+  if (signer === null) return null;
+  const others = signers.flatMap((each, at) =>
+    each && at < position ? [each.identityKey, each.shareKey] : [],
+  );
+  const keys = [signer.identityKey, signer.shareKey];
+  const taken = new Set([...seatsOf(current).flatMap(keysOfSeat), ...others]);
+  return keys[0] === keys[1] || keys.some((key) => taken.has(key)) ? null : signer;
 }
 
 function withoutSeat(genesis: Genesis, seats: readonly Seat[], position: number): Seat[] {
@@ -118,7 +135,7 @@ function withoutThresholdKeys(
     if (replyKey !== null) return { ...seat, replyKey };
     throw new ConfigurationError(
       `the first change of members ends the threshold key for replies, and replica ${seat.member} has not reported its own key: ` +
-        "start that replica, or replace or remove it first",
+        `start that replica, or replace or remove it first. With --without ${seat.member} it cannot serve again until it is replaced`,
     );
   });
 }

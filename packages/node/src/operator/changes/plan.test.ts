@@ -29,7 +29,7 @@ const waiting = { ...survey, serial: 1, pending: proposal };
 function reportOf(fields: Partial<MachineReport> = {}): MachineReport {
   return {
     ...{ hostKey: "", role: "member", epoch: 0, serial: 0, pending: null, unready: null, failure: null },
-    ...{ fetched: null, isStable: true, engine: { version: "0.3.0", featureLevel: 3 }, standbyKey: null },
+    ...{ fetched: null, isStable: true, engine: { version: "0.4.0", featureLevel: 4 }, standbyKey: null },
     ...{ services: [{ name: "shop", version: "1" }], signers: [], addresses: [], ...fields },
   };
 }
@@ -153,7 +153,7 @@ test("a watcher learns who is not ready and why, and believes an end only from f
   const [ready, readmitted] = [proposal.required.slice(0, 1), proposal.required.slice(4)];
   const holding = reportOf({ serial: 1, pending: { change: "", digest: watched.digest, ready, readmitted } });
   const failed = reportOf({ serial: 1, failure: "convert has thrown" });
-  const present = [holding, null, failed, failed, holding];
+  const present = [holding, null, holding, failed, holding];
   const later = [holding, null, reportOf({ fetched: 0.615 }), reportOf({ unready: "no version 2" }), holding];
   const progress = judgeRound(current, watched, { present, next: later });
   expect(typeof progress === "object" && describeProgress(progress)).toEqual([
@@ -163,7 +163,7 @@ test("a watcher learns who is not ready and why, and believes an end only from f
     "replica 3 is not ready: no version 2",
     "replica 4 has got a new signer since the change was drafted",
   ]);
-  const gone = { present: present.with(0, failed), next: later };
+  const gone = { present: [failed, null, failed, failed, holding], next: later };
   expect(() => judgeRound(current, watched, gone)).toThrow("the data is unchanged: convert has thrown");
   const cancellation = { ...proposeCancellation(waiting), digest: "" };
   expect(judgeRound(current, cancellation, gone)).toBe("unseen");

@@ -4,7 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { checkGenesis, faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, parametersOf } from "../../genesis/genesis.ts";
-import { ChangeError, nameReplicas } from "./change-error.ts";
+import { ChangeError, lateCancellationError, nameReplicas } from "./change-error.ts";
 import { positionOf } from "./draft.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
 import { seatsOf, withSeats } from "./seats.ts";
@@ -69,6 +69,7 @@ export function isPending({ pending }: Survey, proposal: Proposal): boolean {
 export function checkProposal(survey: Survey, proposal: Proposal): void {
   const { cluster, epoch, serial, next, required } = proposal;
   if (cluster !== survey.cluster) throw new ConfigurationError("the change is for another cluster");
+  if (next === null && epoch < epochAfter(survey.current)) throw lateCancellationError(epoch);
   if (epoch !== epochAfter(survey.current) || (serial !== survey.serial + 1 && !isPending(survey, proposal)))
     throw new ChangeError(
       "the cluster has accepted another change since this one was drafted: draft it again",
@@ -91,9 +92,14 @@ export function checkProposal(survey: Survey, proposal: Proposal): void {
 
 /**
  * Throws {@link ChangeError} unless n − f next members answer, and one of them has the next epoch's service
- * and feature level. `reports` are those of the next members, by position.
+ * and feature level. `reports` are those of the next members, by position. `required` are the host keys of
+ * the members that must be ready.
  */
-export function checkReachable(next: Genesis, reports: readonly (MachineReport | null)[]): void {
+export function checkReachable(
+  next: Genesis,
+  reports: readonly (MachineReport | null)[],
+  required: readonly string[] = next.replicas.map(({ hostKey }) => hostKey),
+): void {
   const { available, n } = faultsOfGenesis(next);
   const answering = reports.filter((report) => report !== null);
   if (answering.length < available) {
@@ -114,7 +120,10 @@ export function checkReachable(next: Genesis, reports: readonly (MachineReport |
       `no replica has version ${service.version} of the service "${service.name}": restart the replicas one at a time with a program that has it`,
     );
   }
-  if (service === undefined) checkOneService(answering);
+  if (service === undefined)
+    checkOneService(
+      next.replicas.flatMap(({ id, hostKey }) => (required.includes(hostKey) && reports[id]) || []),
+    );
   const { featureLevel } = parametersOf(next);
   if (answering.some(({ engine }) => engine.featureLevel >= featureLevel)) return;
   throw new ChangeError(
@@ -130,7 +139,7 @@ function checkOneService(reports: readonly MachineReport[]): void {
   const names = new Set(reports.map(({ services }) => JSON.stringify(services[0]?.name ?? "without an id")));
   if (names.size <= 1) return;
   throw new ChangeError(
-    `the next members run different services (${[...names].join(", ")}): start each with the cluster's --program, or all without one`,
+    `the next members run different services (${[...names].join(", ")}): start each with the cluster's --program, or all without one. To go on without a faulty replica, give --without N`,
   );
 }
 

@@ -1,6 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
+import type { Change } from "@destiny/core/wire/change";
 import { toHex } from "@destiny/core/wire/hex";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
@@ -8,7 +9,7 @@ import { genesisAfter } from "../../genesis/description.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 import { type Answer, askMachine, extendChain, type Machine } from "./ask-machine.ts";
-import { ChangeError } from "./change-error.ts";
+import { ChangeError, lateCancellationError } from "./change-error.ts";
 import type { ChangeProgress, Obstacle } from "./progress.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
 
@@ -46,8 +47,7 @@ export async function awaitEnd(
     await extendChain(chain, answers);
     const [handover] = chain.decoded;
     if (handover !== undefined) {
-      if (toHex(handover.approved.digest) !== digest)
-        throw new ChangeError(`too late: another change has begun epoch ${epoch + 1}`);
+      if (toHex(handover.approved.digest) !== digest) throw tooLateError(proposal, handover.approved.change);
       onProgress?.({ type: "ended", epoch, slot: handover.slot });
       return genesisAfter(handover);
     }
@@ -56,6 +56,12 @@ export async function awaitEnd(
     if (judged !== "unseen") onProgress?.(judged);
     await pause(count, signal);
   }
+}
+
+/** The error for a proposal whose epoch has begun with the change `begun` instead. */
+function tooLateError({ next, serial }: Proposal, begun: Change): ChangeError {
+  if (next === null && begun.serial < serial) return lateCancellationError(begun.epoch);
+  return new ChangeError(`too late: another change has begun epoch ${begun.epoch}`);
 }
 
 /**
@@ -94,7 +100,7 @@ export async function awaitStable(
 
 /**
  * Asks every present and next member once. A member that gets new keys or a new address still answers as the
- * present epoch names it.
+ * present epoch names it. `answers` begins with those of the present members, by position.
  */
 export async function askPresentAndNextMembers(
   current: Genesis,
@@ -149,14 +155,16 @@ export function judgeRound(
   const pendings = informed.flatMap(({ pending }) => (pending?.digest === digest ? pending : []));
   if (next === null || pendings.length === 0) return "unseen";
 
-  const ready = required.filter((key) => pendings.some((pending) => pending.ready.includes(key)));
+  // One member's word must not hide the member that everybody waits for.
+  const isAgreed = (list: "ready" | "readmitted", key: string): boolean =>
+    pendings.filter((pending) => pending[list].includes(key)).length >= oneCorrect;
+  const ready = required.filter((key) => isAgreed("ready", key));
   const awaited = next.replicas.filter(
     ({ hostKey }) => required.includes(hostKey) && !ready.includes(hostKey),
   );
   const obstacles = awaited.map((replica) => {
     const moving = round.present[current.replicas.findIndex(({ hostKey }) => hostKey === replica.hostKey)];
-    const isReadmitted = pendings.some(({ readmitted }) => readmitted.includes(replica.hostKey));
-    if (isReadmitted)
+    if (isAgreed("readmitted", replica.hostKey))
       return createObstacle(replica, "readmitted", "has got a new signer since the change was drafted");
     return obstacleOf(replica, round.next[replica.id] ?? moving ?? null, "has not said yet that it is ready");
   });
