@@ -1,3 +1,4 @@
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { administratorsOf } from "@destiny/node/genesis/epoch";
 import { readChangeFile, writeChangeFile } from "@destiny/node/operator/changes/change-file";
@@ -6,7 +7,6 @@ import {
   digestOfProposal,
   missingApprovals,
   type Proposal,
-  publicKeyOf,
 } from "@destiny/node/operator/changes/proposal";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { isThere } from "@destiny/system/files/read-text";
