@@ -37,8 +37,8 @@ export async function withSigner<T>(work: (signer: SpawnedSigner, folder: string
 }
 
 /**
- * The requests move no counter. A counter becomes durable with the preceding record, which `store-probe.ts`
- * measures.
+ * Measures what signing costs, with requests that advance no counter. The cost of making a counter durable
+ * is part of writing a record, which `store-probe.ts` measures.
  */
 async function measure(signer: SpawnedSigner): Promise<SignerCosts> {
   const sign = (): Promise<unknown> =>

@@ -5,7 +5,7 @@ import type { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { type EvidenceOptions, evidenceFilesOf, withEvidenceOptions } from "../signer/evidence-options.ts";
 
-/** The options by which an administrator vouches for the signer that a change brings in. */
+/** The options with which an administrator approves the new signer that a change names. */
 export interface SignerOptions extends EvidenceOptions {
   readonly signer?: string;
   readonly allowChildSigner?: boolean | undefined;

@@ -18,7 +18,7 @@ Examples:
 
 When a lease ends, its keys are deleted. A lease belongs to the client's key: only that key may renew it, revoke it and attach keys.`;
 
-/** How often a lease is renewed within its time to live. */
+/** The number of renewals of a lease within its time to live. */
 const RENEWALS = 3;
 
 interface LeaseOptions extends ClientOptions {

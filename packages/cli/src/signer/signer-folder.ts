@@ -28,7 +28,7 @@ export function schemeOption(remark = ""): Option {
   ).choices(["list", "multisig"]);
 }
 
-/** `--listen`, which the signer's program checks. */
+/** `--listen`: the address on which the signer listens. The signer's program validates the value. */
 export function listenOption(): Option {
   return new Option("--listen <host:port>", "where the signer listens, if that differs from its address");
 }

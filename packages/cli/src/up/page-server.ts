@@ -74,8 +74,8 @@ export class PageServer {
   }
 
   /**
-   * The address to open in a browser. The fragment has the key for the switches, and is not sent as part of a
-   * URL.
+   * The address to open in a browser. Its fragment has the key that lets the page stop and start replicas. A
+   * browser sends no fragment to a server.
    */
   get url(): string {
     return `http://127.0.0.1:${this.#port}/#key=${this.#key}`;

@@ -60,7 +60,10 @@ export interface WorldOptions {
    * processors. Such a world never comes to rest.
    */
   readonly sliced?: boolean;
-  /** In time slices: the replicas that will lag or be cut off. All others receive counted votes together with their regions. */
+  /**
+   * With {@link sliced}: the replicas that will lag or be cut off, and so receive counted votes
+   * individually. Every other replica receives counted votes at the same time as the rest of its region.
+   */
   readonly apart?: ReadonlySet<ReplicaId>;
   /** The engine and the trace that the worlds of a cluster's epochs share. The world has its own if absent. */
   readonly timeline?: Pick<World, "engine" | "trace">;

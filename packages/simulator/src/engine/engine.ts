@@ -63,8 +63,8 @@ class Call extends Occurrence {
 }
 
 /**
- * A set of pending events, its members, that are identified by numbers because an object for each would cost
- * too much.
+ * A set of pending events, which are called its members. A member is a number, because an object for each
+ * event would cost too much.
  */
 export interface Fleet {
   /** Called when a member is due. The member may be scheduled again. */

@@ -20,7 +20,7 @@ export interface Charge {
   readonly loop?: Cost;
   /** Paid by a worker, before the event loop can continue with the message or job. */
   readonly before?: Cost;
-  /** Paid by a worker that nothing waits for. */
+  /** Paid by a worker in the background. The event loop does not wait for this work. */
   readonly beside?: Cost;
   /** Where the numbers are from. */
   readonly source: string;
@@ -103,8 +103,8 @@ export interface CostProfile {
     readonly source: string;
   };
   /**
-   * The cost of receiving, by kind of message. Bytes are counted on the wire; commands and requests in a
-   * proposal.
+   * The cost of receiving, by kind of message. A price per byte applies to the size on the wire. A price per
+   * command or request applies to the commands or requests in a proposal.
    */
   readonly receive: Charges;
   /** The cost of sending, by kind of message, for each receiver. */

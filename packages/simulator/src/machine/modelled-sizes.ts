@@ -16,7 +16,10 @@ import type { CostProfile } from "./cost-profile.ts";
 /** A message of any protocol that may carry batches, as its value or in its blocks. */
 type Carrier = Message & { readonly value?: unknown; readonly blocks?: readonly Message[] };
 
-/** The values in a message: their bytes with the modelled payloads, and the clients' requests in them. */
+/**
+ * The size of the batches in a message: their bytes, including the modelled payloads, and their number of
+ * requests.
+ */
 export interface Carried {
   readonly bytes: number;
   readonly requests: number;

@@ -5,13 +5,13 @@ import type { Instant } from "./machine.ts";
  * The microseconds that an event loop pays for a round's input and output, besides the cost of each frame.
  */
 export interface RoundPrices {
-  /** Waking up, when a frame arrives while the loop is idle. */
+  /** The cost of waking up, when a frame arrives while the event loop is idle. */
   readonly wake: number;
-  /** Reading from one connection, whatever the number of frames. */
+  /** The cost of reading from one connection, whatever the number of frames. */
   readonly read: number;
-  /** Writing to one connection, whatever the number of frames. */
+  /** The cost of writing to one connection, whatever the number of frames. */
   readonly flush: number;
-  /** Making records durable, whatever their number. */
+  /** The cost of making records durable, whatever their number. */
   readonly sync: number;
 }
 

@@ -129,7 +129,10 @@ export class Flights implements Fleet {
   readonly #receivers: Uint16Array;
   readonly #singles: Single[] = [];
   readonly #arrivals: Float64Array;
-  /** By sender, for small and for large messages: receivers in the order in which the last broadcast reached them. */
+  /**
+   * Two lists for each sender, one for small and one for large messages. Each lists the receivers in the
+   * order in which the last such broadcast reached them.
+   */
   readonly #orders: (Uint16Array | undefined)[] = [];
 
   constructor(engine: Engine, links: Links, deliver: Deliver) {

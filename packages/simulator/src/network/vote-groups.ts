@@ -16,7 +16,10 @@ export interface VoteArrival {
    * The vote that completes its ballot, or else the first of `count` votes of one kind that only cost time.
    */
   readonly sent: Sent;
-  /** The number of votes that only cost time; 0 if `sent` completes its ballot. */
+  /**
+   * The number of votes that cost the receiver processor time but are not delivered to it; 0 if `sent`
+   * completes its ballot.
+   */
   readonly count: number;
 }
 

@@ -43,7 +43,10 @@ function describeNumbers(list: readonly unknown[]): string | undefined {
   return `[${list.slice(0, NUMBERS_MAX).join(", ")}${more}]`;
 }
 
-/** The fields of any message, the outer ones first, within fixed limits. The field `…` says that there are more. */
+/**
+ * Lists a message's fields, the outer ones first, up to a fixed number and depth. A field named `…` means that
+ * further fields are left out.
+ */
 export function fieldsOf(content: object): Fields {
   const fields = new Map<string, Scalar>();
   const pending: (readonly [string, object, number])[] = [["", content, 1]];

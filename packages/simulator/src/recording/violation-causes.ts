@@ -108,7 +108,7 @@ function causesInSlot(
   return [...proposalsFor(events, instance, slot).map(proposed), ...decisions];
 }
 
-/** The first copy of each different proposal. */
+/** For each distinct proposal in a slot, the first recorded transmission of that proposal. */
 function proposalsFor(
   events: readonly RecordedEvent[],
   instance: number,
