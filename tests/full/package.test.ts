@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { checksumOfPowers, POWERS_OF_NODE_20 } from "../support/powers.ts";
 import { Program, run } from "../support/shell.ts";
 import { LOADED, loadTypeScriptServices } from "../support/typescript-services.ts";
 import { until } from "../support/until.ts";
@@ -108,6 +109,7 @@ test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major
   }
   const node = join(home, "node_modules", runtime, "bin/node");
   await runProgram(installed, node);
+  expect(await checksumOfPowers(node)).toBe(POWERS_OF_NODE_20);
   expect(await loadTypeScriptServices(node)).toEqual(LOADED);
 });
 

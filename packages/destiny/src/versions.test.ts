@@ -189,3 +189,29 @@ test("a version that cannot follow its previous one is refused where it is defin
   // @ts-expect-error the result is not the new state
   defineService({ ...plain, version: 2, previous: counter, convert: ({ count }) => ({ count: `${count}` }) });
 });
+
+test("a conversion that changes a built-in through a stored key fails, and changes nothing", async () => {
+  const keys = defineService({
+    name: "keys",
+    initial: () => ({ section: "" }),
+    commands: { set: (state, section: string) => void Object.assign(state, { section }) },
+  });
+  const sections = defineService({
+    name: "keys",
+    version: 2,
+    previous: keys,
+    initial: () => ({}),
+    convert: ({ section }) => ({
+      look: Object.assign(Reflect.get({ look: {} }, section), { isAdmin: true }),
+    }),
+    commands: {},
+  });
+  const upgradeWith = async (section: string) => {
+    const before = testService(keys);
+    await before.as("alice").set(section);
+    before.upgrade(sections);
+  };
+  await upgradeWith("look");
+  await expect(upgradeWith("__proto__")).rejects.toThrow(/built-in/);
+  expect("isAdmin" in {}).toBe(false);
+});
