@@ -16,7 +16,8 @@ const PROGRAMS = {
   signer: "crypto/src/trusted/main.ts",
   loader: "destiny/src/typescript.ts",
   client: "destiny/src/index.ts",
-  command: "cli/src/cluster/find-cluster.ts",
+  launcher: "cli/src/program.ts",
+  command: "cli/src/commands/get.ts",
   replica: "node/src/process/main.ts",
   checker: "check/src/campaign/worker-main.ts",
 };

@@ -39,7 +39,7 @@ test.each([
   [{ name: "destiny", agreement: PBFT }, /"destiny" is taken/],
   [{ name: "My Protocol", agreement: PBFT }, /small letters/],
   [{ name: "a" }, /either an agreement or an ordering/],
-  [{ name: "a", agreement: PBFT, fault: "hybrid" }, /no field "fault"/],
+  [{ name: "a", agreement: PBFT, fault: "hybrid" }, /"fault".*faults/],
   [{ name: "a", agreement: PBFT, faults: () => 3 }, /returns a FaultModel/],
   [{ name: "a", agreement: { ...PBFT, checks: undefined } }, /lacks checks\(\)/],
   [
