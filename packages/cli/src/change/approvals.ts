@@ -3,11 +3,7 @@ import { readClientKey } from "@destiny/node/configuration/key-files";
 import { administratorsOf } from "@destiny/node/genesis/epoch";
 import { readChangeFile, writeChangeFile } from "@destiny/node/operator/changes/change-file";
 import { updateClientFile } from "@destiny/node/operator/changes/cluster-folder";
-import {
-  digestOfProposal,
-  missingApprovals,
-  type Proposal,
-} from "@destiny/node/operator/changes/proposal";
+import { digestOfProposal, missingApprovals, type Proposal } from "@destiny/node/operator/changes/proposal";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { isThere } from "@destiny/system/files/read-text";
 import { shellWord } from "../output/command-name.ts";
