@@ -146,7 +146,7 @@ export class Replica {
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
   admits(from: ReplicaId, instance: InstanceId, message: Message): boolean {
-    if (instance === ROOT) return true;
+    if (instance === ROOT) return this.#epochs.admits(from, message);
     return from < this.#options.faults.n && this.#orderer.admits?.(from, instance, message) !== false;
   }
 

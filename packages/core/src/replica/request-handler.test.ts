@@ -37,6 +37,7 @@ class Stage {
   away: number[] = [];
   admitted = true;
   awaitsReady = true;
+  isAdmission = false;
 
   constructor(sole: number | null = 0) {
     this.sole = sole;
@@ -68,7 +69,8 @@ class Stage {
       clients: this.clients,
       executor: {
         maySubmit: () => this.admitted,
-        isAdmission: () => false,
+        isAdmission: () => this.isAdmission,
+        wouldAdmit: () => this.awaitsReady,
         isTooFarAhead: () => false,
         anyone: true,
       } as unknown as Executor,
@@ -237,3 +239,26 @@ test("a Ready that is no longer awaited does not keep out its host's next reques
   stage.handler.onReading(request(alice, fields.timestamp));
   expect(stage.batch()).toEqual([fields.timestamp]);
 });
+
+test.each(["Ready", "readmission"])(
+  "the wait for a %s outlasts other requests of its host, and ends when the request is no longer wanted",
+  (kind) => {
+    const stage = new Stage();
+    stage.isAdmission = kind === "readmission";
+    const fields = readyFields(alice, { epoch: 1, serial: 1, change: alice });
+    const ready = Object.assign(
+      Request.create(fields, digestOf, () => new Uint8Array(64)),
+      { valid: true },
+    );
+    stage.handler.onForward(2, new Forward(stage.isAdmission ? request(alice, 2) : ready));
+    const wait = stage.expected.find(({ client }) => client !== alice)?.client ?? "";
+    stage.handler.onTaken(alice, 1_000);
+    expect(stage.handler.forward(wait)).toBe(true);
+    expect(stage.forwarded).toEqual([{ to: 0, timestamp: 2 }]);
+    expect(stage.served.map(({ client }) => client)).toEqual([alice]);
+
+    stage.awaitsReady = false;
+    stage.handler.onTaken(alice, 1_001);
+    expect(stage.served.at(-1)?.client).toBe(wait);
+  },
+);

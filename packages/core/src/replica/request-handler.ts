@@ -11,6 +11,7 @@ import type { ClientTable } from "./client-table.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import { type Answered, type Executor, lastOrdered } from "./executor.ts";
+import { HostRequestWaits } from "./host-request-waits.ts";
 import { answerAgain, plain, proven } from "./replies.ts";
 import { RequestQueue } from "./request-queue.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
@@ -46,6 +47,7 @@ export interface RequestHandlerOptions {
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #queue: RequestQueue;
+  readonly #hostWaits: HostRequestWaits;
   /** Bytes of requests that each peer has forwarded in this period. */
   readonly #forwardedBytes = new Map<ReplicaId, number>();
   /** The number of clock readings that were queued since the last batch. */
@@ -55,6 +57,7 @@ export class RequestHandler {
     this.#options = options;
     const { pipeline, intakeBytesMax, batchBytes } = options.parameters;
     this.#queue = new RequestQueue({ pipeline, bytesMax: intakeBytesMax, batchBytes });
+    this.#hostWaits = new HostRequestWaits(options.orderer, (request) => this.#isWanted(request));
   }
 
   /**
@@ -112,22 +115,24 @@ export class RequestHandler {
     if (this.#isReading(request)) return this.onReading(request);
     if (this.#isReady(request)) return this.onReady(request);
     if (this.#options.executor.isTooFarAhead(client, timestamp)) return;
-    if (this.#options.executor.isAdmission(request)) return this.#onAdmission(request);
+    if (this.#options.executor.isAdmission(request)) return this.#queueIfWanted(request, "readmission");
     if (!this.#isNew(request) || !this.#coordinates(client)) return;
     if (this.#policyRefusal(client) === null) this.#queue.add(request, true);
   }
 
-  /**
-   * Handles a replica's request for readmission. Any replica that may propose serves the request, because the
-   * requester cannot certify proposals in its own instance.
-   */
-  #onAdmission(request: Request): void {
+  /** Whether a `Ready` or a request for readmission would have an effect if it were ordered now. */
+  #isWanted(request: Request): boolean {
     const { orderer, executor, epoch } = this.#options;
-    if (
-      this.#isNew(request) &&
-      executor.wouldAdmit(request, (epoch?.slotsBefore ?? 0) + orderer.executed + 1)
-    )
-      this.#queueHostRequest(request);
+    if (!this.#isNew(request) || epoch?.hasEnded === true) return false;
+    const slot = (epoch?.slotsBefore ?? 0) + orderer.executed + 1;
+    return this.#isReady(request) || executor.wouldAdmit(request, slot);
+  }
+
+  /** Queues a `Ready` or a request for readmission, if it is wanted. Where every replica proposes, every replica serves the request. */
+  #queueIfWanted(request: Request, kind: "ready" | "readmission"): void {
+    if (!this.#isWanted(request)) return;
+    this.#queueHostRequest(request);
+    if (!this.#mayPropose(request)) this.#hostWaits.expect(request, kind, this.coordinatorOf(request.client));
   }
 
   /**
@@ -142,7 +147,7 @@ export class RequestHandler {
   onReady(request: Request): void {
     if (!this.#isReady(request) || !this.#isNew(request)) return;
     this.#queue.settle(request.client, request.timestamp - 1); // Drops the member's `Ready` for earlier changes.
-    this.#queueHostRequest(request);
+    this.#queueIfWanted(request, "ready");
   }
 
   /**
@@ -167,6 +172,7 @@ export class RequestHandler {
   /** Resets the peers' forwarding quotas and the budget of late proofs at the start of a status period. */
   renew(): void {
     this.#forwardedBytes.clear();
+    this.#hostWaits.settle();
     this.#options.proofs.late?.renew();
   }
 
@@ -198,6 +204,7 @@ export class RequestHandler {
   onTaken(client: Digest, timestamp: number): void {
     this.#queue.settle(client, timestamp);
     this.#options.orderer.routing.served(client, timestamp);
+    this.#hostWaits.settle();
   }
 
   /**
@@ -225,7 +232,8 @@ export class RequestHandler {
   forward(client: Digest): boolean {
     const { executor, epoch } = this.#options;
     if (epoch?.hasEnded === true) return false;
-    const waiting = this.#queue.of(client).filter((request) => this.#isNew(request));
+    const timed = this.#hostWaits.requestOf(client);
+    const waiting = timed ? [timed] : this.#queue.of(client).filter((request) => this.#isNew(request));
     const hasHostRequest = waiting.some(
       (request) => executor.isAdmission(request) || this.#isHostRequest(request),
     );
@@ -262,6 +270,7 @@ export class RequestHandler {
    */
   onInstalled(): void {
     const { orderer } = this.#options;
+    this.#hostWaits.settle();
     this.#queue.settleAll((client) => {
       const last = this.#lastSettled(client);
       orderer.routing.served(client, last);

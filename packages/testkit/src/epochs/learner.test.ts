@@ -8,7 +8,7 @@ import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { Anchor } from "@destiny/core/wire/anchor";
 import { FetchAnchor } from "@destiny/core/wire/handover";
-import { type Message, Status } from "@destiny/core/wire/messages";
+import { CheckpointProof, type Message, Status } from "@destiny/core/wire/messages";
 import { Milestones } from "@destiny/core/wire/milestones";
 import { FetchNodes, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -216,14 +216,22 @@ test("a learner answers a member's question for milestones, and takes no votes",
   expect(learner.admits(1, 0, new FetchAnchor(0))).toBe(false);
 });
 
-test("a learner gives a guest no state", () => {
+test("a learner gives a guest no state and no milestones", () => {
   const { stage, tree } = withFetchedState();
   stage.disk.beginEpoch(1);
   const learner = stage.start({ role: "member", self: 1, firstState: tree, leavers: 1 });
   stage.effects.length = 0;
   learner.receive(N, ROOT, new FetchNodes({ seq: 0, ticket: 1, places: ROOT_NODE }));
+  learner.receive(N, ROOT, new Milestones(true, [0, 0, 0]));
   expect(stage.effects).toEqual([]);
   expect(stage.answerOf(learner, 0)).toBeInstanceOf(StatePages);
+});
+
+test("a member verifies no certificate for a guest", () => {
+  const member = new Stage().simulation.replica(0);
+  const proof = new CheckpointProof({ seq: 1, root: "r".repeat(32), aggregate: new Uint8Array(96) });
+  expect([1, N].map((from) => member.admits(from, ROOT, proof))).toEqual([true, false]);
+  expect(member.admits(N, ROOT, new FetchAnchor(0))).toBe(true);
 });
 
 test("a member takes nothing from a guest but requests for the state, and Ready", () => {

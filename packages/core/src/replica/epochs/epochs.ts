@@ -47,6 +47,7 @@ export class Epochs {
   readonly #options: EpochsOptions;
   /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
   readonly #epoch: EpochsOptions["epoch"];
+  readonly #memberCount: number;
   readonly #end: EpochEnd;
   /** The digest of the pending change that was last reported to the driver. */
   #reportedChange: Digest | null = null;
@@ -57,6 +58,7 @@ export class Epochs {
   constructor(options: EpochsOptions) {
     this.#options = options;
     this.#epoch = options.epoch;
+    this.#memberCount = options.faults.n;
     this.#end = new EpochEnd({ ...options, finalState: () => options.checkpointer.finalState });
   }
 
@@ -73,6 +75,13 @@ export class Epochs {
     request.valid = true;
     this.#readyRequest = request;
     this.#send(request);
+  }
+
+  /** Whether a message is worth verifying. A guest's certificates never are, and neither are a former member's requests. */
+  admits(from: ReplicaId, message: Message): boolean {
+    if (from < this.#memberCount || message instanceof FetchAnchor || message instanceof FetchNodes)
+      return true;
+    return message instanceof Forward && !this.#hasLeft(from);
   }
 
   /** Handles a message about epochs, and any message of a guest. Returns false for other messages. */

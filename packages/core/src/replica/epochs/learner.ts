@@ -158,7 +158,7 @@ export class Learner implements Driven {
     else if (message instanceof StatePages || message instanceof StateDigests)
       this.#transfer.onAnswer(from, message);
     // A member that has started signs nothing until enough peers have answered its request for milestones.
-    else if (message instanceof Milestones && message.asks)
+    else if (message instanceof Milestones && message.asks && from < this.#options.faults.n)
       this.#port.send(from, this.#emptyMilestones(false));
     this.#proceed();
   }
