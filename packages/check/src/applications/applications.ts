@@ -1,5 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import type { Harness } from "../harness/harness.ts";
 import type { ApplicationOracles } from "../oracles/application-oracles.ts";
 import { checkStream, lastEventFor } from "../oracles/event-streams.ts";
@@ -19,6 +20,8 @@ export class Applications {
   readonly #tally: Tally;
   readonly #readers: EventReader[] = [];
   readonly #liars = new Map<ReplicaId, LyingEventSource>();
+  /** The answers that the liars have had certified, in all epochs. */
+  readonly #certified: CertifiedRead[] = [];
 
   constructor(newest: () => Harness, oracles: ApplicationOracles, tally: Tally) {
     this.#newest = newest;
@@ -31,21 +34,28 @@ export class Applications {
   }
 
   start(): void {
-    const [harness, tally] = [this.#harness, this.#tally];
-    applyClocks(harness, this.#oracles.time, tally);
-    for (const decision of harness.plan.decisions) {
-      if (decision.kind !== "lying-events") continue;
-      this.#liars.set(decision.replica, new LyingEventSource(harness, decision.replica, decision.seed));
-      lieInReads(harness, decision.replica, decision.seed, tally);
-    }
+    const harness = this.#harness;
+    this.enter(harness);
     const common = {
       harness: this.#newest,
-      tally,
-      liars: [...this.#liars.keys()],
+      tally: this.#tally,
+      liars: () => [...this.#liars.keys()],
       ask: this.#ask.bind(this),
     };
     for (const decision of harness.plan.decisions)
       if (decision.kind === "reader") this.#readers.push(new EventReader({ ...common, decision }));
+  }
+
+  /** Lets clocks be wrong, and faulty replicas lie about their clocks and about events, in the newest epoch. */
+  enter(harness: Harness): void {
+    applyClocks(harness, this.#oracles.time, this.#tally);
+    this.#liars.clear();
+    for (const decision of harness.plan.decisions) {
+      if (decision.kind !== "lying-events") continue;
+      const { replica, seed } = decision;
+      this.#liars.set(replica, new LyingEventSource(harness, replica, seed, this.#certified));
+      lieInReads(harness, replica, seed, this.#tally);
+    }
   }
 
   /** L11 and L12: all scheduled commands run, so all leases expire, and every reader gets all its events. `waitFor` says whether a condition came true in time. */

@@ -86,8 +86,6 @@ function jumpAhead(
 /** A client of the faulty replica sends more requests that read the time than may wait, as fast as that replica proposes them. */
 function sendBursts(harness: Harness, { replica, seed }: LyingClockDecision, tally: Tally): void {
   const { world, plan, parameters } = harness;
-  // Byzantine clients exist only in the first epoch.
-  if (world.trust.preamble.configuration > 0) return;
   const client = harness.addByzantineClient(replica);
   const operations = [encodeOperation(OperationKind.Receipt, encodeKeyed({ type: "get", key: 1_000 }))];
   let timestamp = 0;

@@ -29,7 +29,7 @@ export interface EventReaderOptions {
   readonly decision: ReaderDecision;
   /** Hands a request to a replica, which may lie. */
   readonly ask: (replica: ReplicaId, read: ClientRead) => void;
-  readonly liars: readonly ReplicaId[];
+  readonly liars: () => readonly ReplicaId[];
   readonly tally: Tally;
 }
 
@@ -70,7 +70,8 @@ export class EventReader {
 
   #poll(): void {
     if (this.#isStopped) return;
-    const { ask, liars } = this.#options;
+    const { ask } = this.#options;
+    const liars = this.#options.liars();
     const harness = this.#options.harness();
     const { engine } = harness.world;
     const turn = this.#turn;

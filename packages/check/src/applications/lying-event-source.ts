@@ -28,12 +28,13 @@ export class LyingEventSource {
   readonly #harness: Harness;
   readonly #self: ReplicaId;
   readonly #random: Random;
-  /** What the replica had certified before, for any reader. */
-  readonly #earlier: CertifiedRead[] = [];
+  /** What faulty replicas had certified before, for any reader and with the keys of any epoch. */
+  readonly #earlier: CertifiedRead[];
   /** The peers' shares for false claims, by the claim's subject. */
   readonly #shares = new Map<Digest, Map<ReplicaId, Uint8Array>>();
 
-  constructor(harness: Harness, self: ReplicaId, seed: number) {
+  constructor(harness: Harness, self: ReplicaId, seed: number, earlier: CertifiedRead[]) {
+    this.#earlier = earlier;
     this.#harness = harness;
     this.#self = self;
     this.#random = new Random(seed);

@@ -10,6 +10,7 @@ import { encodePut, type KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { ApprovedChange, Change } from "@destiny/core/wire/change";
 import type { Epoch } from "@destiny/core/wire/handover";
+import type { Message } from "@destiny/core/wire/messages";
 import { approvalStatement, lastingOf } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
@@ -70,6 +71,11 @@ export class EpochHarness extends Harness {
     this.handovers = new Handovers({ n: faults.n, leavers: this.leavers, faulty, model, firstState, disk });
     this.departures.push(({ self }, effect) => this.#onDeparture(self, effect));
     world.guestNetwork.drop(({ from, to }) => !this.#areLinked(Math.min(from, to), Math.max(from, to)));
+    // The simulator passes every message to a replica. A node first asks whether the replica admits the message.
+    world.guestNetwork.drop(
+      ({ from, to, instance, content }) =>
+        this.serves(to) && !this.replica(to).admits(from, instance, content as Message),
+    );
   }
 
   /** The id of a machine in this epoch; undefined if it is neither a member nor a guest. */

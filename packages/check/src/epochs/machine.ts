@@ -235,6 +235,7 @@ export class Machine implements HostedMachine {
     const isReady = (run.isCaughtUp || !isJoining) && this.#canRun(approved);
     if (!isReady && this.sabotage !== "claims Ready falsely") return;
     run.said = digest;
+    if (this.sabotage === "withholds Ready") return this.#cluster.tally.fault("withheld Ready");
     const request = Request.create(readyFields(hostKey, { ...change, change: digest }), digestOf, (signed) =>
       trust.clientSigner(hostKey)(requestStatement(lastingOf(trust.preamble), signed)),
     );

@@ -1,6 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Applications } from "../applications/applications.ts";
-import { applyClocks } from "../applications/clocks.ts";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
 import { applyWorkload } from "../faults/clients.ts";
 import { applyNetworkFaults } from "../faults/network-faults.ts";
@@ -39,7 +38,7 @@ export function runWithChanges({ plan, protocol, watchers }: RunOptions): RunRes
   const open = (harness: EpochHarness): void => {
     const others = [byMachine(harness, spanning?.observers ?? []), saboteurs.enter(harness)];
     watch(cluster, harness, [...others, ...(watchers?.(harness) ?? [])]);
-    if (spanning && harness.epoch.number > 0) applyClocks(harness, spanning.time, tally);
+    if (harness.epoch.number > 0) applications?.enter(harness);
   };
   const { finding } = findingOf(cluster.newest, () => {
     const operator = new Operator(cluster);

@@ -11,12 +11,14 @@ import type { Trust } from "@destiny/simulator/trust/trust";
 import { copied } from "../byzantine/mutation.ts";
 import type { Observer } from "../harness/observer.ts";
 import { demand } from "../oracles/violation.ts";
+import type { Sabotage } from "../plan/epoch-decisions.ts";
 import { oneOf } from "../plan/plan.ts";
 import type { EpochCluster } from "./cluster.ts";
 import { descriptionOf, encodeDescription } from "./description.ts";
 import { Drafts } from "./drafts.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 import { lieAboutTheEnd, replayReady } from "./lies.ts";
+import { ReadyCensor } from "./ready-censor.ts";
 
 const WITHHELD = [StatePages, StateDigests, Anchor, HandoverShare];
 /** The frames of an epoch that are kept for the next one, and how many of them are replayed there. */
@@ -33,11 +35,13 @@ interface Frame {
 export class Saboteurs {
   readonly #cluster: EpochCluster;
   readonly #replayed = new WeakSet<Message>();
+  readonly #censor: ReadyCensor;
   /** Frames between the members of the newest epoch. */
   #remembered: Frame[] = [];
 
   constructor(cluster: EpochCluster) {
     this.#cluster = cluster;
+    this.#censor = new ReadyCensor(cluster.tally);
   }
 
   /** Lets the saboteurs act in a new epoch. The returned observer must watch that epoch. */
@@ -52,8 +56,11 @@ export class Saboteurs {
       if (sabotage === "lies about the end") lieAboutTheEnd(this.#cluster, harness, self);
       if (sabotage === "replays Ready" && self < n) replayReady(this.#cluster, harness, self);
     }
-    for (const self of harness.faulty)
-      if (sabotages.get(self) === "replays old frames") this.#replay(harness, self);
+    const doing = (sabotage: Sabotage): ReplicaId[] =>
+      [...harness.faulty].filter((self) => sabotages.get(self) === sabotage);
+    this.#censor.enter(harness, doing("censors Ready"));
+    for (const self of [...doing("replays old frames"), ...this.#stolenIds(harness)])
+      this.#replay(harness, self);
     const frames: Frame[] = [];
     this.#remembered = frames;
     return {
@@ -67,6 +74,12 @@ export class Saboteurs {
           this.#onAccepted(harness, self, cause);
       },
     };
+  }
+
+  /** The id of the first former member, if a thief has the retired keys. */
+  #stolenIds({ faults, leavers }: EpochHarness): ReplicaId[] {
+    const hasThief = this.#cluster.plan.decisions.some(({ kind }) => kind === "retired-keys");
+    return hasThief && leavers > 0 ? [faults.n] : [];
   }
 
   #withhold(harness: EpochHarness, self: ReplicaId): void {
@@ -85,11 +98,10 @@ export class Saboteurs {
       const content = copied(instance, message);
       if (content === null) continue;
       this.#replayed.add(content);
-      const to = (self + 1 + random.below(faults.n - 1)) % faults.n;
-      world.engine.after(count * REPLAY_PERIOD, () =>
-        world.network.send({ from: self, to, instance, content }),
-      );
-      tally.fault("frame of an earlier epoch");
+      const to = (self + 1 + random.below(self < faults.n ? faults.n - 1 : faults.n)) % faults.n;
+      const network = self < faults.n ? world.network : world.guestNetwork;
+      world.engine.after(count * REPLAY_PERIOD, () => network.send({ from: self, to, instance, content }));
+      tally.fault(self < faults.n ? "frame of an earlier epoch" : "frame under a retired key");
     }
   }
 

@@ -11,6 +11,7 @@ import { KeyValue } from "@destiny/core/service/key-value";
 import { COMMON_MESSAGES } from "@destiny/core/wire/common-messages";
 import { type MessageTable, mergeTables } from "@destiny/core/wire/message-table";
 import { Proposal } from "@destiny/core/wire/messages";
+import type { Value } from "@destiny/core/wire/value";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { CreateDriven } from "@destiny/simulator/cluster/host-surroundings";
 import { ReplicaCluster, type ReplicaParts } from "@destiny/simulator/cluster/replica-cluster";
@@ -27,7 +28,7 @@ import { createClient } from "./create-client.ts";
 import { MachineClocks } from "./machine-clocks.ts";
 import { type Observer, tellAll } from "./observer.ts";
 import type { SessionClient } from "./session-client.ts";
-import { Markers, watchedOrdering } from "./watched-ordering.ts";
+import { censorBatches, Markers, watchedOrdering } from "./watched-ordering.ts";
 import { type WatchedReplica, watchedReplica } from "./watched-replica.ts";
 import { WatchedStore } from "./watched-store.ts";
 
@@ -59,6 +60,8 @@ export class Harness extends ReplicaCluster<KeyValue> {
   /** Called for every effect before it is performed, and for every one that leaves. */
   readonly interferences: Interference[] = [];
   readonly departures: ((host: ReplicaHost, effect: Effect) => void)[] = [];
+  /** By replica: changes each batch before the replica proposes it. */
+  readonly censors: Map<ReplicaId, (batch: Value) => Value> = new Map();
   /** Copies of trusted subsystems that Byzantine hosts have made. */
   readonly clones: Map<ReplicaId, ThreshSign> = new Map();
   /** Trusted subsystems that had another one take their place, in the hands of Byzantine hosts that go on with them. */
@@ -262,6 +265,8 @@ export class Harness extends ReplicaCluster<KeyValue> {
   protected create(self: ReplicaId, outbox: Outbox, identities?: Identities): Driven {
     const ordering = watchedOrdering(this.protocol.ordering, this.#markers, this.told, (orderer) => {
       this.partitioned = orderer.routing.partitioned;
+      const censor = this.censors.get(self);
+      if (censor !== undefined) censorBatches(orderer, censor);
     });
     const service = new WatchedStore({ pageCount: PAGES });
     const replica = this.createMember({ ...this.#partsOf(self, outbox, identities, service), ordering });

@@ -4,6 +4,7 @@ import type { ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { Delivery, Orderer, OrdererContext, OrderingProtocol } from "@destiny/core/ordering/orderer";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
+import type { Value } from "@destiny/core/wire/value";
 import type { Observer } from "./observer.ts";
 
 /** The same ordering, with everything told that it makes the replica around it do. */
@@ -21,6 +22,21 @@ export function watchedOrdering(
       return watchedTransfers(orderer, context, markers, observer);
     },
   };
+}
+
+/** Makes the orderer propose what `censor` makes of each batch. */
+export function censorBatches(orderer: Orderer, censor: (batch: Value) => Value): void {
+  const propose = orderer.propose.bind(orderer);
+  orderer.propose = (batches) =>
+    propose({
+      get waiting() {
+        return batches.waiting;
+      },
+      next(idle) {
+        const batch = batches.next(idle);
+        return batch === null ? null : censor(batch);
+      },
+    });
 }
 
 function watchedSuperior(

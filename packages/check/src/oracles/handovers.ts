@@ -4,13 +4,16 @@ import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { checkpointOf } from "@destiny/core/wire/checkpoint-claim";
 import { type Handover, HandoverShare, handoverClaim } from "@destiny/core/wire/handover";
-import { StatePages } from "@destiny/core/wire/state-transfer";
+import { MessageKind } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { SimulatedDisk } from "@destiny/simulator/disk/disk";
 import type { Signed } from "@destiny/simulator/trust/trust";
 import type { Observer } from "../harness/observer.ts";
 import type { ModelEpoch } from "./model-epoch.ts";
 import { demand } from "./violation.ts";
+
+/** A former member may learn of a stable checkpoint, and may be asked for the final state. */
+const FOR_FORMER_MEMBERS: readonly number[] = [MessageKind.Anchor, MessageKind.FetchNodes];
 
 export interface HandoversOptions {
   readonly n: number;
@@ -27,7 +30,7 @@ export interface HandoversOptions {
  * Watches the beginning and the end of one epoch. E1: correct members sign one handover, with the model's slot and change, and with a
  * state that is durable on their disks. E2: they act only on changes that the model has accepted. E3: a member votes only on the state
  * with which the epoch began, or on a later one. E4: whoever follows adopts that one handover. E5: correct members send
- * former members no state. L13: no leaver exits too early.
+ * former members no state and no log. L13: no leaver exits too early.
  */
 export class Handovers implements Observer {
   readonly #options: HandoversOptions;
@@ -56,11 +59,12 @@ export class Handovers implements Observer {
   left(replica: ReplicaId, effect: Effect): void {
     const { n, leavers, faulty, model } = this.#options;
     if (replica >= n || faulty.has(replica)) return;
-    if (effect.type === "send" && effect.message instanceof StatePages)
+    if ("to" in effect && !(effect.type === "send" && FOR_FORMER_MEMBERS.includes(effect.message.kind)))
       demand(
         effect.to < n || effect.to >= n + leavers,
         "E5 retired keys",
-        () => `replica ${replica} sends its state to the former member with the id ${effect.to}`,
+        () =>
+          `replica ${replica} answers the former member with the id ${effect.to}: ${effect.type === "send" ? effect.message.constructor.name : effect.type}`,
       );
     if (effect.type === "broadcast" && effect.message instanceof HandoverShare)
       this.#onShare(replica, effect.message);

@@ -60,11 +60,11 @@ function lightened(random: Random, decisions: readonly Decision[]): Decision[] {
   });
 }
 
-/** Leaves out trusted subsystems that break their rules, liars about events, and losses of subsystems beyond the f. */
+/** Leaves out trusted subsystems that break their rules, and losses of subsystems beyond the f. */
 function withinBounds(decisions: readonly Decision[], maxFaulty: number): Decision[] {
   const suspects = new Set(faultyIn(decisions));
   return decisions.flatMap((decision): Decision[] => {
-    if (decision.kind === "clone" || decision.kind === "lying-events") return [];
+    if (decision.kind === "clone") return [];
     if (decision.kind === "rollback") return [{ ...decision, what: "disk" }];
     if (decision.kind !== "subsystem-lost") return [decision];
     if (suspects.size < maxFaulty) suspects.add(decision.replica);

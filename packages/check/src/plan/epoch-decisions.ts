@@ -31,6 +31,8 @@ export const SABOTAGES = [
   "withholds state",
   "lies about the end",
   "replays Ready",
+  "withholds Ready",
+  "censors Ready",
 ] as const;
 export type Sabotage = (typeof SABOTAGES)[number];
 
@@ -90,7 +92,7 @@ export type EpochDecision =
   | { readonly kind: "client-sleep"; readonly client: number; readonly at: Micros }
   /** Whoever fetches handovers also gets forged ones. The forger has all keys of the members of ended epochs. */
   | { readonly kind: "forged-handovers"; readonly seed: number }
-  /** A thief with the keys of all former members asks the members for their state. */
+  /** A thief with the keys of all former members asks the members for their state, and sends them the frames of the previous epoch. */
   | { readonly kind: "retired-keys" };
 
 export function describeEpochDecision(decision: EpochDecision | SabotageDecision): string {

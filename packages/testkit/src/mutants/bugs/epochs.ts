@@ -2,6 +2,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const SOURCE = "docs/adr/epochs.md";
 const EPOCH_STATE = "packages/core/src/replica/epochs/epoch-state.ts";
+const LIES = "packages/testkit/src/epochs/lies.test.ts";
 const LEARNER = "packages/core/src/replica/epochs/learner.ts";
 
 /** Those that `destiny check --changes` has to notice. */
@@ -167,6 +168,51 @@ const TESTED = plant("destiny", 3, {
     file: "packages/core/src/replica/request-handler.ts",
     find: "if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);",
     test: ["packages/core/src/replica/request-handler.test.ts", "a Ready that is no longer awaited"],
+  },
+  "epoch-ready-served-by-old-request": {
+    title:
+      "ends the wait for a Ready at any request of its host: a primary blocks a change with old requests",
+    source: "a real bug",
+    file: "packages/core/src/replica/host-request-waits.ts",
+    find: "{ ...request, client: name }",
+    replace: "request",
+    test: [
+      LIES,
+      "a primary that proposes old requests in place of Ready does not block a change: single-hybster",
+    ],
+  },
+  "epoch-ready-of-first-change-kept": {
+    title:
+      "keeps a pending change although a later one is accepted: a member that withholds Ready has a veto",
+    source: SOURCE,
+    file: EPOCH_STATE,
+    find: "    this.#changeSerial = serial;\n    this.#hasUncheckpointedChange = true;\n",
+    replace:
+      "    this.#changeSerial = serial;\n    this.#hasUncheckpointedChange = true;\n    if (this.#pending !== null) return;\n",
+    test: [LIES, "a member that withholds Ready"],
+  },
+  "epoch-guest-in-instances": {
+    title: "passes a guest's frames to the instances: retired keys take part in the next epoch",
+    source: "E5",
+    file: "packages/core/src/replica/replica.ts",
+    find: "return from < this.#options.faults.n && this.#orderer",
+    replace: "return this.#orderer",
+    test: ["packages/testkit/src/epochs/learner.test.ts", "a member takes nothing from a guest"],
+  },
+  "epoch-guest-as-member": {
+    title: "treats a guest's reports and questions like a member's: retired keys pull the log",
+    source: "E5",
+    file: "packages/core/src/replica/epochs/epochs.ts",
+    find: "return message instanceof Forward && !this.#hasLeft(from);",
+    replace: "return true;",
+    more: [
+      {
+        file: "packages/core/src/replica/epochs/epochs.ts",
+        find: "else if (from >= this.#options.faults.n)",
+        replace: "else if (from >= this.#options.faults.n && message instanceof FetchNodes)",
+      },
+    ],
+    test: [LIES, "a former member gets no answer"],
   },
   "epoch-joiner-serves": {
     title: "offers members a tree whose nodes it has deleted",
