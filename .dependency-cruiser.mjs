@@ -92,7 +92,7 @@ const nodeSubfolders = {
   store: ["checks", "file", "log", "state", "audit"],
   transport: ["mesh", "clients"],
   service: ["loading", "built-ins", "portable"],
-  host: ["driver", "replay", "signer", "history", "export", "epochs", "setup"],
+  host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
   gateway: ["http", "live", "backend", "store", "openapi"],
   operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local"],
 };

@@ -22,7 +22,8 @@ Examples:
 
 Writes pages of the history that the replicas have certified, from the genesis on and through all epochs, and
 continues where the folder ends. Begin while the replicas still have the first slot: each keeps limits.auditBytesMax
-bytes, and a new machine has no earlier slots. Otherwise begin with --from. destiny audit checks the folder.`;
+bytes, and a new machine gets only the last slots before it joins. Otherwise begin with --from. destiny audit checks
+the folder.`;
 
 /** The shortest interval between two lines of progress when there is no terminal. */
 const LINE_MILLIS = 10_000;

@@ -20,6 +20,8 @@ import type { Genesis } from "../genesis/genesis.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { Store } from "../store/store.ts";
 import type { ClientPort } from "../transport/clients/client-port.ts";
+import { Backfill } from "./backfill/backfill.ts";
+import { BackfillServer } from "./backfill/backfill-server.ts";
 import { ChangeFollower } from "./change-follower.ts";
 import { Refusals } from "./driver/refusals.ts";
 import { EpochRun } from "./epoch-run.ts";
@@ -68,6 +70,11 @@ export class RunningNode implements RunningReplica {
   /** The actions that close what has been opened, run when the node stops. */
   readonly #stopList = new StopList();
   readonly #stopping = new AbortController();
+  readonly #backfill: Backfill;
+  readonly #backfillServer = new BackfillServer({
+    epoch: () => this.#knownEpochs.current,
+    log: () => this.#disk?.store.auditLog,
+  });
   #configuration: ReplicaConfiguration;
   #refusals: Refusals;
   #disk: Disk | undefined;
@@ -95,6 +102,7 @@ export class RunningNode implements RunningReplica {
       ...(options.stopping ? [options.stopping] : []),
     ]);
     this.#options = { ...options, stopping };
+    this.#backfill = new Backfill({ ...options, stopping });
     this.#refusals = new Refusals(options.log);
     const known = new KnownEpochs(configuration.directory, configuration.epochs);
     this.#knownEpochs = known;
@@ -254,6 +262,7 @@ export class RunningNode implements RunningReplica {
     const asGuest = distance > 0 ? "joining" : "leaving";
     const role = distance === 0 ? roleOfMember(epoch, disk.store) : asGuest;
     const port = await this.#openPort(configuration);
+    if (role === "member") await this.#backfill.begin(configuration, disk.store);
     const shared = {
       ...{ ...this.#options, known: this.#knownEpochs, disk, port, refusals: this.#refusals },
       ...{ backend: this.#backend, signatures: this.#signatures },
@@ -299,12 +308,17 @@ export class RunningNode implements RunningReplica {
     const key = JSON.stringify([configuration.listen.client, configuration.self.certificate.fingerprint]);
     if (this.#port?.key === key) return this.#port.open;
     await this.#port?.open.close();
-    const open = await openClientPort(configuration, this.epochs, {
-      report: (peer, reason) => {
-        if (reason !== "client-handshake" || performance.now() > this.#ignoreHandshakesUntil)
-          this.#refusals.report(peer, reason);
+    const backfill = this.#backfillServer.accept.bind(this.#backfillServer);
+    const open = await openClientPort(
+      configuration,
+      { epochs: this.epochs, backfill },
+      {
+        report: (peer, reason) => {
+          if (reason !== "client-handshake" || performance.now() > this.#ignoreHandshakesUntil)
+            this.#refusals.report(peer, reason);
+        },
       },
-    });
+    );
     this.#port = { open, key };
     return open;
   }

@@ -239,6 +239,11 @@ export class Store {
     return yield* this.#checkpoints.save(checkpoint, () => !this.#isUrgent);
   }
 
+  /** The audit log; null until {@link openAuditLog} is called. */
+  get auditLog(): AuditLog | null {
+    return this.#auditLog;
+  }
+
   /** Opens the audit log at the newest checkpoint. `slotsBefore` counts the slots of earlier epochs. */
   openAuditLog(bytesMax: number, slotsBefore: SequenceNumber): AuditLog {
     const restored = slotsBefore + (this.#checkpoints.newest()?.seq ?? 0);

@@ -10,7 +10,6 @@ import {
   PUBLIC_KEY_BYTES,
   SIGNATURE_BYTES,
 } from "@destiny/crypto/signatures/ed25519";
-import { EXPORT_PROTOCOL } from "../../transport/clients/options.ts";
 
 // On a replica's client port, under an ALPN name of its own: the client sends one request. The replica sends
 // one byte, its answer, and after `Granted` the bytes of an export. Then the replica closes the connection.
@@ -48,9 +47,9 @@ export function openRequest(
 
 /**
  * The bytes that a request's signature covers. They include keying material that both ends derive from their
- * TLS session (RFC 8446, 7.5), so a request cannot be replayed on another connection.
+ * TLS session (RFC 8446, 7.5), so a request cannot be replayed on another connection or under another protocol.
  */
 function statementOf(socket: TLSSocket, cluster: Digest): Uint8Array {
-  const session = socket.exportKeyingMaterial(32, `EXPORTER-${EXPORT_PROTOCOL}`, Buffer.alloc(0));
+  const session = socket.exportKeyingMaterial(32, `EXPORTER-${socket.alpnProtocol}`, Buffer.alloc(0));
   return exportStatement({ cluster, configuration: 0 }, "request", toDigest(session));
 }

@@ -144,7 +144,7 @@ export class ExportServer {
 }
 
 /** Reads the request. Later input is discarded, so that the end of the connection is noticed. */
-async function readRequest(socket: TLSSocket, signal: AbortSignal): Promise<Uint8Array> {
+export async function readRequest(socket: TLSSocket, signal: AbortSignal): Promise<Uint8Array> {
   let request: Buffer | null = socket.read(REQUEST_BYTES);
   while (request === null) {
     await once(socket, "readable", { signal });
@@ -166,7 +166,7 @@ async function refuse(socket: TLSSocket, answer: Answer, signal: AbortSignal): P
 }
 
 /** Destroys the socket if the work takes longer. The work must end when the socket closes. */
-async function withSocketTimeout<T>(millis: number, socket: TLSSocket, work: Promise<T>): Promise<T> {
+export async function withSocketTimeout<T>(millis: number, socket: TLSSocket, work: Promise<T>): Promise<T> {
   const deadline = new Countdown(millis, () => socket.destroy());
   try {
     return await work;

@@ -1,4 +1,3 @@
-import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
@@ -16,10 +15,10 @@ type Reporter = Pick<Refusals, "report">;
 /** Opens the port for clients, which answers questions about epochs in every role. */
 export function openClientPort(
   configuration: ReplicaConfiguration,
-  epochs: EpochSource,
+  servers: Pick<ClientPortOptions, "epochs" | "backfill">,
   refusals: Reporter,
 ): Promise<ClientPort> {
-  return ClientPort.open({ ...portOptionsOf(configuration, refusals), epochs });
+  return ClientPort.open({ ...portOptionsOf(configuration, refusals), ...servers });
 }
 
 interface ClientServerParts {

@@ -1,12 +1,11 @@
-import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
-import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
-import { clientContext, fingerprintOf, openTls } from "@destiny/client/links/open-tls";
+import { fingerprintOf } from "@destiny/client/links/open-tls";
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { Answer, encodeRequest } from "../../host/export/export-protocol.ts";
+import { dialClientPort } from "../../transport/clients/dial-port.ts";
 import { EXPORT_PROTOCOL } from "../../transport/clients/options.ts";
 
 const CONNECT_TIMEOUT_MILLIS = 5_000;
@@ -76,23 +75,12 @@ function dial(
   { clientHost: host, clientPort: port }: ReplicaAddress,
   signal: AbortSignal,
 ): Promise<TLSSocket> {
-  const tls = {
-    secureContext: clientContext(),
-    // A version of Destiny without exports chooses the second protocol, and is recognised by that choice.
-    ALPNProtocols: [EXPORT_PROTOCOL, CLIENT_PROTOCOL],
-    // The caller compares the certificate's fingerprint.
-    rejectUnauthorized: false,
-    ...(isIP(host) === 0 && { servername: host }),
-  };
   const late = new AbortController();
   const deadline = new Countdown(CONNECT_TIMEOUT_MILLIS, () =>
     late.abort(new Error(`${host}:${port} does not answer`)),
   );
-  return new Promise<TLSSocket>((resolve, failed) => {
-    // The listener ignores errors, because the stream's iterator reports them.
-    const secured = (socket: TLSSocket): void => resolve(socket.on("error", () => undefined));
-    openTls({ host, port }, tls, { signal: AbortSignal.any([signal, late.signal]) }, { secured, failed });
-  }).finally(() => deadline.stop());
+  const attempt = { signal: AbortSignal.any([signal, late.signal]) };
+  return dialClientPort({ host, port }, EXPORT_PROTOCOL, attempt).finally(() => deadline.stop());
 }
 
 /**

@@ -7,6 +7,7 @@ import { PAGE_BYTES_LIMIT } from "@destiny/core/state-tree/node";
 import { Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { decodeDescription } from "../../genesis/description.ts";
+import { ByteQueue } from "../../host/export/byte-queue.ts";
 import {
   decodeHeader,
   ExportError,
@@ -15,7 +16,6 @@ import {
   HEADER_BYTES_MAX,
   MAGIC,
 } from "../../host/export/format.ts";
-import { ByteQueue } from "./byte-queue.ts";
 import { checkHeader, type ExportHead } from "./header-check.ts";
 import { type NodeSink, TreeCheck } from "./tree-check.ts";
 

@@ -16,10 +16,15 @@ function readOf(from: number, to: number): CertifiedRead {
   return { question: encodeSpan({ from: at(from), to: at(to) }), answer: NOTHING, certificate: NOTHING };
 }
 
+function clusterOfThree() {
+  return { epoch: 0, faults: FaultModel.hybrid(3), replicas: [{ id: 0 }, { id: 1 }, { id: 2 }] };
+}
+
 /** Three replicas, whose ends are the slots 5, 9 and 7. */
 function fetcherOf(
   page: (options: ReadOptions) => CertifiedRead | undefined,
   down: number[] = [],
+  cluster = clusterOfThree(),
 ): PageFetcher {
   const read = (_: number, request: Uint8Array, options: ReadOptions): Promise<CertifiedRead> =>
     new Promise((resolve, reject) => {
@@ -28,7 +33,6 @@ function fetcherOf(
       const found = decodeRequest(request) === "end" ? readOf(end, end) : page(options);
       if (found !== undefined) resolve(found);
     });
-  const cluster = { faults: FaultModel.hybrid(3), replicas: [{ id: 0 }, { id: 1 }, { id: 2 }] };
   const troubles = new Map(down.map((id) => [id, "refused"]));
   return new PageFetcher({ cluster, read, troubles } as unknown as CertifiedReader);
 }
@@ -67,6 +71,28 @@ test("a page is gone when all replicas refuse it twice", async () => {
   const rounds = [refusing(0, 1, 2), () => readOf(1, 2)];
   const overloaded = fetcherOf((options) => rounds.shift()?.(options));
   expect((await overloaded.page(at(1), NEVER)).to).toEqual(at(2));
+});
+
+test.each<[string, Position, number[]]>([
+  ["a replica that may have the page is down", at(1), [2]],
+  ["the cluster has not executed the slot yet", at(9), []],
+])("a page is not gone while %s", async (_, from, down) => {
+  const rounds = [refusing(0, 1, 2), refusing(0, 1, 2), () => readOf(from.slot, 10)];
+  const fetcher = fetcherOf((options) => rounds.shift()?.(options), down);
+  expect((await fetcher.page(from, NEVER)).to).toEqual(at(10));
+});
+
+test("a page is not gone while the members of a new epoch still fetch the slots before it", async () => {
+  const rounds = [refusing(0, 1, 2), refusing(0, 1, 2), () => readOf(1, 2)];
+  const cluster = clusterOfThree();
+  const fetcher = fetcherOf((options) => rounds.shift()?.(options), [], cluster);
+  cluster.epoch += 1;
+  expect((await fetcher.page(at(1), NEVER)).to).toEqual(at(2));
+});
+
+test("one replica that refuses again and again does not make a page gone", async () => {
+  const fetcher = fetcherOf(refusing(0, 0, 0));
+  await expect(fetcher.page(at(1), AbortSignal.timeout(50))).rejects.toMatchObject({ name: "TimeoutError" });
 });
 
 test("a single run that gets no page says which replicas lack it and which are down", async () => {

@@ -53,14 +53,14 @@ export interface FollowOptions {
  * cannot be used.
  */
 export async function followHistory(options: FollowOptions): Promise<FollowProgress> {
-  const { cluster, seed, dir, signal } = options;
+  const { cluster, seed, dir } = options;
   const epochs = new FollowedEpochs(dir, cluster);
   const writer = await PageWriter.open(dir, (last) => epochs.resume(last));
   let reader: CertifiedReader | undefined;
   try {
     checkFirstSlot(writer.end, options);
     // A cluster whose replies had no proofs may have been raised to a level that has a history.
-    if (epochs.description.replyScheme.kind === "plain") await epochs.look(signal);
+    if (epochs.description.replyScheme.kind === "plain") await lookForEpochs(epochs, options);
     reader = new CertifiedReader({ cluster: epochs.description, seed });
     const firstSlot = (): SequenceNumber => options.from ?? epochs.firstSlot();
     return await copyPages(withHandovers(reader, epochs), writer, { ...options, firstSlot });
@@ -68,6 +68,16 @@ export async function followHistory(options: FollowOptions): Promise<FollowProgr
     writer.close();
     await reader?.close();
   }
+}
+
+/** Asks the members for later epochs. Without `once`, waits until a member answers. */
+async function lookForEpochs(epochs: FollowedEpochs, options: FollowOptions): Promise<void> {
+  const { signal, once, onObstacle } = options;
+  if ((await epochs.look(signal)) || once !== undefined) return;
+  onObstacle?.("no replica can be reached");
+  do await sleep(PAUSE_MILLIS, undefined, { signal });
+  while (!(await epochs.look(signal)));
+  onObstacle?.(null);
 }
 
 function checkFirstSlot(end: Position, { dir, from = 1 }: FollowOptions): void {

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster-description";
+import type { EpochPage } from "@destiny/client/epochs/epoch-page";
+import { OldEngineError } from "@destiny/client/epochs/errors";
 import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import { lastSlotOf } from "@destiny/client/epochs/vouching";
 import { verifyRead } from "@destiny/client/reads/certified-reader";
@@ -88,11 +90,13 @@ export class FollowedEpochs {
     return slotsBeforeHistory(this.#epochs) + 1;
   }
 
-  /** Asks each member once for later epochs, until one has some. */
-  async look(signal: AbortSignal): Promise<void> {
+  /** Asks each member once for later epochs, until one has some. Returns whether any member has answered. */
+  async look(signal: AbortSignal): Promise<boolean> {
     const { replicas, epoch = 0 } = this.description;
+    let hasAnswer = false;
     for (const replica of replicas)
-      if (this.#newestEpoch <= epoch) await this.#askForHandovers(replica, signal);
+      if (this.#newestEpoch <= epoch && (await this.#askForHandovers(replica, signal))) hasAnswer = true;
+    return hasAnswer;
   }
 
   /**
@@ -123,7 +127,7 @@ export class FollowedEpochs {
     const { n, oneCorrect } = faultsOfGenesis(now);
     return (
       `Slot ${slot} is of epoch ${epoch}, and the cluster is in epoch ${this.#newestEpoch}. Since then ${newcomers} of its ${n} members ` +
-      `${newcomers === 1 ? "has" : "have"} joined or got new keys. A new machine has no earlier history, and ${oneCorrect} members must have each page.`
+      `${newcomers === 1 ? "has" : "have"} joined or got new keys. A new machine fetches only the last slots before it joins, and ${oneCorrect} members must have each page.`
     );
   }
 
@@ -138,21 +142,27 @@ export class FollowedEpochs {
     );
   }
 
+  /** Stores the valid handovers that one machine gives. Returns whether the machine has answered. */
   async #askForHandovers(
     { clientHost: host, clientPort: port }: ReplicaAddress,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const within = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MILLIS)]);
-    // Any machine may answer, because handovers are verified by their signatures. A machine that fails is
-    // skipped.
+    // Any machine may answer, because handovers are verified by their signatures.
     const page = await this.#fetch({ host, port }, { after: this.#newestEpoch, signal: within }).catch(
-      () => null,
+      (error: Error) => error,
     );
     signal.throwIfAborted();
-    if (page === null || page.handovers.length === 0) return;
-    if (this.#epochs === null && digestOf(page.identity) !== this.#givenDescription.cluster) return;
-    this.#epochs ??= new HistoryEpochs(page.identity, this.#givenDescription);
-    for (const handover of page.handovers) {
+    if (page instanceof Error) return page instanceof OldEngineError;
+    await this.#store(page);
+    return true;
+  }
+
+  async #store({ identity, handovers }: EpochPage): Promise<void> {
+    if (handovers.length === 0) return;
+    if (this.#epochs === null && digestOf(identity) !== this.#givenDescription.cluster) return;
+    this.#epochs ??= new HistoryEpochs(identity, this.#givenDescription);
+    for (const handover of handovers) {
       if ((await this.#epochs.add(handover)) !== null) return;
       saveHandover(this.#dir, this.#newestEpoch, handover);
     }

@@ -1,7 +1,9 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
+import { runningMillis } from "@destiny/system/time/running-time";
 import { comparePositions, decodeSpan, encodeRequest, type Position } from "../../host/history/questions.ts";
 import type { Page } from "./page-files.ts";
 
@@ -25,6 +27,12 @@ export class HistoryGoneError extends Error {
  * of an overload.
  */
 const REFUSAL_ROUNDS = 2;
+/**
+ * For this long after a change of epoch no page counts as gone. All links close at the end of an epoch, which
+ * looks like a refusal, and new members still fetch the last slots of the ended epoch.
+ */
+const NEW_EPOCH_MILLIS = 25_000;
+const RETRY_MILLIS = 500;
 /** The most replicas that the text of {@link PageFetcher.obstacle} names. */
 const LISTED_REPLICAS_MAX = 3;
 
@@ -33,11 +41,15 @@ type Reader = Pick<CertifiedReader, "cluster" | "read" | "troubles">;
 /** Gets certified pages of the history from a cluster, and notices when the replicas do not have them. */
 export class PageFetcher {
   readonly #reader: Reader;
+  /** The replicas whose latest answer to the requested page was a refusal. */
   readonly #refusingReplicas = new Set<ReplicaId>();
   #requestedSlot = 0;
+  #epoch: number | undefined;
+  #patientUntil = 0;
 
   constructor(reader: Reader) {
     this.#reader = reader;
+    this.#epoch = reader.cluster.epoch;
   }
 
   /** Why a running call cannot succeed at present, as a clause; null if no reason is known. */
@@ -46,9 +58,9 @@ export class PageFetcher {
     const { n, oneCorrect } = cluster.faults;
     const unreachable = [...troubles].map(([id, reason]) => `replica ${id} cannot be reached (${reason})`);
     if (new Set([...troubles.keys(), ...this.#refusingReplicas]).size <= n - oneCorrect) return null;
-    const refusing = [...this.#refusingReplicas].map(
-      (id) => `replica ${id} cannot have slot ${this.#requestedSlot} certified`,
-    );
+    const refusing = [...this.#refusingReplicas]
+      .filter((id) => !troubles.has(id))
+      .map((id) => `replica ${id} cannot have slot ${this.#requestedSlot} certified`);
     const reasons = [...refusing, ...unreachable];
     const more = reasons.length - LISTED_REPLICAS_MAX;
     return `${oneCorrect} replicas must sign each page, but ${reasons.slice(0, LISTED_REPLICAS_MAX).join(", ")}${more > 0 ? `, and ${more} more` : ""}`;
@@ -73,24 +85,43 @@ export class PageFetcher {
    */
   async page(from: Position, signal: AbortSignal): Promise<Page> {
     this.#requestedSlot = from.slot;
-    for (let rounds = 0; rounds < REFUSAL_ROUNDS; ) {
-      const { epoch } = this.#reader.cluster;
-      const page = await this.#fetchUnlessAllRefuse(from, signal);
+    try {
+      for (let rounds = 0; rounds < REFUSAL_ROUNDS; ) {
+        this.#noteEpoch();
+        const page = await this.#fetchUnlessAllRefuse(from, signal);
+        if (page !== null) return page;
+        rounds = (await this.#doRefusalsCount(from, signal)) ? rounds + 1 : 0;
+        if (rounds === 0) await sleep(RETRY_MILLIS, undefined, { signal });
+      }
+    } finally {
       this.#refusingReplicas.clear();
-      if (page !== null) return page;
-      // Replicas also refuse when they cannot reach each other. Reading the end of the history succeeds only
-      // when they can, so wait for that.
-      await this.end(signal);
-      // A round in which the epoch has changed does not count: all links close at the end of an epoch, which
-      // looks like a refusal.
-      rounds = this.#reader.cluster.epoch === epoch ? rounds + 1 : 0;
     }
     throw new HistoryGoneError(from.slot);
+  }
+
+  /** Whether the refusals of all replicas mean that the page is gone, rather than that the cluster is disturbed. */
+  async #doRefusalsCount(from: Position, signal: AbortSignal): Promise<boolean> {
+    // A link that is down looks like a refusal, but that replica may have the page.
+    if (this.#reader.troubles.size > 0) return false;
+    // Replicas also refuse when they cannot reach each other. Reading the end of the history succeeds only
+    // when they can, so wait for that.
+    const end = await this.end(signal);
+    this.#noteEpoch();
+    return comparePositions(from, end) < 0 && runningMillis() >= this.#patientUntil;
+  }
+
+  #noteEpoch(): void {
+    const { epoch } = this.#reader.cluster;
+    if (epoch === this.#epoch) return;
+    this.#epoch = epoch;
+    this.#patientUntil = runningMillis() + NEW_EPOCH_MILLIS;
+    this.#refusingReplicas.clear();
   }
 
   async #fetchUnlessAllRefuse(from: Position, signal: AbortSignal): Promise<Page | null> {
     signal.throwIfAborted();
     const stop = new AbortController();
+    const refusedInRound = new Set<ReplicaId>();
     const abort = (): void => stop.abort(signal.reason);
     signal.addEventListener("abort", abort);
     try {
@@ -101,9 +132,10 @@ export class PageFetcher {
           return comparePositions(span.from, from) === 0 && comparePositions(span.to, from) > 0;
         },
         onRefusal: (replica, refusal) => {
-          if (refusal === ReadRefusal.Unavailable) this.#refusingReplicas.add(replica);
-          else this.#refusingReplicas.delete(replica);
-          if (this.#refusingReplicas.size >= this.#reader.cluster.faults.n) stop.abort();
+          for (const refusing of [refusedInRound, this.#refusingReplicas])
+            if (refusal === ReadRefusal.Unavailable) refusing.add(replica);
+            else refusing.delete(replica);
+          if (refusedInRound.size >= this.#reader.cluster.faults.n) stop.abort();
         },
       });
       return { ...decodeSpan(question), ...rest };

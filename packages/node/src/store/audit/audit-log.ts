@@ -2,6 +2,7 @@ import { closeSync, fdatasyncSync, ftruncateSync, openSync, readSync, rmSync } f
 import { open, rm } from "node:fs/promises";
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { withAdvice } from "../file/opening-errors.ts";
 import { SegmentWriter } from "./segment-writer.ts";
@@ -46,6 +47,12 @@ export interface SlotExtent {
   readonly length: number;
 }
 
+/** The slots after `after`, up to and including `last`, which the log lacks. */
+export interface Hole {
+  readonly after: SequenceNumber;
+  readonly last: SequenceNumber;
+}
+
 /**
  * The records of what a replica has executed, in append-only segments. The log is synced at checkpoints only,
  * and the store saves a checkpoint only after that sync. So a crash loses no record that the replay from the
@@ -65,6 +72,7 @@ export class AuditLog {
   #durableSlot: SequenceNumber;
   #backgroundWrite: Promise<void> | null = null;
   #hasFailed = false;
+  #isClosed = false;
 
   /** @throws ConfigurationError when the files cannot be read or cut */
   constructor(options: AuditLogOptions) {
@@ -137,6 +145,33 @@ export class AuditLog {
     }
   }
 
+  /** The slots that have records, from `last` backwards, until the log has a hole. Returns that hole. */
+  *extentsBackFrom(last: SequenceNumber): Generator<SlotExtent, Hole> {
+    let expected = last;
+    for (const segment of this.#segments.filter(({ first }) => first <= last).reverse()) {
+      const { slots, ends } = this.#indexOf(segment);
+      const after = slots.at(-1) ?? segment.first - 1;
+      if (after < expected) return { after, last: expected };
+      for (let i = slots.findLastIndex((slot) => slot <= expected); i >= 0; i -= 1) {
+        const start = ends[i - 1] ?? 0;
+        yield { slot: slots[i] ?? 0, path: segment.path, start, length: (ends[i] ?? 0) - start };
+      }
+      expected = segment.first - 1;
+    }
+    return { after: 0, last: expected };
+  }
+
+  /** Stores the records of the slots from `first` to the end of a hole, durably. A closed log ignores the call. */
+  fill(first: SequenceNumber, records: Uint8Array): void {
+    if (this.#isClosed) return;
+    const segment = { ...newSegment(this.#options.dir, first), bytes: records.length };
+    this.#failOnError(() => {
+      replaceFile(segment.path, records, 0o600);
+      const at = this.#segments.findLastIndex((each) => each.first < first) + 1;
+      this.#segments.splice(at, Number(this.#segments[at]?.first === first), segment);
+    });
+  }
+
   /**
    * Fills `target` with bytes of a segment that `extents` has named. Returns false if the disk does not have
    * them.
@@ -155,6 +190,7 @@ export class AuditLog {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#backgroundWrite;
     for (const writer of this.#writers.splice(0)) writer.close();
   }

@@ -11,6 +11,7 @@ import { Listener } from "../mesh/listener.ts";
 import { DEFAULT_LIMITS, type MeshFault } from "../mesh/options.ts";
 import { EpochServer } from "./epoch-server.ts";
 import {
+  BACKFILL_PROTOCOL,
   type ClientFault,
   type ClientLimits,
   type ClientPortOptions,
@@ -104,6 +105,8 @@ export class ClientPort {
       socket.destroy();
       this.#report("handshake");
     } else if (protocol === EPOCH_PROTOCOL) this.#epochs?.answer(socket);
+    else if (protocol === BACKFILL_PROTOCOL)
+      (this.#options.backfill ?? (() => socket.destroy()))(socket, admitted);
     else if (this.#receiver === undefined) this.#holdUntilServed(socket, admitted);
     else this.#receiver(socket, admitted);
   }
@@ -131,7 +134,13 @@ export class ClientPort {
  * The ALPN protocols in the order of preference. A port without a source of epochs does not offer the first
  * two.
  */
-const ALL_PROTOCOLS = [EPOCH_PROTOCOL, FOLLOWING_PROTOCOL, EXPORT_PROTOCOL, ...CLIENT_PROTOCOLS];
+const ALL_PROTOCOLS = [
+  EPOCH_PROTOCOL,
+  FOLLOWING_PROTOCOL,
+  EXPORT_PROTOCOL,
+  BACKFILL_PROTOCOL,
+  ...CLIENT_PROTOCOLS,
+];
 
 /**
  * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by request signatures, not

@@ -116,6 +116,9 @@ export interface ClientLink {
 /** ALPN name of the protocol in which an administrator gets an export. */
 export const EXPORT_PROTOCOL = "destiny-export/1";
 
+/** The ALPN name of a connection on which a member fetches the last slots of an ended epoch's history. */
+export const BACKFILL_PROTOCOL = "destiny-backfill/1";
+
 /** Serves the connections that have chosen {@link EXPORT_PROTOCOL}. */
 export interface ExportHandler {
   /** Calls `admitted` once the connection is authenticated. */
@@ -144,6 +147,8 @@ export interface ClientPortOptions {
    * without epochs.
    */
   readonly epochs?: EpochSource | undefined;
+  /** Takes the connections that have chosen {@link BACKFILL_PROTOCOL}, also while no replica runs. */
+  readonly backfill?: ((socket: TLSSocket, admitted: () => void) => void) | undefined;
   /** Reports a client's fault. `client` is undefined if the connection has not completed a hello. */
   readonly report: (fault: ClientFault, client: Digest | undefined) => void;
 }
