@@ -148,6 +148,8 @@ export class EpochFollower {
 
 interface ExtendOptions {
   readonly abort?: AbortController;
+  /** The first page, if the caller has fetched that page already. */
+  readonly first?: EpochPage;
   /** Runs the verification of one page. */
   readonly inTurn?: (work: () => Promise<void>) => Promise<void>;
 }
@@ -159,11 +161,11 @@ interface ExtendOptions {
 export async function extendFrom(
   chain: EpochChain,
   source: PageSource,
-  { abort = new AbortController(), inTurn = (work) => work() }: ExtendOptions = {},
+  { abort = new AbortController(), first, inTurn = (work) => work() }: ExtendOptions = {},
 ): Promise<void> {
-  for (;;) {
+  for (let given = first; ; given = undefined) {
     const after = chain.epoch;
-    const page = await fetchPageWithTimeout(source, after, abort);
+    const page = given ?? (await fetchPageWithTimeout(source, after, abort));
     await inTurn(() => chain.extend(page));
     if (chain.epoch === after || chain.epoch >= page.epoch) return;
   }

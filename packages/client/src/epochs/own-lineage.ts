@@ -79,8 +79,7 @@ async function fetchChain(
   const page = await fetchPageWithTimeout(source, 0, abort);
   if (digestOf(page.identity) !== origin.cluster) throw new HandoverError("the machine has another genesis");
   const chain = new EpochChain(withGenesis(origin, decodeJson(page.identity)), trusted);
-  await chain.extend(page);
-  if (chain.epoch < page.epoch) await extendFrom(chain, source, { abort });
+  await extendFrom(chain, source, { abort, first: page });
   if (chain.epoch < (trusted.epoch ?? 0)) throw new HandoverError("the machine lacks handovers");
   return chain;
 }

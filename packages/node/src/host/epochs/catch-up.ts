@@ -1,5 +1,8 @@
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
+import { extendFrom } from "@destiny/client/epochs/epoch-follower";
 import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
 import { readEpochs } from "../../configuration/chain-files.ts";
+import { describeCluster } from "../../genesis/describe-cluster.ts";
 import { addressesInClientFile } from "./epoch-watch.ts";
 import { KnownEpochs } from "./known-epochs.ts";
 
@@ -12,19 +15,15 @@ const ANSWER_TIMEOUT_MILLIS = 2_000;
  */
 export async function catchUp(directory: string): Promise<boolean> {
   const known = new KnownEpochs(directory, readEpochs(directory));
-  const after = known.number;
+  const chain = new EpochChain(describeCluster(known.current));
   const addresses = [
     ...known.current.replicas.map(({ client }) => client),
     ...addressesInClientFile(directory),
   ];
-  const ask = async (address: (typeof addresses)[number]): Promise<void> => {
+  const ask = (address: (typeof addresses)[number]): Promise<void> => {
     const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MILLIS);
-    for (let asked = -1; asked < known.number; ) {
-      asked = known.number;
-      const page = await fetchEpochPage(address, { after: asked, signal }).catch(() => null);
-      known.append(await known.verified(page?.handovers ?? []));
-    }
+    return extendFrom(chain, (after) => fetchEpochPage(address, { after, signal }));
   };
-  await Promise.all(addresses.map(ask));
-  return known.number > after;
+  await Promise.allSettled(addresses.map(ask));
+  return known.append(chain.handovers);
 }

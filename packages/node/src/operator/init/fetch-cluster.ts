@@ -85,9 +85,7 @@ async function askMember(
   const genesis = genesisIn(page);
   if (clusterOf(genesis) !== description.cluster) throw new Error("the machine belongs to another cluster");
   const chain = new EpochChain(describeCluster(genesis), description);
-  await chain.extend(page);
-  if (chain.epoch < page.epoch)
-    await extendFrom(chain, (after) => fetchEpochPage({ host, port }, { after, signal }));
+  await extendFrom(chain, (after) => fetchEpochPage({ host, port }, { after, signal }), { first: page });
   if (chain.epoch < (description.epoch ?? 0))
     throw new Error("the machine is in an earlier epoch than client.json");
   const isProven = digestOf(page.identity) === description.cluster;
