@@ -67,13 +67,13 @@ export class ScriptedEvents {
 
   /** The true answer to a question, with a valid certificate. */
   certify(question: Uint8Array): CertifiedRead {
+    return this.sign(ReadTopic.Events, question, this.#source.answer(question) as Uint8Array);
+  }
+
+  /** Any answer to a question of any topic, with a valid certificate. */
+  sign(topic: ReadTopic, question: Uint8Array, answer: Uint8Array): CertifiedRead {
     const { scheme, preamble } = this.#cluster;
-    const answer = this.#source.answer(question) as Uint8Array;
-    const statement = readStatement(
-      preamble,
-      subjectOf(ReadTopic.Events, question, digestOf),
-      digestOf(answer),
-    );
+    const statement = readStatement(preamble, subjectOf(topic, question, digestOf), digestOf(answer));
     const shares = [0, 1].map((signer) => ({ signer, share: modelShare(scheme.secret(signer), statement) }));
     return {
       question,

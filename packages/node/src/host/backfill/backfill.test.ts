@@ -145,3 +145,9 @@ test("only a member of the newest epoch is answered, and not twice in a row", as
   expect(await fetchFrom(members)).toEqual(WHOLE);
   expect(await fetchFrom(members)).toBeNull();
 });
+
+test("no slot of the newest epoch is sent, so a member that has been removed since gets nothing new", async () => {
+  const members = [honest([8, 9, 10]), honest([8, 9, 10]), down];
+  expect(await fetchFrom(members, { hole: { after: 3, last: 10 } })).toBeNull();
+  expect(await fetchFrom(members)).toMatchObject({ first: 8 });
+});

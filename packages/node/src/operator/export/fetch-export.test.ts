@@ -9,12 +9,13 @@ import { encodeFrame, STATE_KINDS } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { savedTree } from "@destiny/core/replica/tree-form";
+import { toHex } from "@destiny/core/wire/hex";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { bytesOf, ExportBed, type SealedTree, treeOf } from "@destiny/testkit/node/export-bed";
 import { expect, onTestFinished, test } from "vitest";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
-import { clusterOf } from "../../genesis/genesis.ts";
+import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { Answer, encodeRequest } from "../../host/export/export-protocol.ts";
 import { EXPORTS_MAX, ExportServer } from "../../host/export/export-server.ts";
 import { Store } from "../../store/store.ts";
@@ -178,6 +179,41 @@ test("a host key gets nothing from a cluster that has administrators", async () 
   const administrator = Buffer.from(scene.bed.replicas[0]?.secrets.hostSeed ?? "", "hex");
   const fetched = scene.fetch([scene.honest, scene.honest, scene.honest], { administrator });
   await expect(fetched).rejects.toThrow(/^the key is not an administrator's/);
+});
+
+test("a former administrator gets nothing", async () => {
+  const scene = await Scene.open();
+  await scene.checkpoint(128, 1);
+  const replica = present(scene.bed.replicas[0], "a replica");
+  const genesis = { ...replica.genesis, identity: toHex(clusterOf(replica.genesis)), epoch: 1 };
+  const answerUnder = async (administrators: Genesis["administrators"]): Promise<number> => {
+    const configuration = { ...replica, genesis: { ...genesis, ...(administrators && { administrators }) } };
+    const server = new ExportServer({ configuration, store: scene.store, log: () => undefined });
+    onTestFinished(() => server.close());
+    const port = await scene.listen(0, (socket) => server.accept(socket, () => undefined));
+    const { socket, request } = await scene.dial(port, 100);
+    return answerTo(socket, request);
+  };
+  expect(await answerUnder(genesis.administrators)).toBe(Answer.Granted);
+  expect(await answerUnder({ keys: ["ab".repeat(32)], threshold: 1 })).toBe(Answer.NotAdministrator);
+});
+
+test.each<[string, (scene: Scene) => Promise<Uint8Array>]>([
+  ["says that the key is no administrator's", async () => Uint8Array.of(Answer.NotAdministrator)],
+  ["says that the cluster has no tree", async () => Uint8Array.of(Answer.NoTree)],
+  ["sends an unknown answer", async () => Uint8Array.of(200)],
+  [
+    "sends another state under the true certificate",
+    async ({ bed }) => {
+      const other = treeOf(2);
+      return granted(bytesOf({ ...(await bed.header(treeOf(1), 128)), state: other.state }, other));
+    },
+  ],
+])("one replica that %s does not end the export", async (_, lie) => {
+  const scene = await Scene.open();
+  const [tree, bytes] = [await scene.checkpoint(128, 1), await lie(scene)];
+  await scene.fetch([(socket) => socket.resume().end(bytes), scene.honest, scene.honest]);
+  expect(readFileSync(scene.out).equals(bytesOf(await scene.bed.header(tree, 128), tree))).toBe(true);
 });
 
 test("a request holds only on the connection for which it was signed", async () => {

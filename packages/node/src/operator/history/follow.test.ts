@@ -17,7 +17,7 @@ function readOf(from: number, to: number): CertifiedRead {
 }
 
 function clusterOfThree() {
-  return { epoch: 0, faults: FaultModel.hybrid(3), replicas: [{ id: 0 }, { id: 1 }, { id: 2 }] };
+  return { epoch: 0, faults: FaultModel.hybrid(3) };
 }
 
 /** Three replicas, whose ends are the slots 5, 9 and 7. */

@@ -68,7 +68,7 @@ export class PageFetcher {
 
   /** The end of the history. All replicas are asked, because a replica may be behind. */
   async end(signal: AbortSignal): Promise<Position> {
-    const reads = this.#reader.cluster.replicas.map(({ id }) =>
+    const reads = Array.from({ length: this.#reader.cluster.faults.n }, (_, id) =>
       // Each read gets its own signal, because Node warns when one signal has more than ten listeners.
       this.#reader.read(ReadTopic.History, encodeRequest("end"), {
         ...{ signal: AbortSignal.any([signal]), first: id },
