@@ -44,3 +44,8 @@ export function sampleOf<T>(cases: readonly T[], stride: number): readonly T[] {
   const start = Number.parseInt(COMMIT.slice(-8), 16) % Math.min(stride, cases.length);
   return cases.filter((_, index) => index % stride === start);
 }
+
+/** Whether a slow test runs: at one commit of three, which depends on `turn`, and in every full run. */
+export function isSampled(turn: 0 | 1 | 2): boolean {
+  return sampleOf([0, 1, 2], 3).includes(turn);
+}

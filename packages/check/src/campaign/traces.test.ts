@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { IS_FULL_RUN, isAlwaysTested, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { playSeed } from "./subject.ts";
 
@@ -16,7 +16,7 @@ test.each(TESTED_PROTOCOLS)(
   async (protocol) => {
     const lines: string[] = [];
     const smallest = protocol.faults(LARGER).kind === "hybrid" ? 3 : 4;
-    const isWhole = IS_FULL_RUN || isAlwaysTested(protocol.name);
+    const isWhole = IS_FULL_RUN || protocol.name === "destiny";
     for (const n of isWhole ? [smallest, LARGER] : [smallest]) {
       for (const seed of SEEDS) {
         const { finding, traceHash } = playSeed({ protocol, n }, seed);

@@ -1,9 +1,10 @@
-import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import { findProtocol, type Protocol } from "@destiny/core/catalogue";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Parameters } from "@destiny/core/parameters";
 import { encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf } from "../campaign/subject.ts";
 import { Harness } from "../harness/harness.ts";
@@ -55,7 +56,7 @@ class Scene {
   }
 }
 
-test.each(CATALOGUE)("$name: every client gets its proof at once, and needs no retry", (protocol) => {
+test.each(TESTED_PROTOCOLS)("$name: every client gets its proof at once, and needs no retry", (protocol) => {
   const scene = new Scene(protocol);
   // MirBFT's turns have 16 slots here, so its clients change their leader several times.
   expect(scene.call(20, 40_000)).toBeLessThan(PROMPT);
@@ -63,17 +64,20 @@ test.each(CATALOGUE)("$name: every client gets its proof at once, and needs no r
   expect(scene.harness.world.reports).toEqual([]);
 });
 
-test.each(CATALOGUE)("$name: proofs come at once again after the first collector has crashed", (protocol) => {
-  const scene = new Scene(protocol);
-  scene.call(1, 4_000, 2_000);
-  scene.harness.crash(0);
-  expect(scene.call(6, 40_000, 30 * SECOND)).toBeLessThan(30 * SECOND);
-  // HotStuff waits for the timeout in every view of the crashed leader.
-  const limit = protocol.name === "chained-hotstuff" ? 20 * SECOND : PROMPT;
-  scene.kinds.clear();
-  expect(scene.call(4, 100_000, limit)).toBeLessThan(limit);
-  expect(scene.kinds).toContain("proven");
-});
+test.each(TESTED_PROTOCOLS)(
+  "$name: proofs come at once again after the first collector has crashed",
+  (protocol) => {
+    const scene = new Scene(protocol);
+    scene.call(1, 4_000, 2_000);
+    scene.harness.crash(0);
+    expect(scene.call(6, 40_000, 30 * SECOND)).toBeLessThan(30 * SECOND);
+    // HotStuff waits for the timeout in every view of the crashed leader.
+    const limit = protocol.name === "chained-hotstuff" ? 20 * SECOND : PROMPT;
+    scene.kinds.clear();
+    expect(scene.call(4, 100_000, limit)).toBeLessThan(limit);
+    expect(scene.kinds).toContain("proven");
+  },
+);
 
 test("prime: a slot with more batches than there are replicas has a proof for each", () => {
   const scene = new Scene(present(findProtocol("prime"), "Prime"), { orderEntriesMax: 1, batchBytes: 1 });

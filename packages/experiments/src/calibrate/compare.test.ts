@@ -1,4 +1,4 @@
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN, isSampled } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { openProfile } from "../profiles/open-profile.ts";
 import { coldOverheadOf, compare, type Measured, overheadOf, type Shown } from "./compare.ts";
@@ -21,7 +21,7 @@ function measured(factor: number): Measured {
   return { configuration: CONFIGURATION, processors: 2, real: simulated(CONFIGURATION, factor) };
 }
 
-test("the overhead is found of machines that have it, one in the middle for all", () => {
+test.runIf(isSampled(0))("the overhead is found of machines that have it, one in the middle for all", () => {
   if (IS_FULL_RUN) expect(overheadOf(PIECES, [measured(2.5)])).toBeCloseTo(2.5, 0);
   expect(overheadOf(PIECES, [1.2, 6, 2.5].map(measured))).toBeCloseTo(2.5, 0);
 });

@@ -1,4 +1,5 @@
 import { openWan } from "@destiny/simulator/network/wan";
+import { sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import type { Scenario } from "./scenario.ts";
 import { simulate } from "./simulate.ts";
@@ -31,7 +32,7 @@ function scenarioOf(protocol: string): Scenario {
   };
 }
 
-test.each(Object.keys(FLOORS))(
+test.each(sampleOf(Object.keys(FLOORS), 3))(
   "%s at N = 97, network alone: within 3 % of the least latency that there can be, in every region",
   (protocol) => {
     const { regions, violations } = simulate(scenarioOf(protocol));
