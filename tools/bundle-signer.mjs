@@ -17,6 +17,7 @@ const ALLOWED = new Set([
     (name) => `@destiny/core/wire/${name}`,
   ),
   ...["read-text", "replace-file", "writing"].map((name) => `@destiny/system/files/${name}`),
+  "@destiny/system/network/source",
   ...[
     "buffer",
     "child_process",
