@@ -17,7 +17,7 @@ function saboteur(sabotage: Sabotage): Decision {
   return { kind: "sabotage", replica: 0, sabotage };
 }
 
-/** Fails at a violation. Returns how often each fault has happened. */
+/** Fails at a violation. Returns how often each fault and each counted step has happened. */
 function play(protocol: string, decisions: readonly Decision[], applications = false) {
   const subject = subjectOf({ protocol, n: 4, slow: 0 });
   const { n, seed, delays, historySlots } = planOf(subject, 1);
@@ -36,7 +36,7 @@ function play(protocol: string, decisions: readonly Decision[], applications = f
     decisions: [...calls, ...decisions],
   });
   expect(finding).toBeNull();
-  return tally.faults;
+  return { ...tally.counts, ...tally.faults };
 }
 
 test.each(["single-hybster", "single-pbft", "destiny"])(
@@ -62,9 +62,23 @@ test("false clocks, bursts and false answers to reads mislead nobody after a cha
   const liars: Decision[] = [
     { kind: "lying-clock", replica: 1, lie: "bursting", seed: 1 },
     { kind: "lying-events", replica: 1, seed: 1 },
-    { kind: "reader", at: SECOND, key: "", isPrefix: true, seed: 1 },
+    ...Array.from(
+      { length: 12 },
+      (_, seed): Decision => ({ kind: "reader", at: 2 * SECOND, key: "", isPrefix: true, seed }),
+    ),
   ];
-  const faults = play("destiny", [change("replace", 0), ...liars], true);
+  const writes = Array.from({ length: 10 }, (_, value): Decision => {
+    // The store has events once an operation, such as a range, has needed revisions.
+    const success = [
+      { type: "range", key: "t", limit: 1 },
+      { type: "put", key: "t0", value, leased: false },
+    ] as const;
+    const action = { type: "transaction", compare: [], success, failure: [] } as const;
+    const operations = [{ type: "store", action, withReceipt: true }] as const;
+    return { kind: "command", at: (SPAN * value) / 10, client: 0, operations };
+  });
+  const faults = play("destiny", [change("replace", 0), ...liars, ...writes], true);
   expect(faults["lying read signer"]).toBe(2);
   expect(faults["lying event source"]).toBeGreaterThan(0);
+  expect(faults["event pages"]).toBeGreaterThan(0);
 });

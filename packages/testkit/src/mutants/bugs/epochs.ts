@@ -214,6 +214,14 @@ const TESTED = plant("destiny", 3, {
     ],
     test: [LIES, "a former member gets no answer"],
   },
+  "epoch-false-expiry": {
+    title: "signs that any event has expired: after a change, a lying member makes a reader skip events",
+    source: "S17",
+    file: "packages/core/src/replica/events/event-source.ts",
+    find: '(question.type === "expired" ? expired : count)',
+    replace: "count",
+    test: [LIES, "false clocks, bursts and false answers to reads"],
+  },
   "epoch-joiner-serves": {
     title: "offers members a tree whose nodes it has deleted",
     source: "a real bug",
