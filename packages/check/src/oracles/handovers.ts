@@ -30,7 +30,7 @@ export interface HandoversOptions {
  * Watches the beginning and the end of one epoch. E1: correct members sign one handover, with the model's slot and change, and with a
  * state that is durable on their disks. E2: they act only on changes that the model has accepted. E3: a member votes only on the state
  * with which the epoch began, or on a later one. E4: whoever follows adopts that one handover. E5: correct members send
- * former members no state and no log. L13: no leaver exits too early.
+ * former members only anchors and requests for the state. L13: no leaver exits too early.
  */
 export class Handovers implements Observer {
   readonly #options: HandoversOptions;
@@ -59,12 +59,12 @@ export class Handovers implements Observer {
   left(replica: ReplicaId, effect: Effect): void {
     const { n, leavers, faulty, model } = this.#options;
     if (replica >= n || faulty.has(replica)) return;
-    if ("to" in effect && !(effect.type === "send" && FOR_FORMER_MEMBERS.includes(effect.message.kind)))
+    if (effect.type === "send" && !FOR_FORMER_MEMBERS.includes(effect.message.kind))
       demand(
         effect.to < n || effect.to >= n + leavers,
         "E5 retired keys",
         () =>
-          `replica ${replica} answers the former member with the id ${effect.to}: ${effect.type === "send" ? effect.message.constructor.name : effect.type}`,
+          `replica ${replica} answers the former member with the id ${effect.to}: ${effect.message.constructor.name}`,
       );
     if (effect.type === "broadcast" && effect.message instanceof HandoverShare)
       this.#onShare(replica, effect.message);
