@@ -2,7 +2,7 @@ import { rootOfReply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "./cluster-description.ts";
 import { findVoucher, followLineage } from "./epochs/lineage.ts";
-import type { Voucher } from "./epochs/vouching.ts";
+import { lastSlotOf, type Voucher } from "./epochs/vouching.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "./proof-verifier.ts";
 import { claimOf } from "./proofs/reply-json.ts";
 import type { VerifiedReply } from "./proofs/verified-reply.ts";
@@ -32,12 +32,14 @@ export async function voucherOfReply(
   reply: VerifiedReply,
   cluster: ClusterDescription,
   verifier?: ProofVerifier,
-): Promise<Voucher | null> {
-  return findVoucher(
-    await followLineage(cluster, reply.epochs),
+): Promise<(Voucher & { readonly lastSlot: number }) | null> {
+  const lineage = await followLineage(cluster, reply.epochs);
+  const voucher = await findVoucher(
+    lineage,
     () => reply.seq,
     (keys) => withProofs(keys, verifierFor(keys, cluster, verifier), (proofs) => verifyWith(reply, proofs)),
   );
+  return voucher && { ...voucher, lastSlot: lastSlotOf(lineage, voucher.epoch) };
 }
 
 async function verifyWith(reply: VerifiedReply, verifier: ProofVerifier): Promise<boolean> {
