@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { sampleOf } from "@destiny/testkit/test-scope";
+import { isSampled, sampleOf } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";
 
@@ -150,17 +150,20 @@ test("a reader that stops reading ends a command quietly, and what it made is wh
   expect(readdirSync(temporary)).toEqual([]);
 });
 
-test("up on a port that is taken says so, and cites no log that goes with its folder", async () => {
-  const other = createServer().listen(0, "127.0.0.1");
-  await once(other, "listening");
-  const { port } = other.address() as AddressInfo;
-  const up = await destiny("up", "--replicas", "3", "--http", String(port));
-  other.close();
-  expect(up.code).toBe(2);
-  expect(up.stderr).toMatch(
-    / cannot listen on .* \(EADDRINUSE\): give another --http.* \(--keep keeps the logs\)\n$/,
-  );
-});
+test.runIf(isSampled(1))(
+  "up on a port that is taken says so, and cites no log that goes with its folder",
+  async () => {
+    const other = createServer().listen(0, "127.0.0.1");
+    await once(other, "listening");
+    const { port } = other.address() as AddressInfo;
+    const up = await destiny("up", "--replicas", "3", "--http", String(port));
+    other.close();
+    expect(up.code).toBe(2);
+    expect(up.stderr).toMatch(
+      / cannot listen on .* \(EADDRINUSE\): give another --http.* \(--keep keeps the logs\)\n$/,
+    );
+  },
+);
 
 test.each([
   ["21.7.3", 2],
@@ -213,14 +216,17 @@ test("a cluster that is down is a failure, not wrong usage, and the JSON says so
   expect(get.stderr).toMatch(/^destiny: the cluster could not be reached.*\n$/);
 });
 
-test("a campaign and a replay of one of its seeds have the slow replicas that they were asked for", async () => {
-  const sbft = ["check", "--protocol", "single-sbft", "--replicas", "6", "--json"];
-  const eventsOf = async (...options: string[]): Promise<number> => {
-    const { code, stdout } = await destiny(...sbft, "--seeds", "3", "--jobs", "1", ...options);
-    expect(code).toBe(0);
-    return (JSON.parse(stdout) as { counts: { events: number } }).counts.events;
-  };
-  expect(await eventsOf("--slow", "1")).not.toBe(await eventsOf());
-  const replayed = await destiny(...sbft, "--replay", "3", "--slow", "1");
-  expect(JSON.parse(replayed.stdout)).toMatchObject({ plan: { n: 6, parameters: { slowReplicas: 1 } } });
-});
+test.runIf(isSampled(0))(
+  "a campaign and a replay of one of its seeds have the slow replicas that they were asked for",
+  async () => {
+    const sbft = ["check", "--protocol", "single-sbft", "--replicas", "6", "--json"];
+    const eventsOf = async (...options: string[]): Promise<number> => {
+      const { code, stdout } = await destiny(...sbft, "--seeds", "3", "--jobs", "1", ...options);
+      expect(code).toBe(0);
+      return (JSON.parse(stdout) as { counts: { events: number } }).counts.events;
+    };
+    expect(await eventsOf("--slow", "1")).not.toBe(await eventsOf());
+    const replayed = await destiny(...sbft, "--replay", "3", "--slow", "1");
+    expect(JSON.parse(replayed.stdout)).toMatchObject({ plan: { n: 6, parameters: { slowReplicas: 1 } } });
+  },
+);

@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
+import { isSampled } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Command, destiny } from "./support/command.ts";
 import { processesWith } from "./support/processes.ts";
@@ -102,32 +103,38 @@ test("up serves by every gateway and by the client, and the same folder again ke
   await ctrlC(again.command);
 });
 
-test("a replica that dies is told of, and the others go on; a temporary folder goes at the end", async () => {
-  const { command, cluster } = await up("--replicas", "3");
-  process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
-  await until("it is told", () => command.stderr.includes("REPLICA 2 IS DOWN"));
-  const gateway = cluster.replicas[0]?.http;
-  expect((await fetch(`${gateway}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
-  const { code } = await command.interrupt();
-  running.splice(0);
-  expect(code).toBe(0);
-  expect(() => readdirSync(cluster.directory)).toThrow("ENOENT");
-  await until("no process is left", () => processesWith(cluster.directory).length === 0);
-});
+test.runIf(isSampled(0))(
+  "a replica that dies is told of, and the others go on; a temporary folder goes at the end",
+  async () => {
+    const { command, cluster } = await up("--replicas", "3");
+    process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
+    await until("it is told", () => command.stderr.includes("REPLICA 2 IS DOWN"));
+    const gateway = cluster.replicas[0]?.http;
+    expect((await fetch(`${gateway}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
+    const { code } = await command.interrupt();
+    running.splice(0);
+    expect(code).toBe(0);
+    expect(() => readdirSync(cluster.directory)).toThrow("ENOENT");
+    await until("no process is left", () => processesWith(cluster.directory).length === 0);
+  },
+);
 
-test("up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly", async () => {
-  const dir = join(folder, "cluster");
-  const [key, founders] = [join(folder, "issuer.key"), join(folder, "founders.json")];
-  writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
-  const service = ["--program", ledger("service.js"), "--with", founders];
-  const { command, cluster } = await up("--replicas", "3", "--dir", dir, ...service);
-  const run = promisify(execFile);
-  const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json"), key]);
-  expect(stdout).toContain("bob has 30");
-  command.child.kill("SIGINT");
-  await ctrlC(command);
-  expect(readdirSync(cluster.directory)).toContain("genesis.json");
-});
+test.runIf(isSampled(1))(
+  "up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly",
+  async () => {
+    const dir = join(folder, "cluster");
+    const [key, founders] = [join(folder, "issuer.key"), join(folder, "founders.json")];
+    writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
+    const service = ["--program", ledger("service.js"), "--with", founders];
+    const { command, cluster } = await up("--replicas", "3", "--dir", dir, ...service);
+    const run = promisify(execFile);
+    const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json"), key]);
+    expect(stdout).toContain("bob has 30");
+    command.child.kill("SIGINT");
+    await ctrlC(command);
+    expect(readdirSync(cluster.directory)).toContain("genesis.json");
+  },
+);
 
 test("no replica outlives an up that is killed", async () => {
   const { command, cluster } = await up("--replicas", "3", "--dir", join(folder, "cluster"));
@@ -138,7 +145,7 @@ test("no replica outlives an up that is killed", async () => {
   await until("no process is left", () => processesWith(cluster.directory).length === 0);
 });
 
-test("a port in use is said in one line, with nothing left behind", async () => {
+test.runIf(isSampled(2))("a port in use is said in one line, with nothing left behind", async () => {
   const dir = join(folder, "cluster");
   expect((await destiny("init", "--replicas", "3", "--dir", dir)).code).toBe(0);
   const port = readGenesis(join(dir, "genesis.json")).replicas[1]?.client.port;
