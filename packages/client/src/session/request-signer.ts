@@ -7,6 +7,15 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { Timestamps } from "./timestamps.ts";
 
+/** Signs a request. `key` must be the key that `fields.client` names, and `preamble` the one that lasts through all epochs. */
+export function signRequest(
+  fields: Parameters<typeof Request.create>[0],
+  key: Ed25519Key,
+  preamble: Preamble,
+): Request {
+  return Request.create(fields, digestOf, (digest) => key.sign(requestStatement(preamble, digest)));
+}
+
 /** Signs a client's requests and assignment requests, with strictly increasing timestamps and nonces. */
 export class RequestSigner {
   /** The client's public key, which identifies the client. */
@@ -24,9 +33,7 @@ export class RequestSigner {
 
   request(operations: readonly Uint8Array[]): Request {
     const fields = { client: this.client, timestamp: this.timestamps.next(), operations };
-    return Request.create(fields, digestOf, (digest) =>
-      this.#key.sign(requestStatement(this.#preamble, digest)),
-    );
+    return signRequest(fields, this.#key, this.#preamble);
   }
 
   /** Signs a request to assign this client to `coordinator` (DQBFT 3.2.6). */

@@ -1,4 +1,5 @@
 import { invariant } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import { SECRET_BYTES } from "./backend.ts";
 
 /** Order of the groups G1 and G2 of BLS12-381. */
@@ -9,7 +10,7 @@ export type RandomBytes = (length: number) => Uint8Array;
 
 /** Reads bytes as a big-endian integer. */
 export function toScalar(bytes: Uint8Array): bigint {
-  return bytes.length === 0 ? 0n : BigInt(`0x${Buffer.from(bytes).toString("hex")}`);
+  return bytes.length === 0 ? 0n : BigInt(`0x${toHex(bytes)}`);
 }
 
 /** Encodes a scalar as the 32 big-endian bytes of a secret key. */

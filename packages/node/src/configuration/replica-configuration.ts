@@ -198,9 +198,7 @@ function openShares(
 function socketPathFor(signerDirectory: string): string {
   const near = join(signerDirectory, "socket");
   if (Buffer.byteLength(near) <= SOCKET_PATH_BYTES_MAX) return near;
-  const name = Buffer.from(sha256(Buffer.from(signerDirectory)))
-    .toString("hex")
-    .slice(0, 16);
+  const name = toHex(sha256(Buffer.from(signerDirectory))).slice(0, 16);
   // `os.userInfo` is avoided because it throws for a user without a passwd entry, which is common in
   // containers.
   return join(tmpdir(), `destiny-${process.getuid?.() ?? ""}-${name}`, "socket");

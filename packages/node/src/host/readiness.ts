@@ -1,11 +1,10 @@
+import { signRequest } from "@destiny/client/session/request-signer";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { clientStatementOf } from "@destiny/core/wire/client-checks";
 import { toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { readyFields } from "@destiny/core/wire/ready";
-import { Request } from "@destiny/core/wire/request";
+import { lastingOf } from "@destiny/core/wire/statement";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
 import { flawOfChange, flawOfExternalSigners, flawOfSigner } from "../configuration/change-flaws.ts";
 import { readNextKeys } from "../configuration/machine-keys.ts";
@@ -206,9 +205,7 @@ export class Readiness {
     const { change, digest } = this.#change.approved;
     const key = openHexSeed(secrets.hostSeed);
     const fields = readyFields(toDigest(key.publicKey), { ...change, change: digest });
-    const request = Request.create(fields, digestOf, (own) =>
-      key.sign(clientStatementOf({ type: "request", digest: own }, preambleOf(epoch))),
-    );
+    const request = signRequest(fields, key, lastingOf(preambleOf(epoch)));
     this.#unreadyReason = null;
     shared.log("info", "ready for the pending change", { epoch: change.epoch, serial: change.serial });
     driver.sayReady(request);

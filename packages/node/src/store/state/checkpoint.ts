@@ -2,6 +2,7 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { NodeGarbage, type NodeRange } from "@destiny/core/state-tree/garbage";
 import type { SavedNodes } from "@destiny/core/state-tree/node-store";
+import { toHex } from "@destiny/core/wire/hex";
 import { METADATA_KEYS, nodeKey, pageKey, parsePageKey, RANGES } from "../file/layout.ts";
 import type { SealedDatabase } from "../file/sealed-database.ts";
 import { type Change, type Unit, unitOf } from "../log/unit.ts";
@@ -235,7 +236,7 @@ export class Checkpoints {
     const first = this.#headers.findLastIndex((header) => slotOf(header) <= stable);
     const headers = this.#headers.slice(Math.max(0, first));
     const unneeded = [...this.#leftovers, ...this.#versions.prune(headers)];
-    const dropped = new Set(unneeded.map((key) => key.toString("hex")));
+    const dropped = new Set(unneeded.map(toHex));
     const pages = [...this.#database.keys(RANGES.pages.start, RANGES.pages.end)];
     const free = new Set(this.#garbage.take(headers.slice(0, -1).map(nodeRangeOf)));
     const end = Math.max(1, ...headers.map(({ nodesEnd = 1 }) => nodesEnd));
@@ -244,7 +245,7 @@ export class Checkpoints {
         { key: METADATA_KEYS.checkpoints, value: Buffer.from(JSON.stringify(headers)), isNew: true },
         { key: GARBAGE_KEY, value: this.#garbage.encode(), isNode: true },
       ],
-      pages: pages.filter((key) => !dropped.has(key.toString("hex"))),
+      pages: pages.filter((key) => !dropped.has(toHex(key))),
       nodes: this.#nodes.numbers().filter((id) => id < end && !free.has(id)),
     };
   }
