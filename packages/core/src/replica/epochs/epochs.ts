@@ -47,7 +47,6 @@ export class Epochs {
   readonly #options: EpochsOptions;
   /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
   readonly #epoch: EpochsOptions["epoch"];
-  readonly #memberCount: number;
   readonly #end: EpochEnd;
   /** The digest of the pending change that was last reported to the driver. */
   #reportedChange: Digest | null = null;
@@ -58,7 +57,6 @@ export class Epochs {
   constructor(options: EpochsOptions) {
     this.#options = options;
     this.#epoch = options.epoch;
-    this.#memberCount = options.faults.n;
     this.#end = new EpochEnd({ ...options, finalState: () => options.checkpointer.finalState });
   }
 
@@ -79,7 +77,7 @@ export class Epochs {
 
   /** Whether a message is worth verifying. A guest's certificates never are, and neither are a former member's requests. */
   admits(from: ReplicaId, message: Message): boolean {
-    if (from < this.#memberCount || message instanceof FetchAnchor || message instanceof FetchNodes)
+    if (from < this.#options.faults.n || message instanceof FetchAnchor || message instanceof FetchNodes)
       return true;
     return message instanceof Forward && !this.#hasLeft(from);
   }
