@@ -143,7 +143,7 @@ test("large results are under way for one request at a time, and small results f
   const client = fakeClient();
   const bundler = new Bundler(client);
   const large = new Uint8Array(90_000).fill(1);
-  for (let i = 0; i < 300; i += 1) void bundler.execute(i < 33 ? large : QUERY, PATIENT);
+  for (let i = 0; i < 300; i += 1) bundler.execute(i < 33 ? large : QUERY, PATIENT).catch(() => undefined);
   const underWay: number[] = [];
   for (let answered = 0; answered < 28; answered += 1) {
     await turn();
@@ -204,9 +204,9 @@ test("under overload an operation that waits too long for its turn is refused be
 test("an urgent operation is sent before those that wait", async () => {
   const client = fakeClient();
   const bundler = await warmBundler(client);
-  for (let i = 0; i < 200; i += 1) void bundler.execute(COMMAND, PATIENT);
+  for (let i = 0; i < 200; i += 1) bundler.execute(COMMAND, PATIENT).catch(() => undefined);
   await turn();
-  void bundler.execute(Uint8Array.of(9), { ...PATIENT, sequencing: { isUrgent: true } });
+  bundler.execute(Uint8Array.of(9), { ...PATIENT, sequencing: { isUrgent: true } }).catch(() => undefined);
   client.calls[0]?.answer();
   await turn();
   expect(client.calls[8]?.operations).toEqual([Uint8Array.of(9)]);
@@ -221,11 +221,11 @@ test("later operations wait until all attempts of a barrier's call have ended", 
   });
   const options = { ...PATIENT, sequencing: { barrier: { isNeeded: () => true, ended } } };
   const first = bundler.execute(Uint8Array.of(7), options);
-  void bundler.execute(Uint8Array.of(8), PATIENT);
+  bundler.execute(Uint8Array.of(8), PATIENT).catch(() => undefined);
   await turn();
   client.calls[0]?.answer();
   await first;
-  void bundler.execute(Uint8Array.of(7), options);
+  bundler.execute(Uint8Array.of(7), options).catch(() => undefined);
   await turn();
   client.calls[1]?.answer();
   await turn();
