@@ -26,7 +26,8 @@ export interface Actions {
 export function useSelection(model: Model): readonly [Selection, Actions] {
   const [selection, set] = useState(() => selectionOf(model, location.hash));
   useEffect(() => {
-    const read = (): void => set(selectionOf(model, location.hash));
+    // The delayed write below may have replaced `location.hash` since the change.
+    const read = ({ newURL }: HashChangeEvent): void => set(selectionOf(model, new URL(newURL).hash));
     addEventListener("hashchange", read);
     return () => removeEventListener("hashchange", read);
   }, [model]);
