@@ -39,6 +39,7 @@ const corePartMayImport = {
   wire: ["kernel"],
   "state-tree": ["kernel", "wire"],
   effects: ["kernel", "wire", "state-tree"],
+  log: ["kernel", "wire", "effects"],
   service: ["kernel", "wire", "state-tree"],
   agreement: ["kernel", "wire", "effects"],
   ordering: ["kernel", "parameters", "wire", "effects", "agreement"],

@@ -80,7 +80,7 @@ export class StoredState {
       first: true,
       ...taken.saved,
     });
-    await this.#store.whenDurable(this.#store.barrier());
+    await this.#store.flush();
   }
 
   async close(): Promise<void> {

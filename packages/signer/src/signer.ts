@@ -3,7 +3,7 @@ import type { ServedSigner } from "./connection/lane.ts";
 import type { SubsystemDescription, TrustTier } from "./connection/subsystem.ts";
 import { withBinding } from "./counters/binding.ts";
 import { ThreshSign } from "./counters/threshsign.ts";
-import type { SignerCryptography } from "./cryptography.ts";
+import type { IdentitySigner, SignerCryptography } from "./cryptography.ts";
 import { journalOwner, readSignerKey, type SignerKey } from "./folder/signer-directory.ts";
 import { Journal } from "./journal/journal.ts";
 import { KeptRecords } from "./journal/kept-records.ts";
@@ -35,14 +35,9 @@ export function signerOf(
   { tier = "T1", cryptography, onFailure }: SignerOptions,
   openJournal: (machine: ThreshSign, kept: KeptRecords) => DurableEntries,
 ): OpenSigner {
-  const { preamble, replica, bootEpoch, instances, scheme, shareSecret } = key;
-  const identity = cryptography.openIdentity(key.identitySeed);
-  const share = cryptography.openShareKey(scheme, shareSecret);
-  const machine = new ThreshSign({ ...key, shares: share.signer, identity, hash: cryptography.hash });
+  const { machine, identity, born } = openKeys(key, tier, cryptography);
   const kept = new KeptRecords();
   const journal = openJournal(machine, kept);
-  const keys = { identityKey: identity.publicKey, shareKey: share.publicKey, shareProof: share.proof };
-  const born: SubsystemDescription = { tier, preamble, replica, bootEpoch, instances, ...keys };
   let description = withBinding(born, machine.binding);
   const service = new SigningService(machine, journal, onFailure, kept);
   return {
@@ -63,4 +58,18 @@ export function signerOf(
       await cryptography.close();
     },
   };
+}
+
+/** The state machine of a signer with these keys, before any counter has moved, and the signer's first description. */
+export function openKeys(
+  key: SignerKey,
+  tier: TrustTier,
+  cryptography: SignerCryptography,
+): { readonly machine: ThreshSign; readonly identity: IdentitySigner; readonly born: SubsystemDescription } {
+  const { preamble, replica, bootEpoch, instances, scheme, shareSecret } = key;
+  const identity = cryptography.openIdentity(key.identitySeed);
+  const share = cryptography.openShareKey(scheme, shareSecret);
+  const machine = new ThreshSign({ ...key, shares: share.signer, identity, hash: cryptography.hash });
+  const keys = { identityKey: identity.publicKey, shareKey: share.publicKey, shareProof: share.proof };
+  return { machine, identity, born: { tier, preamble, replica, bootEpoch, instances, ...keys } };
 }

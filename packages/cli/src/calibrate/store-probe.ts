@@ -27,7 +27,7 @@ export function storeCosts(): Promise<StoreCosts> {
     const dir = join(folder, "data");
     mkdirSync(dir);
     const store = await Store.open({
-      ...{ dir, cluster: "c".repeat(32), replica: 0, failed, keeper: async () => signer },
+      ...{ dir, cluster: "c".repeat(32), replica: 0, failed },
       historyBytesMax: 64 * 1024 * 1024,
     });
     try {

@@ -301,6 +301,7 @@ export class EpochRun {
     const { disk, backend, recorder, refusals, fail } = this.shared;
     return new ReplicaDriver({
       ...{ self, create, verifier, recorder, store: disk.store, failed: fail },
+      signerSharesLog: configuration.externalSigner === undefined,
       separateCertificates: hasFeature(parametersOf(epoch), "separateCertificates"),
       links: {
         send: (to, frame) => this.#mesh?.send(to, frame),

@@ -255,7 +255,11 @@ export class RunningNode implements RunningReplica {
     const { current: epoch, number } = this.#knownEpochs;
     const distance = (configuration.genesis.epoch ?? 0) - number;
     if (leftBeforePreviousEpoch(configuration)) return this.#leaveCluster();
-    this.#disk ??= await openDisk(configuration, this.#options, this.#onFailure);
+    this.#disk ??= await openDisk(
+      configuration,
+      { ...this.#options, backend: this.#backend },
+      this.#onFailure,
+    );
     const disk = this.#disk;
     const memory = distance === 0 ? await enterAsMember(disk, configuration) : undefined;
     if (distance !== 0) await enterAsGuest(disk, epoch, configuration.directory);

@@ -41,7 +41,7 @@ try {
       store.append({ instance: 0, kind: 1, seq }, RECORD);
     }
     store.retire([{ instance: 0, seq }]);
-    await store.whenDurable(store.barrier());
+    await store.flush();
   }
   save(
     seq,

@@ -2,12 +2,8 @@ import fs, { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
-import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Compaction, type CompactionOptions, compactStore } from "./compaction.ts";
-import { logKey, retirementKey } from "./file/layout.ts";
-import { encodeUnit, unitOf } from "./log/unit.ts";
 import { Store } from "./store.ts";
 
 const hooks = { beforeRename: (): void => undefined, afterRename: (): void => undefined };
@@ -40,9 +36,8 @@ afterEach(() => {
   rmSync(parent, { recursive: true });
 });
 
-function open(place: string, keeper?: RecordKeeper): Promise<Store> {
-  const options = { ...IDENTITY, dir: place, historyBytesMax: 1e9, failed: () => undefined };
-  return Store.open({ ...options, keeper: keeper && (async () => keeper) });
+function open(place: string): Promise<Store> {
+  return Store.open({ ...IDENTITY, dir: place, historyBytesMax: 1e9, failed: () => undefined });
 }
 
 function compact(options: Partial<CompactionOptions> = {}): Promise<Compaction> {
@@ -54,8 +49,8 @@ function bytesOf(number: number): Uint8Array {
 }
 
 /** Checkpoint 10 has many nodes and checkpoint 20 few. The log up to 20 is history, and slot 21 is live. */
-async function fill(keeper?: RecordKeeper): Promise<void> {
-  const store = await open(dir, keeper);
+async function fill(): Promise<void> {
+  const store = await open(dir);
   for (const id of IDS) store.nodes.write(id, bytesOf(id));
   for (let seq = 1; seq <= 21; seq += 1) store.append({ instance: 0, kind: 1, seq }, bytesOf(seq));
   store.append({ instance: 0, kind: 9, seq: 0 }, bytesOf(0));
@@ -85,7 +80,7 @@ async function expectLiveData(place: string): Promise<void> {
 test("compaction gives back the space of deleted data and of history, and keeps all live data", async () => {
   await fill();
   const { bytesBefore, bytesAfter } = await compact();
-  expect(bytesBefore).toBeGreaterThan(16_000_000);
+  expect(bytesBefore).toBeGreaterThan(2_000_000);
   expect(bytesAfter).toBeLessThan(200_000);
   await expectLiveData(dir);
 });
@@ -119,22 +114,6 @@ test("a crash at any step of a compaction, and another one during its recovery, 
   }
   expect(first).toBe(6);
   expect(crashed.length).toBeGreaterThan(first);
-});
-
-test("what only the keeper has after a crash is applied before history is dropped", async () => {
-  const records: KeptRecord[] = [];
-  const keeper: RecordKeeper = { keep: async () => undefined, recall: async () => records };
-  await fill(keeper);
-  await (await open(dir, keeper)).close();
-  const unit = unitOf([
-    { key: retirementKey(0), value: null },
-    { key: logKey({ instance: 0, kind: 1, seq: 22 }), value: bytesOf(22), isNew: true },
-  ]);
-  records.push({ run: 2, position: 1, bytes: encodeUnit(unit).slice() });
-  await compact({ keeper: async () => keeper });
-  const store = await open(dir, keeper);
-  expect([...store.records()].map(({ key }) => key.seq)).toEqual([21, 22, 0]);
-  await store.close();
 });
 
 test("a store that is in use or damaged is refused and left as it is", async () => {

@@ -1,25 +1,25 @@
-import { existsSync, mkdirSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { commitCompaction, draftDirectory, finishCompaction } from "./compaction-files.ts";
+import { commitCompaction, draftDirectory } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
-import { dataPath, logRange, METADATA_KEYS, nodesPath, parseLogKey } from "./file/layout.ts";
+import { StoreFailure } from "./file/disk-health.ts";
+import { dataPath, logPath, METADATA_KEYS, nodesPath } from "./file/layout.ts";
 import { openingError } from "./file/opening-errors.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
-import { KeptTail } from "./log/recall.ts";
-import { Retention } from "./log/retention.ts";
-import { type Account, accountAfter, type Change, type StoredAccount, unitOf } from "./log/unit.ts";
+import { type Account, accountAfter, type Change, type StoredAccount, unitOf } from "./file/unit.ts";
 import * as opening from "./opening.ts";
 import { Checkpoints } from "./state/checkpoint.ts";
 import type { NewNode, NodeFile } from "./state/node-file.ts";
 import { NodePlaces } from "./state/node-places.ts";
 import { type NodeTable, readOnlyNodes } from "./state/node-table.ts";
-import type { StoreOptions } from "./store.ts";
+import { Store, type StoreOptions } from "./store.ts";
 
 export interface CompactionOptions
-  extends Pick<StoreOptions, "dir" | "cluster" | "replica" | "keptKinds" | "keeper"> {
+  extends Pick<StoreOptions, "dir" | "cluster" | "replica" | "keptKinds" | "recall"> {
   /**
    * The slot that a live log record proves stable, or 0. Checkpoints that a stable one supersedes are
    * dropped.
@@ -37,8 +37,8 @@ export interface Compaction {
 const PIECE_BYTES = 4_194_304;
 
 /**
- * Rewrites the store of a stopped replica without free space, history and superseded checkpoints. After a
- * crash at any point the store is either the old one or the new one.
+ * Rewrites the store of a stopped replica without free space, history and superseded checkpoints. A crash
+ * at any point loses nothing else.
  * @throws ConfigurationError when there is no store, or it is in use or damaged, or the disk has no room for
  * the copy
  */
@@ -46,11 +46,11 @@ export async function compactStore(options: CompactionOptions): Promise<Compacti
   const { dir } = options;
   if (!existsSync(dataPath(dir)))
     throw new ConfigurationError(`There is no store in ${dir}. Name a replica that has run.`);
+  const bytesBefore = bytesIn(dir);
+  const stable = await compactLog(options);
   const lock = DirectoryLock.take(dir);
   try {
-    finishCompaction(dir);
-    const bytesBefore = bytesIn(dir);
-    await writeDraft(options);
+    await writeDraft(dir, stable);
     commitCompaction(dir);
     return { bytesBefore, bytesAfter: bytesIn(dir) };
   } catch (error) {
@@ -62,24 +62,38 @@ export async function compactStore(options: CompactionOptions): Promise<Compacti
 }
 
 function bytesIn(dir: string): number {
-  const paths = [dataPath(dir), nodesPath(dir)];
+  const segments = existsSync(logPath(dir)) ? readdirSync(logPath(dir)) : [];
+  const paths = [dataPath(dir), nodesPath(dir), ...segments.map((name) => join(logPath(dir), name))];
   return paths.reduce((sum, path) => sum + (statSync(path, { throwIfNoEntry: false })?.size ?? 0), 0);
 }
 
-async function writeDraft(options: CompactionOptions): Promise<void> {
-  const { dir, cluster, replica, keeper } = options;
-  opening.checkDataFile(dir);
+/** Drops the log's history, and returns the newest stable slot. */
+async function compactLog({ stableSeqIn, ...options }: CompactionOptions): Promise<SequenceNumber> {
+  // `rewriteLog` rejects with the failure. With a segment size of 1, the new segment gets no spare room.
+  const store = await Store.open({
+    ...options,
+    historyBytesMax: 0,
+    segmentBytes: 1,
+    failed: () => undefined,
+  });
+  try {
+    let stable = 0;
+    for (const { value } of store.records()) stable = Math.max(stable, stableSeqIn(value));
+    await store.rewriteLog();
+    return stable;
+  } catch (error) {
+    throw openingError(logPath(options.dir), error instanceof StoreFailure ? error.cause : error);
+  } finally {
+    await store.close();
+  }
+}
+
+async function writeDraft(dir: string, stable: SequenceNumber): Promise<void> {
   const database = opening.openDatabase(dir);
   let file: NodeFile | undefined;
   try {
-    opening.checkIdentity(database, dir, opening.identityOf(cluster, replica));
-    // After a crash, the keeper (the signer's journal) may have writes that the file lacks. Apply them before
-    // copying, because they refer to the records as they are now.
-    await (await KeptTail.recall(await keeper?.()))?.takeOver(database, dir);
     file = opening.openNodes(dir);
-    const nodes = readOnlyNodes(database, file);
-    opening.checkNodes(dir, file);
-    await copyStore({ database, nodes }, options);
+    await copyStore({ database, nodes: readOnlyNodes(database, file) }, dir, stable);
   } finally {
     file?.close();
     await database.close();
@@ -88,31 +102,23 @@ async function writeDraft(options: CompactionOptions): Promise<void> {
 
 async function copyStore(
   { database, nodes }: { readonly database: SealedDatabase; readonly nodes: NodeTable },
-  { dir, keptKinds = [], stableSeqIn }: CompactionOptions,
+  dir: string,
+  stable: SequenceNumber,
 ): Promise<void> {
-  const retention = new Retention(0, keptKinds);
-  const account: StoredAccount = opening.restore(database, dir, retention);
+  const account = opening.checkAccount(database, dir);
   const draft = draftDirectory(dir);
   mkdirSync(draft, { mode: 0o700 });
   const copy = opening.openDatabase(draft);
   try {
     const writer = new RecordWriter(copy);
-    let stable = 0;
-    const log = logRange(opening.epochIn(database));
-    for (const key of database.keys(log.start, log.end)) {
-      if (retention.isRetired(present(parseLogKey(key), "a key that the account covers"))) continue;
-      const value = valueAt(database, key);
-      stable = Math.max(stable, stableSeqIn(value));
-      await writer.add({ key, value, isNew: true });
-    }
     const needed = new Checkpoints(database, nodes).needed(stable);
-    const { identity, watermarks, checkpointMeta } = METADATA_KEYS;
-    for (const key of [identity, watermarks, checkpointMeta, ...needed.pages])
+    const { identity, checkpointMeta } = METADATA_KEYS;
+    for (const key of [identity, checkpointMeta, ...needed.pages])
       await writer.add({ key, value: valueAt(database, key), isNew: true });
     for (const record of needed.records) await writer.add(record);
     await copyNodes(readNodesInPieces(nodes, needed.nodes), copy, draft);
     await writer.finish(account);
-    opening.restore(copy, draft, new Retention(0, keptKinds));
+    opening.checkAccount(copy, draft);
   } finally {
     await copy.close();
   }
@@ -172,7 +178,7 @@ class RecordWriter {
     if (this.#bytes >= PIECE_BYTES) await this.#flush();
   }
 
-  /** Writes the account (key count and checksum), with the original's position in the keeper's journal. */
+  /** Writes the account (key count and checksum), with the original's mark and salt. */
   async finish(original: StoredAccount): Promise<void> {
     await this.#flush();
     const value = Buffer.from(JSON.stringify({ ...original, ...this.#account }));

@@ -27,7 +27,7 @@ test("every node of the state's tree is looked at, and what is missing or anothe
     pages: pages.map((bytes, index) => ({ index, bytes })),
     nodes: { end: nodes.end, dropped: [] },
   });
-  await store.whenDurable(store.barrier());
+  await store.flush();
   const ids = [...pagesOf(nodes, root)].map(({ id }) => id);
   await expect.poll(() => store.loadCheckpoint()?.seq).toBe(4);
   await store.close();

@@ -1,16 +1,21 @@
 import { existsSync } from "node:fs";
+import { STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
+import { DamagedRecordError, type LogKey } from "@destiny/core/log/log-format";
+import { isMessage } from "@destiny/core/log/log-index";
+import { compareKeys } from "@destiny/core/log/log-reader";
 import { isTreeOnDisk, rootIn } from "@destiny/core/replica/tree-form";
 import { findDamage } from "@destiny/core/state-tree/damage";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type InspectedAuditLog, inspectAuditLog } from "./audit/audit-log-check.ts";
 import { finishCompaction } from "./compaction-files.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
-import { logRange, parseLogKey, RANGES } from "./file/layout.ts";
+import { DiskHealth } from "./file/disk-health.ts";
+import { logRange, METADATA_KEYS, parseLogKey, RANGES } from "./file/layout.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
-import { DamagedRecordError } from "./file/store-errors.ts";
-import { Retention } from "./log/retention.ts";
+import type { StoredAccount } from "./file/unit.ts";
+import { recoverOwnLog } from "./open-log.ts";
 import * as opening from "./opening.ts";
 import { Checkpoints } from "./state/checkpoint.ts";
 import type { NodeFile } from "./state/node-file.ts";
@@ -79,8 +84,13 @@ export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () =>
 function inspect(database: SealedDatabase, dir: string, slotsBefore: SlotsBefore): Inspection {
   const { cluster, replica, epoch = 0 } = opening.identityIn(database, dir);
   const damage: string[] = [];
-  readOrNoteDamage(damage, () => opening.restore(database, dir, new Retention(0, [])));
-  const records = inspectRecords(database, epoch, damage);
+  readOrNoteDamage(damage, () => opening.checkAccount(database, dir));
+  const account = readOrNoteDamage(damage, () => database.readJson<StoredAccount>(METADATA_KEYS.account));
+  const records = lanesOf(
+    account?.salt === undefined
+      ? recordsInFile(database, epoch, damage)
+      : (readOrNoteDamage(damage, () => recordsInLog(dir, account, damage)) ?? []),
+  );
   const file = opening.openNodes(dir, true);
   try {
     const checkpoint = inspectCheckpoint(database, file, damage);
@@ -92,13 +102,49 @@ function inspect(database: SealedDatabase, dir: string, slotsBefore: SlotsBefore
   }
 }
 
-function inspectRecords(database: SealedDatabase, epoch: number, damage: string[]): InspectedRecords[] {
-  const lanes: InspectedRecords[] = [];
+/** A record's key, and the size of its value. */
+interface MeasuredRecord extends LogKey {
+  readonly length: number;
+}
+
+/** The log of formats 3 and 4, in key order. */
+function* recordsInFile(
+  database: SealedDatabase,
+  epoch: number,
+  damage: string[],
+): Generator<MeasuredRecord> {
   const { start, end } = logRange(epoch);
   for (const bytes of database.keys(start, end)) {
     const key = parseLogKey(bytes);
-    if (key === null) continue;
-    const valueBytes = readOrNoteDamage(damage, () => database.read(bytes)?.byteLength) ?? 0;
+    if (key !== null)
+      yield { ...key, length: readOrNoteDamage(damage, () => database.read(bytes)?.length) ?? 0 };
+  }
+}
+
+/** The newest record of each message's key in all segments, in key order. */
+function recordsInLog(dir: string, account: StoredAccount, damage: string[]): MeasuredRecord[] {
+  const health = new DiskHealth(() => undefined);
+  health.close();
+  const options = { dir, historyBytesMax: Number.POSITIVE_INFINITY, keptKinds: STATE_KINDS };
+  const { index, reader } = recoverOwnLog(options, account, health).log;
+  const entries = index.segments.flatMap(({ name }, at) => {
+    const table = reader.tableOf(name);
+    const end = (table.at(-1)?.offset ?? 0) + (table.at(-1)?.length ?? 0);
+    if (name + end < (index.segments[at + 1]?.name ?? 0))
+      damage.push(`The log's segment ${name} cannot be read from byte ${end} on.`);
+    return table.filter(({ offset }) => name + offset >= index.epochStart);
+  });
+  // The sort is stable, so the newest of equal keys comes last.
+  const newest = entries
+    .sort(compareKeys)
+    .filter((entry, at) => at + 1 === entries.length || compareKeys(entry, entries[at + 1] as LogKey) !== 0);
+  for (const entry of newest) readOrNoteDamage(damage, () => reader.valueAt(entry));
+  return newest.filter(({ kind }) => isMessage(kind));
+}
+
+function lanesOf(sorted: Iterable<MeasuredRecord>): InspectedRecords[] {
+  const lanes: InspectedRecords[] = [];
+  for (const { length: valueBytes, ...key } of sorted) {
     const lane = lanes.at(-1);
     if (lane?.instance === key.instance && lane.kind === key.kind) {
       const { records, bytes: total } = lane;

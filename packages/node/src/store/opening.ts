@@ -9,27 +9,16 @@ import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import {
   dataPath,
-  EPOCH_FORMAT,
-  epochOfLogKey,
+  EARLIER_FORMATS,
   FORMAT,
   keyChecksum,
   METADATA_KEYS,
   nodesPath,
-  parseLogKey,
   RANGES,
-  retirementNumber,
 } from "./file/layout.ts";
 import { openingError, withAdvice } from "./file/opening-errors.ts";
 import { SealedDatabase } from "./file/sealed-database.ts";
-import type { Retention, Retirement, Watermark } from "./log/retention.ts";
-import {
-  type Account,
-  accountAfter,
-  type Change,
-  type Progress,
-  type StoredAccount,
-  unitOf,
-} from "./log/unit.ts";
+import { accountAfter, type Change, type LogMark, type StoredAccount, unitOf } from "./file/unit.ts";
 import { NodeFile } from "./state/node-file.ts";
 
 /** The format of a store, and the cluster and replica that it belongs to. */
@@ -106,10 +95,10 @@ function openFile(path: string, readOnly = false): SealedDatabase {
  * leaves a whole store or none, and an empty file under this name is a damaged one.
  * @throws ConfigurationError when the disk has no room for it
  */
-export async function initialise(dir: string, identity: Identity, progress?: Progress): Promise<void> {
+export async function initialise(dir: string, identity: Identity, mark?: LogMark): Promise<void> {
   const path = `${dataPath(dir)}.new`;
   try {
-    await writeStore(path, identity, progress);
+    await writeStore(path, identity, mark);
     renameDurably(path, dataPath(dir));
   } catch (error) {
     rmSync(path, { force: true });
@@ -119,19 +108,18 @@ export async function initialise(dir: string, identity: Identity, progress?: Pro
   }
 }
 
-async function writeStore(path: string, identity: Identity, progress?: Progress): Promise<void> {
+async function writeStore(path: string, identity: Identity, mark?: LogMark): Promise<void> {
   rmSync(path, { force: true });
   const database = openFile(path);
   const { operations, keys, checksum } = unitOf([
-    { key: METADATA_KEYS.identity, value: Buffer.from(JSON.stringify(identity)), isNew: true },
+    { ...identityChange(identity), isNew: true },
     // These records always exist, so that the loss of one is detected.
-    { key: METADATA_KEYS.watermarks, value: Buffer.from("[]"), isNew: true },
     { key: METADATA_KEYS.checkpoints, value: Buffer.from("[]"), isNew: true },
     { key: METADATA_KEYS.checkpointMeta, value: Buffer.alloc(0), isNew: true },
   ]);
   const account: StoredAccount = {
     ...accountAfter({ keys: 0, checksum: 0 }, [{ keys, checksum }]),
-    ...progress,
+    ...mark,
   };
   try {
     await database.commit([
@@ -149,9 +137,9 @@ export function checkIdentity(database: SealedDatabase, dir: string, expected: I
   const refuse = (what: string): never => {
     throw new ConfigurationError(`The store in ${dir} ${what}. Give this replica its own directory.`);
   };
-  if (found.format !== FORMAT && found.format !== EPOCH_FORMAT) {
+  if (found.format !== FORMAT && !EARLIER_FORMATS.includes(found.format)) {
     refuse(
-      `has format ${found.format}, and this version of Destiny reads formats ${FORMAT} and ${EPOCH_FORMAT} only`,
+      `has format ${found.format}, and this version of Destiny reads only formats ${EARLIER_FORMATS.join(", ")} and ${FORMAT}`,
     );
   }
   if (found.cluster !== expected.cluster) {
@@ -177,42 +165,26 @@ export function epochIn(database: SealedDatabase): number {
   return database.readJson<Identity>(METADATA_KEYS.identity)?.epoch ?? 0;
 }
 
-/**
- * The changes that move a store to a later epoch. They also raise its format, so that versions without epochs
- * refuse the store.
- */
-export function epochChanges(identity: Identity, epoch: number): Change[] {
-  const next: Identity = { ...identity, format: EPOCH_FORMAT, epoch };
-  return [
-    { key: METADATA_KEYS.identity, value: Buffer.from(JSON.stringify(next)) },
-    { key: METADATA_KEYS.watermarks, value: Buffer.from("[]") },
-  ];
+/** The change that stores an identity. */
+export function identityChange(identity: Identity): Change {
+  return { key: METADATA_KEYS.identity, value: Buffer.from(JSON.stringify(identity)) };
 }
 
 /**
- * Rebuilds the retention state from the stored keys, and returns the account (key count and checksum).
+ * Returns the account (key count and checksum).
  * @throws ConfigurationError when the keys do not match the account: records are missing or unexpected
  */
-export function restore(database: SealedDatabase, dir: string, retention: Retention): Account {
-  retention.restore(
-    database.readJson<Watermark[]>(METADATA_KEYS.watermarks) ?? [],
-    [...database.keys(RANGES.retirements.start, RANGES.retirements.end)].map((key) => ({
-      ...(database.readJson<Omit<Retirement, "number">>(key) as Omit<Retirement, "number">),
-      number: retirementNumber(key),
-    })),
-  );
+export function checkAccount(database: SealedDatabase, dir: string): StoredAccount {
   let keys = 0;
   let checksum = 0;
-  const epoch = epochIn(database);
-  const count = (bytes: Buffer): void => {
-    if (METADATA_KEYS.account.equals(bytes)) return;
-    keys += 1;
-    checksum = (checksum + keyChecksum(bytes)) >>> 0;
-    const key = epochOfLogKey(bytes) === epoch ? parseLogKey(bytes) : null;
-    if (key !== null && !retention.isRetired(key)) retention.add(key, null);
-  };
-  for (const { start, end } of RANGES.counted) for (const bytes of database.keys(start, end)) count(bytes);
-  const account = database.readJson<Account>(METADATA_KEYS.account);
+  for (const { start, end } of RANGES.counted) {
+    for (const bytes of database.keys(start, end)) {
+      if (METADATA_KEYS.account.equals(bytes)) continue;
+      keys += 1;
+      checksum = (checksum + keyChecksum(bytes)) >>> 0;
+    }
+  }
+  const account = database.readJson<StoredAccount>(METADATA_KEYS.account);
   if (account?.keys !== keys || account.checksum !== checksum) {
     throw damaged(dataPath(dir), `its ${keys} records are not the ${account?.keys} that were written`);
   }

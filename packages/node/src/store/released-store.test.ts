@@ -19,8 +19,8 @@ import type { PagedState } from "@destiny/core/service/service";
 import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/page-bytes";
 import { fromDigest, toDigest } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { rememberedIn } from "../host/signer/embedded-folder.ts";
 import { Store } from "./store.ts";
 
 const RELEASED = join(import.meta.dirname, "released/8165f3d");
@@ -28,7 +28,6 @@ const RELEASED = join(import.meta.dirname, "released/8165f3d");
 const RECORDS = 67;
 
 let dir: string;
-let signer: SpawnedSigner | undefined;
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), "store-released-"));
@@ -43,8 +42,7 @@ beforeEach(() => {
   chmodSync(join(dir, "signer/signer.json"), 0o600);
 });
 
-afterEach(async () => {
-  await signer?.close();
+afterEach(() => {
   rmSync(dir, { recursive: true });
 });
 
@@ -54,10 +52,7 @@ function open(): Promise<Store> {
   return Store.open({
     ...{ dir: join(dir, "data"), cluster: toDigest(Buffer.from(cluster, "hex")), replica: 1 },
     ...{ historyBytesMax: 1e9, keptKinds: STATE_KINDS, failed: () => {} },
-    keeper: async () => {
-      signer = await spawnSigner(join(dir, "signer"), { socketPath: join(dir, "signer.sock") });
-      return signer;
-    },
+    recall: async () => rememberedIn(join(dir, "signer")),
   });
 }
 
@@ -92,7 +87,6 @@ test("store and signer of 8165f3d open whole, and go on in the format of today",
     store.append({ instance: 0, kind: 1, seq: 1_000_000 }, Uint8Array.of(1));
     await store.whenDurable(store.barrier());
     await store.close();
-    await signer?.close();
   }
 });
 

@@ -48,7 +48,7 @@ async function play(groups: readonly (readonly Change[])[]): Promise<void> {
       expect(checkDataFile(dir)).toBe(true);
     }
     await database.close();
-    await file.close();
+    file.close();
     expect(checkDataFile(dir)).toBe(true);
   } finally {
     rmSync(dir, { recursive: true, force: true });

@@ -2,17 +2,19 @@ import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { DamagedRecordError } from "./file/store-errors.ts";
 import { inspectStore } from "./inspection.ts";
 import { Store } from "./store.ts";
 
 let dir: string;
 let file: string;
+let segment: string;
 
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), "store-damage-"));
   file = join(dir, "data.mdb");
+  segment = join(dir, "log", "000000000000000.log");
 });
 
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
@@ -31,6 +33,9 @@ async function written(length: number): Promise<void> {
   const store = await open();
   for (let seq = 1; seq < 10; seq += 1)
     store.append({ instance: 2, kind: 3, seq }, textOf(`record ${seq}.`, length));
+  await store.flush();
+  // A later group shows that the first one was complete.
+  store.append({ instance: 2, kind: 4, seq: 1 }, Buffer.from("the last record"));
   const pages = [{ index: 0, bytes: textOf("page 0.", length) }];
   store.saveCheckpoint({ seq: 1, cut: [], meta: Buffer.from("meta!"), pages, pageCount: 1 });
   await store.close();
@@ -41,22 +46,22 @@ function textOf(text: string, length: number): Buffer {
 }
 
 /** Flips one bit wherever the text occurs: LMDB may have copies on pages that are free now. */
-function flipBitIn(text: string | Buffer): void {
-  const bytes = readFileSync(file);
+function flipBitIn(text: string | Buffer, path = file): void {
+  const bytes = readFileSync(path);
   let found = 0;
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) {
     bytes[at + 3] = (bytes[at + 3] ?? 0) ^ 1;
     found += 1;
   }
   expect(found).toBeGreaterThan(0);
-  writeFileSync(file, bytes);
+  writeFileSync(path, bytes);
 }
 
 test.each([100, 5_000, 500_000])(
   "a flipped bit in a record of %i bytes is found, and its key named",
   async (length) => {
     await written(length);
-    flipBitIn(textOf(`record ${SEQ}.`, 60).toString());
+    flipBitIn(textOf(`record ${SEQ}.`, 60).toString(), segment);
 
     const store = await open();
     const read: number[] = [];
@@ -88,18 +93,23 @@ test("a flipped bit in a page or in what came with the checkpoint is found", asy
   await expect(open()).rejects.toThrow(ConfigurationError);
 });
 
-test("a record that was lost, or whose key changed, is missed when opening", async () => {
+test.each<[string, () => void]>([
+  ["a page's key has changed", () => flipBitIn(Buffer.of(2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1))],
+  ["a record's key has changed", () => flipBitIn(Buffer.of(2, 0, 3, 0, SEQ, 0, 0, 0, 0, 0), segment)],
+  ["the last record has changed", () => flipBitIn("the last record", segment)],
+  ["the log is cut", () => truncateSync(segment, 500)],
+  ["the log is missing", () => rmSync(join(dir, "log"), { recursive: true })],
+])("a store is refused if %s", async (_, damage) => {
   await written(100);
-  const key = Buffer.from([1, 0, 2, 3, 0, 0, 0, 0, 0, SEQ]);
-  flipBitIn(key);
+  damage();
   await expect(open()).rejects.toThrow(/is damaged/);
+  expect((await inspectStore(dir)).damage).not.toEqual([]);
 });
 
 test("a file cut short anywhere is refused before it is mapped", async () => {
   await written(20_000);
   const { size } = statSync(file);
-  const used = 9 * 20_000;
-  for (const length of [used, 60_000, 8_192, 8_191, 4_096, 200, 1, 0]) {
+  for (const length of [24_000, 8_192, 8_191, 4_096, 200, 1, 0]) {
     expect(length).toBeLessThan(size);
     truncateSync(file, length);
     await expect(open()).rejects.toThrow(/is damaged: .*Move the directory aside/);

@@ -1,13 +1,10 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
-import { KeptRecords } from "@destiny/signer/journal/kept-records";
+import { WriteAheadLog } from "@destiny/core/log/write-ahead-log";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { compactStore } from "./compaction.ts";
-import { earlierLogs } from "./file/layout.ts";
 import { SealedDatabase } from "./file/sealed-database.ts";
-import { inspectStore } from "./inspection.ts";
 import { identityIn, openDatabase } from "./opening.ts";
 import type { NewCheckpoint } from "./state/checkpoint.ts";
 import { Store, type StoreOptions } from "./store.ts";
@@ -60,11 +57,10 @@ function contentOf(store: Store): unknown {
     pages: [0, 1].map((index) => textOf(saved?.page(index))),
     live: [...store.records()].map(({ value }) => textOf(value)),
     served: store.range(LANE, 0, 99, 1e6).length,
-    historyBytes: store.statistics().historyBytes,
   };
 }
 
-const BEGUN = { epoch: 1, slots: [0], pages: ["A", "b"], live: [], served: 0, historyBytes: 0 };
+const BEGUN = { epoch: 1, slots: [0], pages: ["A", "b"], live: [], served: 0 };
 
 async function onDisk<T>(read: (database: SealedDatabase) => T): Promise<T> {
   const database = openDatabase(dir, true);
@@ -100,20 +96,19 @@ test("an epoch begins with an empty log and the newest queued checkpoint as slot
   await again.close();
 });
 
-test("beginning the current epoch drops nothing, and keeps the format that released versions read", async () => {
+test("beginning the current epoch drops nothing", async () => {
   const store = await open();
   fill(store);
   await store.beginEpoch(0);
   expect(contentOf(store)).toMatchObject({ epoch: 0, slots: [10, 20], served: 30 });
   expect(store.nodes.left).toEqual([4, 5]);
   await store.close();
-  expect(await onDisk((database) => identityIn(database, dir).format)).toBe(3);
 
   const again = await open();
   await again.beginEpoch(4);
   await expect(again.beginEpoch(3)).rejects.toThrow("earlier epoch");
   await again.close();
-  expect(await onDisk((database) => identityIn(database, dir))).toMatchObject({ format: 4, epoch: 4 });
+  expect(await onDisk((database) => identityIn(database, dir))).toMatchObject({ format: 5, epoch: 4 });
 });
 
 test("slot 0 can be saved in an empty store, saved again, kept, and relabelled in the next epoch", async () => {
@@ -155,7 +150,7 @@ function failAfter(commits: number): () => boolean {
   return () => left < 0;
 }
 
-test("a crash after any transaction leaves the old epoch whole or the new one, whose start deletes the old log", async () => {
+test("a crash after any transaction leaves the old epoch whole or the new one", async () => {
   const first = await open();
   fill(first, 1_500);
   await first.beginEpoch(0);
@@ -164,6 +159,7 @@ test("a crash after any transaction leaves the old epoch whole or the new one, w
   cpSync(dir, join(parent, "original"), { recursive: true });
   const seen = new Set<number>();
   for (let commits = 0, hasCrashed = true; hasCrashed; commits += 1) {
+    rmSync(dir, { recursive: true });
     cpSync(join(parent, "original"), dir, { recursive: true });
     const store = await open();
     const hasFailed = failAfter(commits);
@@ -179,8 +175,6 @@ test("a crash after any transaction leaves the old epoch whole or the new one, w
     again.saveCheckpoint(checkpoint(1, [], { nodes: { end: 6, dropped: again.nodes.left } }));
     await vi.waitFor(() => expect([1, 4, 5].filter((id) => again.nodes.read(id))).toEqual([]), 10_000);
     await again.close();
-    const left = await onDisk((all) => earlierLogs(1).flatMap(({ start, end }) => [...all.keys(start, end)]));
-    expect(left).toEqual([]);
   }
   expect([...seen]).toEqual([0, 1]);
 });
@@ -200,38 +194,24 @@ test("a large checkpoint that replaces slot 0 is one transaction", async () => {
   await again.close();
 });
 
-test("an epoch can begin while history is being evicted", async () => {
-  const store = await open({ historyBytesMax: 0 });
-  fill(store, 5_000);
-  store.retire([{ instance: 0, seq: 5_000 }]);
-  await store.beginEpoch(1);
-  for (const seq of [1, 2]) store.append({ ...LANE, seq }, Buffer.from(`new ${seq}`));
-  store.retire([{ instance: 0, seq: 1 }]);
-  await vi.waitFor(() => expect(store.range(LANE, 0, 9, 99).map(({ seq }) => seq)).toEqual([2]), 10_000);
-  await store.close();
-  expect(await inspectStore(dir)).toMatchObject({ epoch: 1, damage: [], records: [{ records: 1 }] });
-});
-
-test("the records that the signer keeps of the old epoch do not come back, and expose a copy from before them", async () => {
-  const kept = new KeptRecords();
-  const keeper = async (): Promise<RecordKeeper> => ({
-    keep: async ({ records }) => {
-      for (const record of records) kept.add({ ...record, bytes: record.bytes.slice() });
-    },
-    recall: async () => kept.all,
-  });
-  await (await open({ keeper })).close();
-  cpSync(dir, join(parent, "copy"), { recursive: true });
-  const store = await open({ keeper });
+test("a crash between the file and the log leaves the new epoch, and a file older than its log is refused", async () => {
+  const store = await open();
   fill(store);
-  await store.beginEpoch(1);
   await store.close();
-  expect(kept.all.length).toBeGreaterThan(30);
+  cpSync(dir, join(parent, "before"), { recursive: true });
+  const entering = await open();
+  await entering.beginEpoch(1);
+  await entering.close();
+  cpSync(join(parent, "before", "data.mdb"), join(dir, "data.mdb"));
+  await expect(open()).rejects.toThrow("older than the log");
 
-  const again = await open({ keeper });
+  const crashing = await open({ dir: join(parent, "before") });
+  vi.spyOn(WriteAheadLog.prototype, "beginEpoch").mockImplementationOnce(() => undefined);
+  await crashing.beginEpoch(1);
+  await crashing.close();
+  const again = await open({ dir: join(parent, "before") });
   expect(contentOf(again)).toEqual(BEGUN);
   await again.close();
-  await expect(open({ keeper, dir: join(parent, "copy") })).rejects.toThrow("old copy");
 });
 
 test("a store of a later epoch is compacted and rolled back by the slots of that epoch", async () => {

@@ -1,17 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
-import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Store } from "./store.ts";
 
 /** Children run the build, as replicas do. */
 const BUILT = new URL("../../dist/store/store.js", import.meta.url).href;
-const BUILT_SPAWN = new URL("../../../crypto/dist/trusted/spawn.js", import.meta.url).href;
 const CLUSTER = "c".repeat(32);
 let dir: string;
 
@@ -27,12 +23,10 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
  */
 const WRITER = `
   import { Store } from ${JSON.stringify(BUILT)};
-  import { spawnSigner } from ${JSON.stringify(BUILT_SPAWN)};
   const failed = (failure) => { console.log("failed", failure.name); process.exitCode = 3; };
-  const [dir, length, signer] = [process.argv[1], Number(process.argv[2]), process.argv[3]];
+  const [dir, length] = [process.argv[1], Number(process.argv[2])];
   const cluster = ${JSON.stringify(CLUSTER)};
-  const keeper = signer ? () => spawnSigner(signer, { socketPath: signer + ".sock" }) : undefined;
-  const store = await Store.open({ dir, cluster, replica: 0, historyBytesMax: 1e5, failed, keeper });
+  const store = await Store.open({ dir, cluster, replica: 0, historyBytesMax: 1e5, failed, segmentBytes: length < 1e4 ? 4_096 : undefined });
   const positions = [];
   let durable = 0;
   store.onDurable((position) => {
@@ -49,7 +43,8 @@ const WRITER = `
     } else {
       store.append({ instance: 0, kind: 1, seq }, Buffer.alloc(length, seq + ","));
     }
-    positions.push(store.barrier());
+    // A checkpoint is known to be durable when the record after it is.
+    positions.push(store.barrier() + (seq % 20 === 0 ? 1 : 0));
   };
   let turn = 0;
   const step = () => {
@@ -69,8 +64,8 @@ interface Writer {
 }
 
 /** With a limit of the shell (`ulimit`): `-f 2048` lets writing beyond so many KiB of file fail, as on a full disk. */
-function startWriter(length: number, { limit = "", signer = "" } = {}): Writer {
-  const node = [process.execPath, "--input-type=module", "-e", WRITER, dir, String(length), signer];
+function startWriter(length: number, { limit = "" } = {}): Writer {
+  const node = [process.execPath, "--input-type=module", "-e", WRITER, dir, String(length)];
   const limited = ["bash", "-c", `ulimit ${limit}; exec "$@"`, "bash", ...node];
   const [command = "", ...args] = limit === "" ? node : limited;
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
@@ -86,17 +81,17 @@ function lastDurable(output: string): number {
   return Number(lines.at(-1)?.[1] ?? 0);
 }
 
-function open(keeper?: SpawnedSigner): Promise<Store> {
+function open(): Promise<Store> {
   const failed = (failure: Error): never => {
     throw failure;
   };
   const options = { dir, cluster: CLUSTER, replica: 0, historyBytesMax: 1e5, failed };
-  return Store.open({ ...options, keeper: keeper && (async () => keeper) });
+  return Store.open(options);
 }
 
 /** Everything that the writer said was durable is there, and the checkpoint is of one piece. */
-async function verify(durable: number, length: number, keeper?: SpawnedSigner): Promise<void> {
-  const store = await open(keeper);
+async function verify(durable: number, length: number): Promise<void> {
+  const store = await open();
   const values = new Map([...store.records()].map(({ key, value }) => [key.seq, value]));
   for (let seq = Math.max(durable - 40, 1); seq <= durable; seq += 1) {
     const expected =
@@ -134,31 +129,6 @@ test.each([
     await verify(durable, length);
   },
 );
-
-test("what only its signer had made durable survives SIGKILL of both, again and again", async () => {
-  const signer = join(dir, "signer");
-  createSignerDirectory(signer, {
-    preamble: { cluster: digestOf(Uint8Array.of(1)), configuration: 0 },
-    ...{ replica: 0, bootEpoch: 7, instances: 2, scheme: "threshold" },
-    ...{ shareSecret: "01".repeat(32), identitySeed: "02".repeat(32) },
-  });
-  dir = join(dir, "store");
-  try {
-    for (const length of [100, 3_000]) {
-      const writer = startWriter(length, { signer });
-      while (lastDurable(writer.output()) < 130) await delay(5);
-      writer.child.kill("SIGKILL");
-      await writer.exited;
-      const keeper = await spawnSigner(signer, { socketPath: `${signer}.sock` });
-      expect((await keeper.recall()).length).toBeGreaterThan(0);
-      await verify(lastDurable(writer.output()), length, keeper);
-      await keeper.close();
-      rmSync(dir, { recursive: true });
-    }
-  } finally {
-    dir = dirname(dir);
-  }
-});
 
 test("too little address space is refused with the reason, before anything is mapped", async () => {
   const writer = startWriter(100, { limit: "-v 2000000" });

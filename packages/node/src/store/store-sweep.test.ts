@@ -42,12 +42,7 @@ afterAll(() => subject.close());
 /** Where the keys and the values of all records begin and end, one byte more and one less. */
 function boundaries(): number[] {
   const found: number[] = [];
-  for (const prefix of [
-    Buffer.of(1, 0, 2, 3),
-    Buffer.of(1, 0, 2, 9),
-    Buffer.of(2, 0, 0, 0),
-    Buffer.of(0, 1),
-  ]) {
+  for (const prefix of [Buffer.of(2, 0, 0, 0), Buffer.of(0, 1)]) {
     for (let at = subject.sound.indexOf(prefix); at >= 0; at = subject.sound.indexOf(prefix, at + 1)) {
       // The head of its node is 8 bytes; the checksum follows the key.
       for (const edge of [at - 8, at, at + prefix.length, at + 10, at + 18])

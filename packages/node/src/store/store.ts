@@ -1,33 +1,29 @@
 import { realpathSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { COUNTER_MAX, type InstanceId, type SequenceNumber } from "@destiny/core/kernel/ids";
+import type { Watermark } from "@destiny/core/effects/effects";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
+import type { LogKey, StoredRecord } from "@destiny/core/log/log-format";
+import type { LogReader } from "@destiny/core/log/log-reader";
+import type { WriteAheadLog } from "@destiny/core/log/write-ahead-log";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { AuditLog } from "./audit/audit-log.ts";
 import { finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
+import { DiskHealth } from "./file/disk-health.ts";
 import { releaseFilePages } from "./file/file-pages.ts";
-import {
-  dataPath,
-  keyAfter,
-  type LogKey,
-  logKey,
-  METADATA_KEYS,
-  parseLogKey,
-  retirementKey,
-} from "./file/layout.ts";
+import { GroupCommit } from "./file/group-commit.ts";
+import { dataPath } from "./file/layout.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
-import { Eviction } from "./log/eviction.ts";
-import { GroupCommit, type KeptRun } from "./log/group-commit.ts";
-import { KeptTail } from "./log/recall.ts";
-import { Retention, type Watermark } from "./log/retention.ts";
-import { type Change, type Unit, unitOf } from "./log/unit.ts";
+import { type Unit, unitOf } from "./file/unit.ts";
+import type { DurableLog } from "./log/durable-log.ts";
+import { newestMark, type OpenLog, openLog } from "./open-log.ts";
 import * as opening from "./opening.ts";
 import { type Checkpoint, Checkpoints, type NewCheckpoint } from "./state/checkpoint.ts";
 import type { NodeFile } from "./state/node-file.ts";
 import { NodeTable } from "./state/node-table.ts";
-import type { StoredRecord, StoreOptions, StoreStatistics } from "./store-types.ts";
+import type { StoreOptions, StoreStatistics } from "./store-types.ts";
 
 export type { StoreOptions };
 
@@ -42,69 +38,70 @@ const QUEUED_WRITES_MAX = 32;
 /** The same limit when the state is not a tree, so that each checkpoint carries its changed pages. */
 const QUEUED_PAGE_WRITES_MAX = 4;
 
+interface StoreParts extends OpenLog {
+  readonly lock: DirectoryLock;
+  readonly database: SealedDatabase;
+  readonly nodeFile: NodeFile;
+  readonly health: DiskHealth;
+}
+
 /**
- * The durable log and checkpoints of one replica. Each write becomes a `Unit`, and `GroupCommit` syncs units
- * in order off the event loop; tree nodes go through `NodeTable`. Reads see only units in the file.
+ * The durable log and checkpoints of one replica. Records go into the append-only log. Checkpoints become units,
+ * which `GroupCommit` writes to the LMDB file; tree nodes go through `NodeTable`. Reads see only what is durable.
  */
 export class Store {
+  /** Numbers the logs of this replica. A store that replaces a lost one has the next run. */
+  readonly run: number;
   readonly #options: StoreOptions;
-  readonly #lock: DirectoryLock;
-  readonly #database: SealedDatabase;
+  readonly #parts: StoreParts;
+  readonly #durable: DurableLog;
+  readonly #log: WriteAheadLog;
   readonly #file: DataFile;
   #epoch: number;
-  #retention: Retention;
   readonly #groupCommit: GroupCommit;
-  /** Position of the newest retirement. Eviction waits until the file has all units up to it. */
-  #retiredAt = 0;
-  #eviction: Eviction;
-  #evictionPosition = 0;
   readonly #releaseTimer: NodeJS.Timeout;
   readonly #checkpoints: Checkpoints;
   readonly #nodes: NodeTable;
   /** Whether queued checkpoints must be written without waiting for their nodes. */
   #isUrgent = false;
-  /** Queued checkpoints and retirements, written in order; the first may be partly written. */
-  readonly #writeQueue: Iterator<Unit | null, Unit | null>[] = [];
+  /** Queued checkpoints and retirements, in order, each with the log's position at its time. The first may be partly written. */
+  readonly #writeQueue: { readonly units: Iterator<Unit | null, Unit | null>; readonly after: number }[] = [];
+  /** What is done to the log once the LMDB file has the units up to a position. */
+  readonly #afterStoring: { readonly position: number; readonly act: () => void }[] = [];
   /** Position of the checkpoint piece that was added last. */
   #pieceAt = 0;
   #auditLog: AuditLog | null = null;
   #closed = false;
 
-  private constructor(
-    options: StoreOptions,
-    lock: DirectoryLock,
-    { database, nodeFile }: { readonly database: SealedDatabase; readonly nodeFile: NodeFile },
-    kept: KeptRun | null,
-  ) {
+  private constructor(options: StoreOptions, parts: StoreParts) {
+    const { database, nodeFile, durable, account, health } = parts;
     this.#options = options;
-    this.#lock = lock;
-    this.#database = database;
-    this.#retention = new Retention(options.historyBytesMax, options.keptKinds ?? []);
-    const account = opening.restore(database, options.dir, this.#retention);
+    this.#parts = parts;
+    this.#durable = durable;
+    this.#log = durable.log;
+    this.run = account.run ?? 0;
     this.#epoch = opening.epochIn(database);
-    this.#eviction = new Eviction(database, this.#retention, this.#epoch);
     this.#file = new DataFile(dataPath(options.dir));
-    const { failed, synced = () => undefined } = options;
-    this.#groupCommit = new GroupCommit({ database, file: this.#file, account }, { failed, synced }, kept);
+    this.#groupCommit = new GroupCommit({
+      ...{ database, file: this.#file, account, health },
+      logPosition: () => this.#log.durablePosition,
+      stored: () => this.#onStored(),
+    });
     this.#nodes = new NodeTable({
       database,
       file: nodeFile,
       commit: (operations) => this.#groupCommit.commit(operations),
       stored: () => this.#write(),
-      failed: (reason) => this.#groupCommit.fail(reason),
+      failed: (reason) => health.fail(reason),
     });
     opening.checkNodes(options.dir, nodeFile);
     this.#checkpoints = new Checkpoints(database, this.#nodes);
     const leftovers = this.#checkpoints.takeLeftovers();
-    if (leftovers !== null) this.#groupCommit.add(leftovers, false);
-    this.#groupCommit.onDurable(() => {
-      this.#write();
-      this.#evict();
-    });
+    if (leftovers !== null) this.#groupCommit.add(leftovers);
+    durable.onDurable(() => this.#groupCommit.proceed());
     // LMDB reads through a memory mapping, whose touched pages would otherwise stay in our resident set.
     const path = realpathSync(dataPath(options.dir));
     this.#releaseTimer = setInterval(() => releaseFilePages(path), RELEASE_MILLIS).unref();
-    this.#evict();
   }
 
   /**
@@ -116,25 +113,30 @@ export class Store {
     const { dir } = options;
     opening.prepareDirectory(dir);
     const lock = DirectoryLock.take(dir);
-    let database: SealedDatabase | null = null;
-    let nodeFile: NodeFile | null = null;
+    let store: Store | undefined;
+    // A failure during the opening is thrown instead.
+    const health = new DiskHealth((failure) => store && options.failed(failure));
+    const opened: { close(): unknown }[] = [health];
     try {
       finishCompaction(dir);
       const expected = opening.identityOf(options.cluster, options.replica);
       const exists = opening.checkDataFile(dir);
-      const tail = await KeptTail.recall(await options.keeper?.());
-      if (!exists) await opening.initialise(dir, expected, tail?.progress);
-      const opened = opening.openDatabase(dir);
-      database = opened;
-      opening.withReadAdvice(dir, () => opening.checkIdentity(opened, dir, expected));
-      const kept = (await tail?.takeOver(opened, dir)) ?? null;
-      const nodes = opening.openNodes(dir);
-      nodeFile = nodes;
-      const files = { database: opened, nodeFile: nodes };
-      return opening.withReadAdvice(dir, () => new Store(options, lock, files, kept));
+      const kept = (await options.recall?.()) ?? [];
+      if (!exists) await opening.initialise(dir, expected, newestMark(kept));
+      const database = opening.openDatabase(dir);
+      opened.push(database);
+      opening.withReadAdvice(dir, () => opening.checkIdentity(database, dir, expected));
+      const log = await openLog(options, { database, health, kept });
+      opened.push(log.durable);
+      const nodeFile = opening.openNodes(dir);
+      opened.push(nodeFile);
+      store = opening.withReadAdvice(
+        dir,
+        () => new Store(options, { ...log, lock, database, nodeFile, health }),
+      );
+      return store;
     } catch (error) {
-      nodeFile?.close();
-      await database?.close();
+      for (const part of opened.reverse()) await part.close();
       lock.release();
       throw error;
     }
@@ -154,68 +156,78 @@ export class Store {
    * Moves the store to an epoch, after waiting for all queued writes. For a later epoch, one transaction
    * drops the log and all checkpoints but the newest, which becomes the checkpoint of slot 0. For the current
    * epoch nothing is dropped. In both cases {@link nodes} is then in the same state as after opening the
-   * store. The caller must write nothing meanwhile. Rejects with {@link StoreFailure}.
+   * store. The caller must write nothing meanwhile. Rejects with `StoreFailure`.
    */
   async beginEpoch(epoch: number): Promise<void> {
     invariant(epoch >= this.#epoch, "a store never returns to an earlier epoch");
-    this.#nodes.hurry();
-    while (this.#writeQueue.length > 0) await Promise.all([this.#groupCommit.flush(), sleep(1)]);
+    await this.flush();
     const free = epoch > this.#epoch ? this.#enter(epoch) : [];
-    await this.#groupCommit.flush();
+    await this.flush();
     this.#nodes.remove(free);
     this.#checkpoints.listLeftNodes();
   }
 
-  /** Adds the unit that begins an epoch, and returns the nodes that it frees. The old records are deleted later, by the eviction. */
+  /** Adds the unit that begins an epoch, and returns the nodes that it frees. */
   #enter(epoch: number): readonly number[] {
-    const { cluster, replica, historyBytesMax, keptKinds = [] } = this.#options;
+    const { cluster, replica } = this.#options;
     const { changes, free } = this.#checkpoints.relabel();
-    const labels = opening.epochChanges(opening.identityOf(cluster, replica), epoch);
-    this.#groupCommit.add(unitOf([...labels, ...this.#eviction.end(), ...changes]), false);
-    this.#evictionPosition = this.#groupCommit.position;
+    const identity = opening.identityChange({ ...opening.identityOf(cluster, replica), epoch });
+    this.#groupCommit.add(unitOf([identity, ...changes]));
+    this.#whenStored(() => this.#log.beginEpoch(epoch));
     this.#epoch = epoch;
-    this.#retention = new Retention(historyBytesMax, keptKinds);
-    this.#eviction = new Eviction(this.#database, this.#retention, epoch);
     return free;
   }
 
   /**
-   * Adds a record to the current group, or replaces the record under its key. The value must not change until
-   * it is durable. A record at or below a retired watermark is dropped. `wanted` makes the write urgent.
+   * Adds a record to the log, or replaces the record under its key. The value must not change until it is
+   * durable. A record at or below a retired watermark is dropped. Throws `StoreFailure` once the disk has failed.
    */
-  append(key: LogKey, value: Uint8Array, wanted = true): void {
-    const bytes = this.#encodeKey(key);
-    const retired = this.#retention.isRetired(key);
-    const isNew = !retired && this.#retention.add(key, value.byteLength);
-    this.#groupCommit.add(unitOf(retired ? [] : [{ key: bytes, value, isNew }]), wanted);
+  append(key: LogKey, value: Uint8Array, isUrgent = true): void {
+    const { failure } = this.#parts.health;
+    if (failure !== null) throw failure;
+    this.#log.append(key, value, isUrgent);
+    this.#durable.schedule();
   }
 
-  /** The position of everything written so far. */
+  /** The position of the newest record. */
   barrier(): number {
-    return this.#groupCommit.position;
+    return this.#log.barrier();
   }
 
-  /** Everything up to this position is durable. */
+  /** The position of the newest urgent record. */
+  get urgentPosition(): number {
+    return this.#log.urgentPosition;
+  }
+
+  /** The records up to this position are durable. */
   get durablePosition(): number {
-    return this.#groupCommit.durablePosition;
+    return this.#log.durablePosition;
   }
 
-  /** Writes up to this position become durable before the keeper performs any request made from now on. */
-  get entrustedPosition(): number {
-    return this.#groupCommit.entrustedPosition;
-  }
-
-  /**
-   * Resolves when everything up to the position is durable; rejects with {@link StoreFailure} if it never
-   * will be.
-   */
+  /** Resolves when the records up to the position are durable; rejects with `StoreFailure` if they never will be. */
   whenDurable(position: number): Promise<void> {
-    return this.#groupCommit.whenDurable(position);
+    return this.#durable.whenDurable(position);
   }
 
   /** Calls back with the durable position after every group, in order, until the returned function is called. */
   onDurable(callback: (position: number) => void): () => void {
-    return this.#groupCommit.onDurable(callback);
+    return this.#durable.onDurable(callback);
+  }
+
+  /** Resolves when all records, checkpoints and retirements are durable. Rejects with `StoreFailure`. */
+  async flush(): Promise<void> {
+    const { health } = this.#parts;
+    this.#nodes.hurry();
+    while (this.#writeQueue.length > 0 && health.failure === null) await sleep(1);
+    await health.until(() => this.#groupCommit.storedPosition === this.#groupCommit.position);
+    await this.whenDurable(this.barrier());
+    if (health.failure !== null) throw health.failure;
+  }
+
+  /** Copies the live records to the end of the log, and deletes the history beyond its limit. Nothing else may be written meanwhile. */
+  async rewriteLog(): Promise<void> {
+    await this.flush();
+    await this.#durable.rewrite();
   }
 
   /**
@@ -225,9 +237,14 @@ export class Store {
    * so later records can become durable before it, unless `first` is set.
    */
   saveCheckpoint(checkpoint: NewCheckpoint): void {
-    this.#writeQueue.push(this.#saving(checkpoint, this.#auditLog?.sync() ?? 0));
+    const after = this.barrier();
+    this.#durable.hurry(after);
+    this.#writeQueue.push({ units: this.#saving(checkpoint, this.#auditLog?.sync() ?? 0), after });
     const most = checkpoint.nodes === undefined ? QUEUED_PAGE_WRITES_MAX : QUEUED_WRITES_MAX;
     this.#write(checkpoint.first === true || this.#writeQueue.length > most);
+    if (checkpoint.first !== true) return;
+    this.#log.hold();
+    this.#whenStored(() => this.#log.release());
   }
 
   /**
@@ -247,7 +264,7 @@ export class Store {
   /** Opens the audit log at the newest checkpoint. `slotsBefore` counts the slots of earlier epochs. */
   openAuditLog(bytesMax: number, slotsBefore: SequenceNumber): AuditLog {
     const restored = slotsBefore + (this.#checkpoints.newest()?.seq ?? 0);
-    const failed = (reason: unknown): void => this.#groupCommit.fail(reason);
+    const failed = (reason: unknown): void => this.#parts.health.fail(reason);
     this.#auditLog ??= new AuditLog({
       dir: this.#options.dir,
       bytesMax,
@@ -266,7 +283,7 @@ export class Store {
 
   /** Discards the checkpoints after a slot, all or none. Only for a store that was just opened and is closed next. */
   discardCheckpointsAfter(seq: SequenceNumber): void {
-    this.#groupCommit.add(this.#checkpoints.discardAfter(seq), true);
+    this.#groupCommit.add(this.#checkpoints.discardAfter(seq));
   }
 
   /**
@@ -287,39 +304,16 @@ export class Store {
   }
 
   /**
-   * All stored records that are not retired, in key order, starting at `from`.
+   * The live records of the wanted kinds, by default the messages, in key order.
    * @throws DamagedRecordError at a record whose checksum does not match
    */
-  *records(from?: LogKey): Generator<StoredRecord> {
-    const start = from === undefined ? Buffer.alloc(0) : this.#encodeKey(from);
-    for (const { instance, kind, firstSeq } of this.#retention.lanes()) {
-      const first = this.#encodeKey({ instance, kind, seq: firstSeq });
-      const end = keyAfter(this.#encodeKey({ instance, kind, seq: COUNTER_MAX }));
-      yield* this.#stored(start.compare(first) > 0 ? start : first, end);
-    }
+  records(isWanted?: (kind: number) => boolean): Generator<StoredRecord> {
+    return this.#log.reader.records(isWanted);
   }
 
-  /**
-   * The durable records of one instance and kind, live or history, from `fromSeq` to `toSeq` inclusive.
-   * Returns as many as fit in `bytesMax`, but at least one if there is one.
-   * @throws DamagedRecordError at a record whose checksum does not match
-   */
-  range(
-    lane: { readonly instance: InstanceId; readonly kind: number },
-    fromSeq: SequenceNumber,
-    toSeq: SequenceNumber,
-    bytesMax: number,
-  ): { readonly seq: SequenceNumber; readonly value: Uint8Array }[] {
-    const records: { seq: SequenceNumber; value: Uint8Array }[] = [];
-    if (fromSeq > toSeq) return records;
-    let bytes = 0;
-    const end = keyAfter(this.#encodeKey({ ...lane, seq: toSeq }));
-    for (const { key, value } of this.#stored(this.#encodeKey({ ...lane, seq: fromSeq }), end)) {
-      bytes += value.byteLength;
-      if (records.length > 0 && bytes > bytesMax) break;
-      records.push({ seq: key.seq, value });
-    }
-    return records;
+  /** See {@link LogReader.range}. */
+  range(...asked: Parameters<LogReader["range"]>): ReturnType<LogReader["range"]> {
+    return this.#log.reader.range(...asked);
   }
 
   /**
@@ -327,21 +321,13 @@ export class Store {
    * history. When the history takes more than `historyBytesMax`, its oldest records are deleted.
    */
   retire(watermarks: readonly Watermark[]): void {
-    this.#writeQueue.push(this.#retirement(watermarks));
+    // A restart needs the records until the earlier checkpoints are durable.
+    const next = (): IteratorResult<null, null> => {
+      this.#whenStored(() => this.#log.retire(watermarks));
+      return { done: true, value: null };
+    };
+    this.#writeQueue.push({ units: { next }, after: 0 });
     this.#write();
-  }
-
-  /** Retires records. Queued behind earlier checkpoints: a restart needs the records until then. */
-  *#retirement(watermarks: readonly Watermark[]): Generator<null, Unit | null> {
-    const retired = this.#retention.retire(watermarks, (key) => this.#database.measure(this.#encodeKey(key)));
-    if (retired === null) return null;
-    const { number, ...content } = retired.piece;
-    const changes: Change[] = [
-      { key: retirementKey(number), value: Buffer.from(JSON.stringify(content)), isNew: retired.isNew },
-      { key: METADATA_KEYS.watermarks, value: Buffer.from(JSON.stringify(this.#retention.watermarks())) },
-    ];
-    this.#retiredAt = this.#groupCommit.position + 1;
-    return unitOf(changes);
   }
 
   /**
@@ -351,60 +337,67 @@ export class Store {
     this.#isUrgent = atOnce;
     for (let next = this.#writeQueue[0]; next !== undefined; next = this.#writeQueue[0]) {
       if (!atOnce && this.#groupCommit.storedPosition < this.#pieceAt) return;
-      const { value, done = false } = next.next();
-      if (value !== null) this.#groupCommit.add(value, !done);
+      const { value, done = false } = next.units.next();
+      if (value !== null) this.#groupCommit.add(value, next.after);
       if (done) this.#writeQueue.shift();
       else if (value === null) return;
       else this.#pieceAt = this.#groupCommit.position;
     }
   }
 
+  /** Acts on the log when the units added so far are in the LMDB file. */
+  #whenStored(act: () => void): void {
+    this.#afterStoring.push({ position: this.#groupCommit.position, act });
+    this.#actOnLog();
+  }
+
+  #actOnLog(): void {
+    while ((this.#afterStoring[0]?.position ?? Number.NaN) <= this.#groupCommit.storedPosition)
+      this.#afterStoring.shift()?.act();
+    this.#durable.schedule();
+  }
+
+  #onStored(): void {
+    this.#actOnLog();
+    this.#write();
+    this.#parts.health.progress();
+  }
+
   statistics(): StoreStatistics {
+    const { index, reader, pendingBytes } = this.#log;
+    const logBytes = index.end - (index.segments[0]?.name ?? 0);
     return {
-      liveRecords: this.#retention.liveRecords,
-      historyBytes: this.#retention.historyBytes,
-      pendingBytes: this.#groupCommit.pendingBytes + this.#nodes.waitingBytes,
-      fileBytes: this.#file.bytes + this.#nodes.fileBytes,
-      groups: this.#groupCommit.groups,
+      liveRecords: index.liveMessages,
+      historyBytes: reader.historyBytes,
+      pendingBytes: pendingBytes + this.#groupCommit.pendingBytes + this.#nodes.waitingBytes,
+      fileBytes: logBytes + this.#file.bytes + this.#nodes.fileBytes,
+      groups: this.#durable.groups,
     };
   }
 
   /** Makes all writes durable, then unlocks the directory. No write may follow. */
   async close(): Promise<void> {
     invariant(!this.#closed, `the store in ${this.#options.dir} is closed once`);
-    if (!this.#groupCommit.hasFailed) this.#write(true);
+    const { health, database, lock } = this.#parts;
+    if (health.failure === null) this.#write(true);
     this.#closed = true;
     clearInterval(this.#releaseTimer);
     await this.#auditLog?.close();
-    await this.#nodes.close(this.#groupCommit.hasFailed);
-    await this.#groupCommit.close();
-    await this.#database.close();
-    await this.#file.close();
-    this.#lock.release();
+    await this.#nodes.close(health.failure !== null);
+    await this.#settle().catch(() => undefined); // The failure has been reported.
+    health.close();
+    this.#durable.close();
+    await database.close();
+    this.#file.close();
+    lock.release();
   }
 
-  #encodeKey(key: LogKey): Buffer {
-    return logKey(key, this.#epoch);
-  }
-
-  /** Yields the log records in a key range, and skips records that are deleted during the scan. */
-  *#stored(start: Buffer, end: Buffer): Generator<StoredRecord> {
-    for (const bytes of this.#database.keys(start, end)) {
-      const key = parseLogKey(bytes);
-      const value = this.#database.read(bytes);
-      if (key === null || value === undefined) continue;
-      this.#retention.measured(key, value.byteLength);
-      yield { key, value };
-    }
-  }
-
-  /** Deletes a batch of old records once the newest retirement is stored. Called after each group. */
-  #evict(): void {
-    const stored = this.#groupCommit.storedPosition;
-    if (this.#closed || stored < this.#retiredAt || stored < this.#evictionPosition) return;
-    const unit = this.#eviction.next();
-    if (unit === null) return;
-    this.#groupCommit.add(unit, false);
-    this.#evictionPosition = this.#groupCommit.position;
+  /** Waits for all writes, and then records the end of the log in the LMDB file. */
+  async #settle(): Promise<void> {
+    const isStored = (): boolean => this.#groupCommit.storedPosition === this.#groupCommit.position;
+    await this.#parts.health.until(isStored);
+    await this.whenDurable(this.barrier());
+    if (this.#groupCommit.recordedLogPosition < this.barrier()) this.#groupCommit.add(unitOf([]));
+    await this.#parts.health.until(isStored);
   }
 }

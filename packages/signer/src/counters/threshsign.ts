@@ -24,7 +24,7 @@ import {
 } from "./request.ts";
 
 /** How many certified values per counter can be re-issued, unless told otherwise. */
-const HISTORY_SIZE = 512;
+export const HISTORY_SIZE = 512;
 
 /** The identity, the range of instances and the two keys of a trusted subsystem. */
 export interface ThreshSignOptions {

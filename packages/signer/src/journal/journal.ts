@@ -244,7 +244,8 @@ function putInPlace(directory: string, path: string, file: number): number {
   return file;
 }
 
-function readJournal(directory: string): Uint8Array {
+/** The bytes of the journal in a signer's folder; none if there is no journal. */
+export function readJournal(directory: string): Uint8Array {
   try {
     return readFileSync(join(directory, JOURNAL_FILE));
   } catch (error) {

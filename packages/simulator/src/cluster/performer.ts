@@ -2,11 +2,12 @@ import type { Effect, HistoryRequest, JobResult, StateRequest } from "@destiny/c
 import { SERVED_KINDS } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { EffectGate } from "@destiny/core/log/effect-gate";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Instant } from "../machine/machine.ts";
-import { EffectGate } from "./effect-gate.ts";
+
 import type { Errands } from "./errands.ts";
 import type { HostSurroundings } from "./host-surroundings.ts";
 import type { Timers } from "./timers.ts";

@@ -1,11 +1,11 @@
 import type { Effect, LogRecord } from "@destiny/core/effects/effects";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Durability } from "@destiny/core/log/effect-gate";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Engine } from "../engine/engine.ts";
 import type { Instant, Machine } from "../machine/machine.ts";
 import type { Address } from "../network/latency.ts";
 import type { NetworkProbe } from "../network/network-probe.ts";
-import type { Durability } from "./effect-gate.ts";
 
 /** Observes a world and changes nothing: a run has the same events with and without a probe. */
 export interface Probe {

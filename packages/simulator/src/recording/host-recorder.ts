@@ -2,10 +2,10 @@ import type { Effect, Job as JobName, LogRecord } from "@destiny/core/effects/ef
 import { MESSAGES } from "@destiny/core/frames";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import type { Durability } from "@destiny/core/log/effect-gate";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { ReplicaStatus } from "@destiny/core/replica/replica-status";
 import type { Claim } from "@destiny/core/wire/claim";
-import type { Durability } from "../cluster/effect-gate.ts";
 import type { HostProbe } from "../cluster/probe.ts";
 import type { TimerName } from "../cluster/timers.ts";
 import type { Instant, Machine } from "../machine/machine.ts";

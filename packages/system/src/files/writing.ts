@@ -10,7 +10,9 @@ export const FILL_BYTES = 65_536;
 const SYNC_BYTES = 1_048_576;
 const ZEROES: Uint8Array = new Uint8Array(FILL_BYTES);
 const writeTo = promisify(write);
-const syncData = promisify(fdatasync);
+
+/** Makes the data of an open file durable, on another thread. */
+export const syncData: (fd: number) => Promise<void> = promisify(fdatasync);
 
 /** Writes all bytes at a position of an open file: one call may write fewer. */
 export function writeAll(file: number, bytes: Uint8Array, position: number): void {

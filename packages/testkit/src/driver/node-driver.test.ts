@@ -64,8 +64,7 @@ class StallingDisk {
         return () => void this.#listeners.splice(this.#listeners.indexOf(listener) >>> 0, 1);
       };
     }
-    if (name === "durablePosition" || name === "entrustedPosition")
-      return this.#stalledAt ?? this.#real[name];
+    if (name === "durablePosition") return this.#stalledAt ?? this.#real[name];
     const member: unknown = Reflect.get(this.#real, name, this.#real);
     return typeof member === "function" ? member.bind(this.#real) : member;
   }

@@ -6,15 +6,17 @@ import {
   readFileSync,
   rmSync,
   truncateSync,
+  writeFileSync,
   writeSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { invariant } from "@destiny/core/kernel/invariant";
-import { DamagedRecordError } from "@destiny/node/store/file/store-errors";
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { Store } from "@destiny/node/store/store";
 
+const SEGMENT = "log/000000000000000.log";
 const SLOTS = { instance: 2, kind: 3 };
 /** Of a kind that retiring leaves alone. */
 const VIEW = { instance: 2, kind: 9 };
@@ -22,15 +24,15 @@ const VIEW = { instance: 2, kind: 9 };
 const PLACE = existsSync("/dev/shm") ? "/dev/shm" : tmpdir();
 /** The store lies in so many bytes, with what is written to it later. */
 const REACH_BYTES = 1_048_576;
-/** Of a record that is replaced: on two pages, and then on the same two, though one would do. */
-const LONG_THEN_SHORT = [5_000, 3_000];
+/** Enough small pages that the tree of LMDB has a branch. */
+const PAGES = 20;
 
 /** What became of a store that was damaged: it was refused, with advice; or everything that it gives is as it was. */
 export type Verdict = "refused" | "unharmed";
 
 /**
  * A small store with everything that one has: records on pages of the tree and on pages of their own, a branch above them,
- * history, records that are replaced, by shorter ones too, two checkpoints that share pages, and a list of free pages; and ways to damage it.
+ * a log with history, two checkpoints that share pages, and a list of free pages; and ways to damage its LMDB file.
  */
 export class DamageSubject {
   readonly #dir: string;
@@ -39,12 +41,14 @@ export class DamageSubject {
   readonly sound: Buffer;
   /** Bytes that are in use: the rest is reserved, in zeroes. */
   readonly used: number;
+  readonly #log: Buffer;
   readonly #fd: number;
   readonly #expected: string;
   readonly #expectedLater: string;
 
-  private constructor(dir: string, expected: { now: string; later: string }, sound: Buffer) {
+  private constructor(dir: string, expected: { now: string; later: string }, sound: Buffer, log: Buffer) {
     this.#dir = dir;
+    this.#log = log;
     this.file = join(dir, "data.mdb");
     this.#fd = openSync(this.file, "r+");
     this.sound = sound;
@@ -60,8 +64,9 @@ export class DamageSubject {
     await write(dir);
     const sound = readFileSync(join(dir, "data.mdb"));
     const now = await contents(dir);
+    const log = readFileSync(join(dir, SEGMENT));
     await goOn(dir);
-    return new DamageSubject(dir, { now, later: await contents(dir) }, sound);
+    return new DamageSubject(dir, { now, later: await contents(dir) }, sound, log);
   }
 
   /** @throws Error when the damage changed something unnoticed, or was noticed in no words for the operator */
@@ -104,6 +109,7 @@ export class DamageSubject {
 
   #mend(): void {
     writeSync(this.#fd, this.sound, 0, REACH_BYTES, 0);
+    writeFileSync(join(this.#dir, SEGMENT), this.#log);
   }
 }
 
@@ -121,19 +127,16 @@ function page(index: number, text: string): { index: number; bytes: Buffer } {
 
 async function write(dir: string): Promise<void> {
   const store = await open(dir);
-  const common = { cut: [1, 2], pageCount: 3 };
-  // In one group: LMDB leaves a value on the pages that it took for the longer one.
-  for (const bytes of LONG_THEN_SHORT)
-    store.append({ ...VIEW, instance: 3, seq: 0 }, Buffer.alloc(bytes, "view."));
+  const common = { cut: [1, 2], pageCount: PAGES };
   for (let seq = 1; seq <= 20; seq += 1) {
     store.append({ ...SLOTS, seq }, Buffer.alloc(seq % 10 === 0 ? 5_000 : 250, `record ${seq}.`));
     store.append({ ...VIEW, seq: 0 }, Buffer.from(`view ${seq}`));
-    if (seq % 7 === 0) await store.whenDurable(store.barrier());
+    if (seq % 7 === 0) await store.flush();
   }
-  const pages = [0, 1, 2].map((index) => page(index, `page ${index}.`));
+  const pages = [...Array(PAGES).keys()].map((index) => page(index, `page ${index}.`));
   store.saveCheckpoint({ ...common, seq: 1, meta: Buffer.from("meta 1"), pages });
   store.retire([{ instance: 2, seq: 9 }]);
-  await store.whenDurable(store.barrier());
+  await store.flush();
   const changed = [page(1, "another page 1.")];
   store.saveCheckpoint({ ...common, seq: 2, meta: Buffer.from("meta 2"), pages: changed, kept: [1] });
   await store.close();
@@ -145,10 +148,10 @@ async function goOn(dir: string): Promise<void> {
   for (let seq = 21; seq <= 26; seq += 1) {
     store.append({ ...SLOTS, seq }, Buffer.alloc(seq % 2 === 0 ? 6_000 : 300, `later ${seq}.`));
     store.append({ ...VIEW, seq: 0 }, Buffer.from(`view ${seq}`));
-    await store.whenDurable(store.barrier());
+    await store.flush();
   }
   store.retire([{ instance: 2, seq: 15 }]);
-  const common = { cut: [3, 4], pageCount: 3, meta: Buffer.from("meta 3") };
+  const common = { cut: [3, 4], pageCount: PAGES, meta: Buffer.from("meta 3") };
   store.saveCheckpoint({ ...common, seq: 3, pages: [page(0, "third page 0.")], kept: [2] });
   await store.close();
 }
@@ -163,7 +166,12 @@ async function contents(dir: string): Promise<string> {
     const { liveRecords, historyBytes } = store.statistics();
     const newest = store.loadCheckpoint();
     const checkpoints = [newest, ...(newest?.older ?? [])].map((each) => {
-      return [each?.seq, each?.cut, each?.pageCount, [0, 1, 2].map((index) => text(each?.page(index)))];
+      return [
+        each?.seq,
+        each?.cut,
+        each?.pageCount,
+        [...Array(PAGES).keys()].map((index) => text(each?.page(index))),
+      ];
     });
     return JSON.stringify([live, all, liveRecords, historyBytes, text(newest?.meta), checkpoints]);
   } finally {

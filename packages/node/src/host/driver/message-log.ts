@@ -49,7 +49,9 @@ export class MessageLog {
       if (key.kind === MessageKind.PrepareCertificate) continue;
       const { instance, message } = decodeFrame(value, digestOf);
       const certified =
-        key.kind === MessageKind.Prepare ? this.#joinWithCertificate(instance, key.seq, value) : null;
+        key.kind === MessageKind.Prepare
+          ? joined(value, this.#certificates(instance, key.seq, key.seq).get(key.seq))
+          : null;
       yield { instance, seq: key.seq, message: certified ?? message };
     }
   }
@@ -57,9 +59,10 @@ export class MessageLog {
   /** The frames that tell a peer the decisions of these slots. Throws `DamagedRecordError`. */
   *history({ instance, first, last }: HistoryRequest): Generator<Uint8Array> {
     for (const kind of SERVED_KINDS) {
-      for (const { seq, value } of this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX)) {
-        const certified =
-          kind === MessageKind.Prepare ? this.#joinWithCertificate(instance, seq, value) : null;
+      const records = this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX);
+      const certificates = this.#certificates(instance, first, kind === MessageKind.Prepare ? last : -1);
+      for (const { seq, value } of records) {
+        const certified = joined(value, certificates.get(seq));
         yield certified === null ? value : encodeFrame(instance, certified);
       }
     }
@@ -91,18 +94,25 @@ export class MessageLog {
     return draft !== undefined && certifies(prepare, draft);
   }
 
-  /**
-   * The stored draft joined with its separate certificate; null if the slot has no certificate for this
-   * frame.
-   */
-  #joinWithCertificate(instance: InstanceId, seq: SequenceNumber, frame: Uint8Array): Proposal | null {
-    const [record] = this.#store.range({ instance, kind: MessageKind.PrepareCertificate }, seq, seq, 0);
-    if (record === undefined) return null;
-    const header = decodeFrame(record.value, digestOf).message;
-    const draft = decodeFrame(frame, digestOf).message;
-    if (!isPrepare(header) || !isPrepare(draft) || !certifies(header, draft)) return null;
-    return new Proposal({ ...header, value: draft.value });
+  /** The separate certificates of some slots. */
+  #certificates(
+    instance: InstanceId,
+    first: SequenceNumber,
+    last: SequenceNumber,
+  ): Map<SequenceNumber, Uint8Array> {
+    const lane = { instance, kind: MessageKind.PrepareCertificate };
+    const records = last < first ? [] : this.#store.range(lane, first, last, Number.POSITIVE_INFINITY);
+    return new Map(records.map(({ seq, value }) => [seq, value]));
   }
+}
+
+/** A stored draft joined with its separate certificate; null if there is no certificate for this frame. */
+function joined(frame: Uint8Array, certificate: Uint8Array | undefined): Proposal | null {
+  if (certificate === undefined) return null;
+  const header = decodeFrame(certificate, digestOf).message;
+  const draft = decodeFrame(frame, digestOf).message;
+  if (!isPrepare(header) || !isPrepare(draft) || !certifies(header, draft)) return null;
+  return new Proposal({ ...header, value: draft.value });
 }
 
 function isPrepare(message: Message): message is Proposal {

@@ -11,6 +11,7 @@ import type { Outbox } from "@destiny/core/effects/port";
 import { encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { EffectGate } from "@destiny/core/log/effect-gate";
 import type { Driven } from "@destiny/core/replica/driven";
 import { approvalChecks, changeOf } from "@destiny/core/wire/change";
 import { assignCheck, requestCheck } from "@destiny/core/wire/client-checks";
@@ -23,7 +24,6 @@ import type { HostRecorder } from "../../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../../store/state/checkpoint.ts";
 import type { Store } from "../../store/store.ts";
 import type { ReadHandler } from "../../transport/clients/options.ts";
-import { EffectGate } from "./effect-gate.ts";
 import { FrameCache } from "./frames.ts";
 import { Ingress } from "./ingress.ts";
 import { JobRunner, type JobRunnerOptions } from "./jobs.ts";
@@ -53,7 +53,6 @@ export type DriverStore = Pick<
   | "append"
   | "barrier"
   | "durablePosition"
-  | "entrustedPosition"
   | "onDurable"
   | "saveCheckpoint"
   | "loadCheckpoint"
@@ -74,6 +73,8 @@ export interface ReplicaDriverOptions<R extends Driven> {
    * `MessageLog`).
    */
   readonly separateCertificates: boolean;
+  /** Whether the signer is embedded, and so has its counters in the log of `store`. */
+  readonly signerSharesLog?: boolean;
   readonly links: Links;
   readonly verifier: Verifier;
   readonly jobs: Omit<JobRunnerOptions, "complete" | "failed" | "recorder">;
@@ -117,9 +118,9 @@ export class ReplicaDriver<R extends Driven> {
     const { store, verifier, links } = options;
     const outbox = { push: (effect: Effect) => void this.#effects.push(effect), nodes: store.nodes };
     this.replica = options.create(outbox);
-    this.#gate = new EffectGate(store, (effect) => this.#performReleased(effect));
+    this.#gate = new EffectGate(store, (effect) => this.#performReleased(effect), options.signerSharesLog);
     this.#stopListeningToStore = store.onDurable(() => {
-      this.#gate.open();
+      this.#step(() => this.#gate.open());
       this.#ingress.wake();
     });
     this.#log = new MessageLog(store, this.#frames, options.separateCertificates);

@@ -6,104 +6,125 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { toHex } from "@destiny/core/wire/hex";
-import { spawnSigner } from "@destiny/crypto/trusted/spawn";
-import type { RecordKeeper, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
-import type { SignerBirth } from "@destiny/signer/folder/signer-directory";
+import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
+import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
+import { bearSigner, type SignerBirth } from "@destiny/signer/folder/signer-directory";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, instanceCountOf, preambleOf } from "../../genesis/genesis.ts";
 import { bindSubsystem, canReadmit } from "../../genesis/open-schemes.ts";
 import { dataPath } from "../../store/file/layout.ts";
-import { Store } from "../../store/store.ts";
+import { Store, type StoreOptions } from "../../store/store.ts";
+import { EmbeddedFolder, pastOfSigner, type SignerPast } from "../signer/embedded-folder.ts";
+import { openEmbeddedSigner } from "../signer/embedded-signer.ts";
 import { awaitOwnSigner } from "../signer/external-signer.ts";
 import type { HostOptions } from "./host-options.ts";
-import { confirmSigner, originOf, pastOfSigner, type SignerPast } from "./old-folder.ts";
+import { confirmSigner, originOf } from "./old-folder.ts";
 import { StopList } from "./stop-list.ts";
 
 /** The file with the member number for which a new machine has fetched the state. */
 const JOINED_AS_FILE = "joined-as";
 
-interface OpenedSigner {
-  readonly signer: TrustedSubsystem & RecordKeeper;
-  readonly past: SignerPast;
-}
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** A machine's store and trusted signer, which stay open from one epoch to the next. */
-export interface Disk extends OpenedSigner {
+export interface Disk {
   readonly store: Store;
+  readonly signer: TrustedSubsystem;
+  readonly past: SignerPast;
   close(): Promise<void>;
 }
 
+interface Opening {
+  readonly configuration: ReplicaConfiguration;
+  readonly options: HostOptions & { readonly backend: BlsBackend };
+  readonly failed: (error: Error) => void;
+  readonly parts: StopList;
+}
+
+/** A signer that can say what it remembers of the store, and that signs once it has the open store. */
+interface FoundSigner {
+  readonly past: SignerPast;
+  readonly recall: NonNullable<StoreOptions["recall"]>;
+  attach(store: Store): Promise<TrustedSubsystem>;
+}
+
 /**
- * Opens the store and the signer. The store locks the data folder first, and then starts the child signer or
- * waits for the external one. If the promise rejects, nothing is left running.
+ * Opens the store and the signer. The store locks the data folder first, and then opens the embedded signer's
+ * folder or waits for the external signer. If the promise rejects, nothing is left open.
  */
 export async function openDisk(
   configuration: ReplicaConfiguration,
-  options: HostOptions,
+  options: Opening["options"],
   failed: (error: Error) => void,
 ): Promise<Disk> {
   const { preamble, member, limits, externalSigner } = configuration;
-  const { recorder } = options;
   claimData(configuration);
   const parts = new StopList();
-  let opened: OpenedSigner | undefined;
-  const keeper = async (): Promise<RecordKeeper | undefined> => {
-    opened = await (externalSigner
-      ? reachExternalSigner(configuration, options, failed)
-      : startChildSigner(configuration, options));
-    const { signer } = opened;
-    parts.onStop(() => signer.close());
-    // An attested signer (tier T3) has no journal to keep records in, so the store syncs each write by
-    // itself.
-    return signer.tier === "T3" ? undefined : signer;
+  let found: FoundSigner | undefined;
+  const recall: FoundSigner["recall"] = async () => {
+    const find = externalSigner ? reachExternalSigner : findEmbeddedSigner;
+    found = await find({ configuration, options, failed, parts });
+    return found.recall();
   };
   try {
     const store = await Store.open({
-      ...{ dir: configuration.dataDirectory, cluster: preamble.cluster, replica: member, keeper, failed },
+      ...{ dir: configuration.dataDirectory, cluster: preamble.cluster, replica: member, recall, failed },
       historyBytesMax: limits.historyBytesMax,
       keptKinds: STATE_KINDS,
-      synced: (records, seconds) => recorder.groupSynced(records, seconds),
+      synced: (records, seconds) => options.recorder.groupSynced(records, seconds),
     });
     parts.onStop(() => store.close());
-    return {
-      store,
-      ...present(opened, "the signer that the store has asked for"),
-      close: () => parts.stop(),
-    };
+    const { past, attach } = present(found, "the signer that the store has asked for");
+    return { store, signer: await attach(store), past, close: () => parts.stop() };
   } catch (error) {
     await parts.stop();
     throw error;
   }
 }
 
-async function startChildSigner(
-  configuration: ReplicaConfiguration,
-  { log }: HostOptions,
-): Promise<OpenedSigner> {
-  const { genesis, id, signerDirectory, signerSocketPath: socketPath } = configuration;
-  const past = pastOfSigner(configuration);
-  const onLog = (text: string): void => log("warn", "signer", { text: text.trimEnd() });
+function findEmbeddedSigner({ configuration, options, failed, parts }: Opening): FoundSigner {
+  const { genesis, id, signerDirectory } = configuration;
+  const past = pastOfSigner(signerDirectory);
+  const cryptography = signerCryptographyOf(options.backend);
+  const birth = replacementSignerParameters(genesis, id);
+  if (birth !== undefined && bearSigner(signerDirectory, birth, cryptography))
+    options.log("warn", "the signer's folder was empty, and the new signer has to be admitted", {});
+  const folder = new EmbeddedFolder(signerDirectory);
+  parts.onStop(() => folder.close());
+  const hasCounters = faultsOfGenesis(genesis).kind === "hybrid";
+  const remedy =
+    birth === undefined
+      ? "give this member a new machine with destiny replace"
+      : `move ${signerDirectory} away too: the replica then gets a new signer`;
   return {
-    signer: await spawnSigner(signerDirectory, {
-      socketPath,
-      birth: replacementSignerParameters(genesis, id),
-      onLog,
-    }),
     past,
+    recall: async () => folder.remembered,
+    attach: (store) => openEmbeddedSigner({ folder, store, cryptography, hasCounters, remedy, failed }),
   };
 }
 
-async function reachExternalSigner(
-  configuration: ReplicaConfiguration,
-  options: HostOptions,
-  failed: (error: Error) => void,
-): Promise<OpenedSigner> {
+async function reachExternalSigner({ configuration, options, failed, parts }: Opening): Promise<FoundSigner> {
   const signer = await awaitOwnSigner(configuration, options);
+  parts.onStop(() => signer.close());
   void signer.lost.then(failed);
   const { tier, bootEpoch } = signer.description;
   options.log("info", "connected to the external signer", { tier, bootEpoch });
-  return { signer, past: signer.hasServed ? "started" : "never-started" };
+  const past = signer.hasServed ? "started" : "never-started";
+  // An attested signer (tier T3) has no journal, and so remembers nothing of the store.
+  if (tier === "T3") return { past, recall: async () => undefined, attach: async () => signer };
+  const attach = async (store: Store): Promise<TrustedSubsystem> => {
+    const { run } = store;
+    // The mark travels with the requests that have waited for the same group. `lost` reports a failure.
+    const sendMark = (position: number): Promise<void> =>
+      signer.keep({ run, released: position, records: [{ run, position, bytes: NO_BYTES }] }).catch(() => {});
+    store.onDurable((position) => void sendMark(position));
+    await sendMark(store.durablePosition);
+    return signer;
+  };
+  return { past, recall: () => signer.recall(), attach };
 }
 
 /**

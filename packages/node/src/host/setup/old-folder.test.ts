@@ -6,7 +6,8 @@ import {
   loadReplicaConfiguration,
   type ReplicaConfiguration,
 } from "../../configuration/replica-configuration.ts";
-import { confirmSigner, originOf, pastOfSigner } from "./old-folder.ts";
+import { pastOfSigner } from "../signer/embedded-folder.ts";
+import { confirmSigner, originOf } from "./old-folder.ts";
 
 const FIRST = 0;
 const LATER = 1;
@@ -25,9 +26,9 @@ function storeOf(liveRecords: number): Parameters<typeof originOf>[1] {
 }
 
 test("a signer that was never started is told from one that is missing", () => {
-  expect(pastOfSigner(configuration)).toBe("never-started");
+  expect(pastOfSigner(configuration.signerDirectory)).toBe("never-started");
   rmSync(join(configuration.signerDirectory, "journal"));
-  expect(pastOfSigner(configuration)).toBe("missing");
+  expect(pastOfSigner(configuration.signerDirectory)).toBe("missing");
 });
 
 test.each([

@@ -1,29 +1,11 @@
-import { statSync } from "node:fs";
-import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
-import { HEADER_BYTES } from "@destiny/signer/journal/journal-record";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { canReadmit } from "../../genesis/open-schemes.ts";
 import type { Store } from "../../store/store.ts";
+import type { SignerPast } from "../signer/embedded-folder.ts";
 import { readLastSigner, recordLastSigner } from "../signer/last-signer.ts";
-
-/**
- * Whether a replica's signer has run before this start. An external signer reports this when the replica
- * connects.
- */
-export type SignerPast = "missing" | "never-started" | "started";
-
-/**
- * Whether a child signer has run before, judged by its journal. Must be called before the signer is started.
- */
-export function pastOfSigner({ signerDirectory }: ReplicaConfiguration): SignerPast {
-  const journal = statSync(join(signerDirectory, "journal"), { throwIfNoEntry: false });
-  if (journal === undefined) return "missing";
-  // The signer's first start extends the journal beyond its header.
-  return journal.size <= HEADER_BYTES ? "never-started" : "started";
-}
 
 interface SignerFacts {
   readonly past: SignerPast;
@@ -67,7 +49,7 @@ export function originOf(
 
 /**
  * The boot epoch of the signer with which the data has served, if the data folder does not record it. With a
- * child signer, the folder may be from a version that recorded none, so the running signer is presumed. With
+ * signer in the folder, the folder may be from a version that recorded none, so the running signer is presumed. With
  * an external signer, the one in the description is.
  */
 function presumedSigner({ externalSigner, self }: ReplicaConfiguration, running: number): number {

@@ -5,6 +5,8 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { savedTree } from "@destiny/core/replica/tree-form";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { dataPath, METADATA_KEYS, nodesPath } from "../../store/file/layout.ts";
+import type { StoredAccount } from "../../store/file/unit.ts";
+import { drawSalt } from "../../store/open-log.ts";
 import * as opening from "../../store/opening.ts";
 import { Store } from "../../store/store.ts";
 import type { NodeSink } from "./tree-check.ts";
@@ -80,8 +82,12 @@ export async function copyStore(from: string, to: string, identity: opening.Iden
     await file.sync().finally(() => file.close());
   }
   const database = opening.openDatabase(to);
+  const account = { ...database.readJson<StoredAccount>(METADATA_KEYS.account), salt: drawSalt() };
   await database
-    .commit([{ key: METADATA_KEYS.identity, value: Buffer.from(JSON.stringify(identity)) }])
+    .commit([
+      opening.identityChange(identity),
+      { key: METADATA_KEYS.account, value: Buffer.from(JSON.stringify(account)) },
+    ])
     .finally(() => database.close());
   syncDirectory(to);
 }

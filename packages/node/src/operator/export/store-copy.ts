@@ -1,15 +1,12 @@
-import { accessSync, constants, cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { accessSync, constants, cpSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { RecordKeeper } from "@destiny/signer/connection/subsystem";
-import { decodeHeader } from "@destiny/signer/journal/journal-record";
-import { scanJournal } from "@destiny/signer/journal/journal-scan";
 import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { DirectoryLock } from "../../store/file/directory-lock.ts";
 import { dataPath } from "../../store/file/layout.ts";
-import { OldStore } from "../../store/log/recall.ts";
+import { OldStore } from "../../store/open-log.ts";
 import { Store } from "../../store/store.ts";
 import { hasSignerRun, recallRecords } from "../offline/stopped-signer.ts";
 
@@ -38,19 +35,19 @@ export async function withStoreCopy<T>(
   const remove = (): void => rmSync(dir, { recursive: true, force: true });
   process.once("exit", remove);
   try {
-    const keeper = await whileStopped(dataDirectory, () => {
+    const kept = await whileStopped(dataDirectory, () => {
       const filter = (path: string): boolean =>
         path === dataDirectory || !UNNEEDED_FILES.test(basename(path));
       const how = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
       withCopyAdvice(parent, () => cpSync(dataDirectory, dir, how));
-      return openReadOnlyKeeper(configuration, log);
+      return rememberedBySigner(configuration, log);
     });
     const options = {
       ...{ dir, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS },
       historyBytesMax: limits.historyBytesMax,
       failed: () => undefined, // Nothing has to become durable, and what cannot be read throws.
     };
-    const store = await Store.open({ ...options, keeper: async () => keeper }).catch((error: unknown) => {
+    const store = await Store.open({ ...options, recall: async () => kept }).catch((error: unknown) => {
       // The store is older than the external signer's records, as a restored backup is. Open the store
       // without those records.
       if (!(error instanceof OldStore) || configuration.externalSigner === undefined) throw error;
@@ -91,50 +88,19 @@ async function whileStopped<T>(dataDirectory: string, work: () => Promise<T>): P
   }
 }
 
-/**
- * Reads the records that the signer keeps, and wraps them as a read-only keeper for the store's copy. After a
- * crash the newest records of the log are only in the signer's journal.
- */
-async function openReadOnlyKeeper(
+/** After a crash of a version before 0.4.0, the newest records of the log are only in the signer's journal. */
+async function rememberedBySigner(
   configuration: ReplicaConfiguration,
   log: (line: string) => void,
-): Promise<RecordKeeper | undefined> {
+): Promise<readonly KeptRecord[] | undefined> {
   const warn = (why: string): undefined =>
-    void log(`${why}: if the replica has crashed, the export may lack its last second`);
-  const kept = await (configuration.externalSigner ? recordsOfExternalSigner : recordsOfChildSigner)(
-    configuration,
-    warn,
-  );
-  return kept && { recall: async () => kept, keep: async () => undefined };
-}
-
-type Records = readonly KeptRecord[] | undefined;
-
-async function recordsOfExternalSigner(
-  configuration: ReplicaConfiguration,
-  warn: (why: string) => undefined,
-): Promise<Records> {
+    void log(`${why}: the export may be of an old copy of the store, or lack its last second`);
   try {
     if (hasSignerRun(configuration)) return await recallRecords(configuration);
-    return warn("the signer of the card has never run with this data");
+    return warn("the signer is missing, or has never run with this data");
   } catch (error) {
-    if (error instanceof ConfigurationError)
-      return warn(`the external signer was not asked for its records (${error.message})`);
+    if (error instanceof ConfigurationError) return warn(`the signer was not asked (${error.message})`);
     throw error;
-  }
-}
-
-function recordsOfChildSigner(
-  { signerDirectory }: ReplicaConfiguration,
-  warn: (why: string) => undefined,
-): Records {
-  const path = join(signerDirectory, "journal");
-  try {
-    const journal = readFileSync(path);
-    const { epoch, owner } = decodeHeader(journal);
-    return scanJournal(journal, owner, { epoch, records: 0 }).kept;
-  } catch {
-    return warn(`${path} cannot be read`);
   }
 }
 

@@ -6,33 +6,24 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { loadClusterProtocol } from "../../protocols/cluster-protocol.ts";
 import { type Compaction, compactStore } from "../../store/compaction.ts";
-import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
+import { hasSignerRun, recallRecords } from "./stopped-signer.ts";
 
-/**
- * Compacts the store of a stopped replica. The replica's signer is opened for this, because after a crash the
- * signer may hold the newest records of the log.
- */
+/** Compacts the store of a stopped replica. */
 export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
   // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
   // watermark.
   await loadClusterProtocol(configuration);
   const { directory, dataDirectory, preamble, member } = configuration;
-  let signer: Awaited<ReturnType<typeof openKeeper>>;
-  const keeper = async (): Promise<typeof signer> => {
+  const recall = async (): ReturnType<typeof recallRecords> => {
     if (!hasSignerRun(configuration)) {
       throw new ConfigurationError(
         `The signer of ${directory} is missing or has never run. Start the replica once, stop it, and compact it then.`,
       );
     }
-    signer = await openKeeper(configuration);
-    return signer;
+    return recallRecords(configuration);
   };
-  try {
-    const store = { dir: dataDirectory, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS };
-    return await compactStore({ ...store, keeper, stableSeqIn });
-  } finally {
-    await signer?.close();
-  }
+  const store = { dir: dataDirectory, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS };
+  return compactStore({ ...store, recall, stableSeqIn });
 }
 
 function stableSeqIn(record: Uint8Array): SequenceNumber {

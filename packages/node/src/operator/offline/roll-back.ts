@@ -10,7 +10,7 @@ import { loadClusterProtocol } from "../../protocols/cluster-protocol.ts";
 import { dataPath } from "../../store/file/layout.ts";
 import { discardResults } from "../../store/log/result-log.ts";
 import { Store } from "../../store/store.ts";
-import { hasSignerRun, openKeeper } from "./stopped-signer.ts";
+import { hasSignerRun, recallRecords } from "./stopped-signer.ts";
 
 /** What a roll-back did to one replica. Slots count from the genesis. */
 export interface RolledBack {
@@ -34,31 +34,22 @@ export async function rollBack(configuration: ReplicaConfiguration): Promise<Rol
   if (!existsSync(dataPath(dataDirectory)) || !hasSignerRun(configuration)) {
     throw new ConfigurationError(`${directory} has no data or no signer that has run: nothing to roll back`);
   }
-  let signer: Awaited<ReturnType<typeof openKeeper>>;
+  const store = await Store.open({
+    dir: dataDirectory,
+    cluster: preamble.cluster,
+    replica: configuration.member,
+    historyBytesMax: limits.historyBytesMax,
+    keptKinds: STATE_KINDS,
+    recall: () => recallRecords(configuration),
+    failed: () => undefined, // `flush` rejects with the same failure.
+  });
   try {
-    const store = await Store.open({
-      dir: dataDirectory,
-      cluster: preamble.cluster,
-      replica: configuration.member,
-      historyBytesMax: limits.historyBytesMax,
-      keptKinds: STATE_KINDS,
-      // After a crash the signer's journal has the newest records of the store.
-      keeper: async () => {
-        signer = await openKeeper(configuration);
-        return signer;
-      },
-      failed: () => undefined, // `whenDurable` rejects with the same failure.
-    });
-    try {
-      const rolledBack = await discardUnstable(store, configuration);
-      // The commands after the agreed state may now have other results.
-      discardResults(dataDirectory);
-      return rolledBack;
-    } finally {
-      await store.close();
-    }
+    const rolledBack = await discardUnstable(store, configuration);
+    // The commands after the agreed state may now have other results.
+    discardResults(dataDirectory);
+    return rolledBack;
   } finally {
-    await signer?.close();
+    await store.close();
   }
 }
 
@@ -83,7 +74,7 @@ async function discardUnstable(
     );
   }
   store.discardCheckpointsAfter(agreed);
-  await store.whenDurable(store.barrier());
+  await store.flush();
   return { agreed: before + agreed, discarded: discarded.map((seq) => before + seq) };
 }
 

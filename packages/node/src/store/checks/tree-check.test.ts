@@ -79,11 +79,10 @@ test("a page that says it was written after those above it is refused: LMDB woul
 test.each([
   ["identity", METADATA_KEYS.identity],
   ["account", METADATA_KEYS.account],
-  ["watermarks", METADATA_KEYS.watermarks],
   ["checkpoints", METADATA_KEYS.checkpoints],
   ["what came with the checkpoint", METADATA_KEYS.checkpointMeta],
   ["a page of the state", pageKey(1, 2)],
-])("the key of a record that is not of the log is missed when it has changed: %s", async (_name, key) => {
+])("the key of a record is missed when it has changed: %s", async (_name, key) => {
   const at = nodeOf(key) + NODE_BYTES + key.length - 1;
   for (const bit of [0, 3, 7]) expect(await subject.flip(at, bit)).toBe("refused");
 });

@@ -16,8 +16,8 @@ beforeEach(async () => {
   file = new DataFile(dataPath(dir));
 });
 
-afterEach(async () => {
-  await file.close();
+afterEach(() => {
+  file.close();
   rmSync(dir, { recursive: true });
 });
 
@@ -43,5 +43,5 @@ test("a commit that has ended or failed holds no reservation", async () => {
     await file.reserve(1, 4 * MEBIBYTE, () => Promise.resolve());
     await expect(file.reserve(1, 4 * MEBIBYTE, () => Promise.reject(new Error("full")))).rejects.toThrow();
   }
-  expect(file.bytes).toBe(16 * MEBIBYTE);
+  expect(file.bytes).toBe(6 * MEBIBYTE);
 });

@@ -1,16 +1,5 @@
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  fsyncSync,
-  ftruncate,
-  ftruncateSync,
-  openSync,
-  readSync,
-} from "node:fs";
-import { promisify } from "node:util";
+import { closeSync, existsSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { writeZeroes } from "@destiny/system/files/writing";
 import { PageUsage } from "../checks/page-usage.ts";
 import { TreeCheck, type TreeHeader } from "../checks/tree-check.ts";
 import { pageHead } from "../checks/tree-page.ts";
@@ -43,18 +32,7 @@ const PAGE_BYTES_MIN = 256;
 const PAGE_BYTES_MAX = 65_536;
 
 /** The file grows in steps of this size: see {@link DataFile.reserve}. */
-const GROWTH_BYTES = 16 * 1024 * 1024;
-/**
- * For commits of at least this size the file grows sparsely. Writing zeroes first would double the bytes
- * written and cost more time than it saves.
- */
-const LARGE_BYTES = 256 * 1024;
-/**
- * The file is grown in advance when less than this many bytes are free, so that no commit has to wait for the
- * growth.
- */
-const HEADROOM_BYTES = 8 * 1024 * 1024;
-const truncate = promisify(ftruncate);
+const GROWTH_BYTES = 2 * 1024 * 1024;
 /** Pages that a commit may add beside its values: the branches of the tree and the list of free pages. */
 const COMMIT_OVERHEAD_PAGES = 256;
 
@@ -69,7 +47,7 @@ interface Header {
 }
 
 /**
- * Checks LMDB's file before it is mapped into memory, and preallocates its space. The checks are needed
+ * Checks LMDB's file before it is mapped into memory, and keeps it long enough. The checks are needed
  * because reading a truncated mapped file kills the process, and because LMDB silently falls back to the
  * previous commit when its newest header is damaged.
  *
@@ -85,7 +63,6 @@ export class DataFile {
   #lastPageBound: number;
   /** Pages reserved for commits that have not ended. LMDB's headers do not count them yet. */
   #reservedPages = 0;
-  #pendingGrowth: Promise<void> | null = null;
 
   /** Opens the file of a store that is open. */
   constructor(path: string) {
@@ -140,34 +117,29 @@ export class DataFile {
 
   /**
    * Runs a commit of `values` values and `valueBytes` bytes, once the file is long enough for this commit and
-   * all other pending commits.
-   *
-   * New space is filled with zeroes and synced in advance: syncing allocated blocks costs a third of a sync
-   * that must also record new blocks, and does not wait for other processes on the same file system. Large
-   * commits skip the zeroes, because that saving is negligible for them.
+   * all other pending commits. The new space is sparse.
    */
   async reserve(values: number, valueBytes: number, commit: () => Promise<void>): Promise<void> {
     const pages = Math.ceil(valueBytes / this.#pageBytes) + 2 * values + COMMIT_OVERHEAD_PAGES;
-    if ((this.#lastPageBound + pages) * this.#pageBytes + HEADROOM_BYTES >= this.#bytes) {
+    if ((this.#lastPageBound + pages) * this.#pageBytes >= this.#bytes) {
       this.#lastPageBound = this.#lastCommittedPage() + this.#reservedPages;
     }
     this.#lastPageBound += pages;
     this.#reservedPages += pages;
     try {
       const needed = (this.#lastPageBound + 1) * this.#pageBytes;
-      const isLarge = valueBytes >= LARGE_BYTES;
-      while (needed > this.#bytes) await this.#grow(isLarge);
-      // Grow ahead of need. An error is ignored here, as it recurs when the space is needed.
-      if (needed + HEADROOM_BYTES > this.#bytes) this.#grow(isLarge).catch(() => undefined);
+      if (needed > this.#bytes) {
+        const end = Math.ceil(needed / GROWTH_BYTES) * GROWTH_BYTES;
+        ftruncateSync(this.#fd, end);
+        this.#bytes = end;
+      }
       await commit();
     } finally {
       this.#reservedPages -= pages;
     }
   }
 
-  /** Closes the file after any pending growth has finished writing. */
-  async close(): Promise<void> {
-    await this.#pendingGrowth?.catch(() => undefined);
+  close(): void {
     closeSync(this.#fd);
   }
 
@@ -177,24 +149,6 @@ export class DataFile {
    */
   #lastCommittedPage(): number {
     return Math.max(...[0, this.#pageBytes].map((at) => readHeader(this.#fd, at, this.#path).lastPage));
-  }
-
-  /**
-   * Extends the file by one step; concurrent callers share that step. The new length counts only after the
-   * step is complete, so LMDB never uses pages that are still being zeroed.
-   */
-  #grow(isSparse: boolean): Promise<void> {
-    this.#pendingGrowth ??= this.#append(isSparse).finally(() => {
-      this.#pendingGrowth = null;
-    });
-    return this.#pendingGrowth;
-  }
-
-  async #append(isSparse: boolean): Promise<void> {
-    const end = Math.ceil((this.#bytes + 1) / GROWTH_BYTES) * GROWTH_BYTES;
-    if (isSparse) await truncate(this.#fd, end);
-    else await writeZeroes(this.#fd, { start: this.#bytes, end });
-    this.#bytes = end;
   }
 }
 

@@ -1,17 +1,9 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
-
-/** Where a log record lies. Keys sort by instance, then kind, then sequence number. */
-export interface LogKey {
-  readonly instance: InstanceId;
-  /** Kind of message, 0 to 255: one record of each kind for a slot. */
-  readonly kind: number;
-  /** 0 to 2^48 − 1. */
-  readonly seq: SequenceNumber;
-}
+import type { LogKey } from "@destiny/core/log/log-format";
 
 /** Path of LMDB's file in a store's directory. */
 export function dataPath(dir: string): string {
@@ -23,14 +15,16 @@ export function nodesPath(dir: string): string {
   return join(dir, "nodes.dat");
 }
 
-/** Version of the layout in epoch 0. */
-export const FORMAT = 3;
-/** Version of the layout once a store has begun a later epoch. A store of any third version is refused. */
-export const EPOCH_FORMAT = 4;
-/** Largest kind of a log record. */
-export const KIND_MAX = 0xff;
+/** Path of the folder of the log's segments in a store's directory. */
+export function logPath(dir: string): string {
+  return join(dir, "log");
+}
 
-const INSTANCE_MAX = 0xffff;
+/** Version of the layout. */
+export const FORMAT = 5;
+/** The versions that have the log in LMDB's file: 3 in epoch 0, and 4 in later epochs. They are converted when they are opened. */
+export const EARLIER_FORMATS: readonly number[] = [3, 4];
+
 const PAGE_INDEX_MAX = 0xffff_ffff;
 
 /** The first byte of a key says to which family of records the key belongs. */
@@ -39,10 +33,7 @@ const LOG_PREFIX = 1;
 const PAGE_PREFIX = 2;
 const NODE_PREFIX = 3;
 const PLACES_PREFIX = 4;
-/**
- * The first byte of the keys in the logs of later epochs. Each epoch has its own key range, so that the
- * previous log can be deleted while the next one is written.
- */
+/** Formats 3 and 4 have the log of epoch 0 under `LOG_PREFIX`, and the logs of later epochs under this byte. */
 const EPOCH_LOG_PREFIX = 5;
 /** Bytes of instance, kind and sequence number, with which the key of a log record ends. */
 const LOG_KEY_BYTES = 9;
@@ -53,7 +44,7 @@ export const METADATA_KEYS: {
   readonly identity: Buffer;
   /** The number of all other keys, and the sum of their checksums. Rewritten by every group commit. */
   readonly account: Buffer;
-  /** The highest retired sequence number of each instance. */
+  /** Formats 3 and 4: the highest retired sequence number of each instance. */
   readonly watermarks: Buffer;
   /** Sequence numbers, cuts and page counts of the checkpoints, the newest last. */
   readonly checkpoints: Buffer;
@@ -67,67 +58,26 @@ export const METADATA_KEYS: {
   checkpointMeta: Buffer.of(METADATA_PREFIX, 5),
 };
 
-/**
- * The key of the record of one retirement, which is an advance of the watermarks that turns log records into
- * history. Retirements are numbered in order.
- */
-export function retirementKey(number: number): Buffer {
-  const key = Buffer.alloc(8);
-  key.writeUInt8(METADATA_PREFIX, 0);
-  key.writeUInt8(0x10, 1);
-  key.writeUIntBE(number, 2, 6);
-  return key;
-}
-
-/** The number in a retirement's key. */
-export function retirementNumber(key: Uint8Array): number {
-  return asBuffer(key).readUIntBE(2, 6);
-}
-
-export function logKey(key: LogKey, epoch = 0): Buffer {
-  invariant(isInRange(key.instance, INSTANCE_MAX), "an instance id has 16 bits");
-  invariant(isInRange(key.kind, KIND_MAX), "a record's kind has 8 bits");
-  invariant(isInRange(key.seq, COUNTER_MAX), "a sequence number has 48 bits");
-  const bytes = beginLogKey(epoch, LOG_KEY_BYTES);
-  const at = bytes.length - LOG_KEY_BYTES;
-  bytes.writeUInt16BE(key.instance, at);
-  bytes.writeUInt8(key.kind, at + 2);
-  bytes.writeUIntBE(key.seq, at + 3, 6);
-  return bytes;
-}
-
-/** The bytes with which all keys of an epoch's log begin, and `room` zeroes. */
-function beginLogKey(epoch: number, room: number): Buffer {
-  const bytes = Buffer.alloc((epoch === 0 ? 1 : 7) + room);
+/** The bytes with which all keys of an epoch's log begin. */
+function beginLogKey(epoch: number): Buffer {
+  const bytes = Buffer.alloc(epoch === 0 ? 1 : 7);
   bytes.writeUInt8(epoch === 0 ? LOG_PREFIX : EPOCH_LOG_PREFIX, 0);
   if (epoch > 0) bytes.writeUIntBE(epoch, 1, 6);
   return bytes;
 }
 
-/** The keys of an epoch's log. */
+/** The keys of an epoch's log in formats 3 and 4. */
 export function logRange(epoch: number): KeyRange {
   return {
-    start: beginLogKey(epoch, 0),
-    end: epoch === 0 ? Buffer.of(PAGE_PREFIX) : beginLogKey(epoch + 1, 0),
+    start: beginLogKey(epoch),
+    end: epoch === 0 ? Buffer.of(PAGE_PREFIX) : beginLogKey(epoch + 1),
   };
-}
-
-/** The keys of the logs of all epochs before this one. */
-export function earlierLogs(epoch: number): readonly KeyRange[] {
-  return epoch === 0 ? [] : [logRange(0), { start: Buffer.of(EPOCH_LOG_PREFIX), end: beginLogKey(epoch, 0) }];
-}
-
-/** The epoch of the log that has this key; null if it is not the key of a log record. */
-export function epochOfLogKey(bytes: Uint8Array): number | null {
-  if (bytes[0] === LOG_PREFIX && bytes.length === 1 + LOG_KEY_BYTES) return 0;
-  return bytes[0] === EPOCH_LOG_PREFIX && bytes.length === 7 + LOG_KEY_BYTES
-    ? asBuffer(bytes).readUIntBE(1, 6)
-    : null;
 }
 
 /** The log key in these bytes, or null when they are not one: a damaged key. */
 export function parseLogKey(bytes: Uint8Array): LogKey | null {
-  if (epochOfLogKey(bytes) === null) return null;
+  const prefixBytes = bytes[0] === LOG_PREFIX ? 1 : bytes[0] === EPOCH_LOG_PREFIX ? 7 : Number.NaN;
+  if (bytes.length !== prefixBytes + LOG_KEY_BYTES) return null;
   const [key, at] = [asBuffer(bytes), bytes.length - LOG_KEY_BYTES];
   return { instance: key.readUInt16BE(at), kind: key.readUInt8(at + 2), seq: key.readUIntBE(at + 3, 6) };
 }
@@ -190,7 +140,8 @@ export const RANGES: {
    * The keys that the account covers. Tree nodes are excluded, because their parents' digests verify them.
    */
   readonly counted: readonly KeyRange[];
-  readonly retirements: KeyRange;
+  /** All that formats 3 and 4 have for the log: its records, watermarks and retirements. */
+  readonly earlierLog: readonly KeyRange[];
   readonly pages: KeyRange;
   readonly nodes: KeyRange;
   readonly placeGroups: KeyRange;
@@ -200,7 +151,11 @@ export const RANGES: {
     { start: Buffer.of(METADATA_PREFIX), end: Buffer.of(NODE_PREFIX) },
     { start: Buffer.of(EPOCH_LOG_PREFIX), end: Buffer.of(EPOCH_LOG_PREFIX + 1) },
   ],
-  retirements: { start: Buffer.of(METADATA_PREFIX, 0x10), end: Buffer.of(METADATA_PREFIX, 0x11) },
+  earlierLog: [
+    { start: METADATA_KEYS.watermarks, end: METADATA_KEYS.checkpoints },
+    { start: Buffer.of(METADATA_PREFIX, 0x10), end: Buffer.of(PAGE_PREFIX) },
+    { start: Buffer.of(EPOCH_LOG_PREFIX), end: Buffer.of(EPOCH_LOG_PREFIX + 1) },
+  ],
   pages: { start: Buffer.of(PAGE_PREFIX), end: Buffer.of(PAGE_PREFIX + 1) },
   nodes: { start: Buffer.of(NODE_PREFIX), end: Buffer.of(NODE_PREFIX + 1) },
   placeGroups: { start: Buffer.of(PLACES_PREFIX, 0), end: Buffer.of(PLACES_PREFIX, 1) },
@@ -227,9 +182,4 @@ function isInRange(value: number, max: number): boolean {
 
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
-/** The first key that sorts after this one. */
-export function keyAfter(key: Buffer): Buffer {
-  return Buffer.concat([key, Buffer.alloc(1)]);
 }

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { expect, test } from "vitest";
 import { openingError } from "./opening-errors.ts";
-import { DamagedRecordError } from "./store-errors.ts";
 
 const BUILT = new URL("../../../dist/store/store.js", import.meta.url).href;
 

@@ -1,7 +1,7 @@
 import { getSystemErrorName } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { damaged } from "./data-file.ts";
-import { DamagedRecordError } from "./store-errors.ts";
 
 /** Advice for the operator, for system errors that do not indicate a damaged file. */
 const REMEDIES: Readonly<Record<string, string>> = {

@@ -1,11 +1,10 @@
 import { closeSync, fdatasync, openSync } from "node:fs";
 import { promisify } from "node:util";
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { toHex } from "@destiny/core/wire/hex";
 import type { RootDatabase } from "lmdb";
 import { open } from "lmdb";
-import type { LogKey } from "./layout.ts";
 import { parseLogKey, seal } from "./layout.ts";
-import { DamagedRecordError } from "./store-errors.ts";
 
 /** One change in a transaction: a value to put under the key, or null to remove the key. */
 export interface Operation {
@@ -88,11 +87,6 @@ export class SealedDatabase {
     return value === undefined ? undefined : (JSON.parse(Buffer.from(value).toString("utf8")) as T);
   }
 
-  /** Length of the value in bytes, unverified; 0 when there is none. */
-  measure(key: Buffer): number {
-    return this.#database.getBinary(key)?.length ?? 0;
-  }
-
   /**
    * The keys from `start` to before `end`, in order. Keys that are committed during the scan may or may not
    * appear.
@@ -106,11 +100,6 @@ export class SealedDatabase {
       if (last === undefined || keys.length < SCAN_KEYS) return;
       from = Buffer.concat([last, Buffer.alloc(1)]);
     }
-  }
-
-  /** The first key from `start` to before `end`. */
-  firstKey(start: Buffer, end: Buffer): Buffer | undefined {
-    return [...this.#database.getKeys({ start, end, limit: 1 })][0];
   }
 
   async close(): Promise<void> {
@@ -131,7 +120,7 @@ async function causeOf(error: unknown): Promise<unknown> {
 }
 
 function damagedRecordError(bytes: Buffer): DamagedRecordError {
-  const key: LogKey | null = parseLogKey(bytes);
+  const key = parseLogKey(bytes);
   const where =
     key === null
       ? `record ${toHex(bytes)} of the checkpoint`

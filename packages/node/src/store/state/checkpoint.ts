@@ -5,7 +5,7 @@ import type { SavedNodes } from "@destiny/core/state-tree/node-store";
 import { toHex } from "@destiny/core/wire/hex";
 import { METADATA_KEYS, nodeKey, pageKey, parsePageKey, RANGES } from "../file/layout.ts";
 import type { SealedDatabase } from "../file/sealed-database.ts";
-import { type Change, type Unit, unitOf } from "../log/unit.ts";
+import { type Change, type Unit, unitOf } from "../file/unit.ts";
 import type { NodeTable } from "./node-table.ts";
 import { PageVersions } from "./page-versions.ts";
 

@@ -1,9 +1,9 @@
 import { closeSync, existsSync, fdatasync, fstatSync, openSync, readSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { writeAll } from "@destiny/system/files/writing";
 import { prefetchFilePages } from "../file/file-pages.ts";
-import { DamagedRecordError } from "../file/store-errors.ts";
 import { FreeBlocks } from "./free-blocks.ts";
 import { PLACES_END } from "./place-group.ts";
 

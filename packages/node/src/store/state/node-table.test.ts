@@ -1,12 +1,12 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import type { SavedNodes } from "@destiny/core/state-tree/node-store";
 import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/page-bytes";
 import { afterEach, expect, test } from "vitest";
 import { DataFile } from "../file/data-file.ts";
 import { dataPath } from "../file/layout.ts";
-import { DamagedRecordError } from "../file/store-errors.ts";
 import { Store } from "../store.ts";
 
 const folders: string[] = [];

@@ -1,5 +1,5 @@
+import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { differenceOf, withDifference } from "@destiny/core/state-tree/page-difference";
-import { DamagedRecordError } from "../file/store-errors.ts";
 import type { NewNode, NodeFile } from "./node-file.ts";
 import type { PlacedNode } from "./node-places.ts";
 

@@ -1,0 +1,119 @@
+import { BoundedMap } from "../kernel/bounded-map.ts";
+import type { SequenceNumber } from "../kernel/ids.ts";
+import {
+  type Entry,
+  groupsFrom,
+  type LogKey,
+  readValue,
+  type SaltedDevice,
+  type StoredRecord,
+} from "./log-format.ts";
+import { isMessage, type LogIndex } from "./log-index.ts";
+
+/** The number of segments whose tables stay in memory after history was read from them. */
+const CACHED_SEGMENTS = 16;
+
+/** The entries of a segment, as far as they have been read. */
+interface Table {
+  readonly entries: Entry[];
+  end: number;
+}
+
+/** Reads the durable records of a log. Every method throws `DamagedRecordError` at a value whose checksum does not match. */
+export class LogReader {
+  readonly #log: SaltedDevice;
+  readonly #index: LogIndex;
+  readonly #historyBytesMax: number;
+  readonly #tables = new BoundedMap<number, Table>(CACHED_SEGMENTS);
+
+  constructor(log: SaltedDevice, index: LogIndex, historyBytesMax: number) {
+    this.#log = log;
+    this.#index = index;
+    this.#historyBytesMax = historyBytesMax;
+  }
+
+  /** The offset in the log from which retired records are *history*, which is kept for peers that are behind. */
+  get historyStart(): number {
+    const { segments, end, epochStart, liveBytes } = this.#index;
+    return Math.max(segments[0]?.name ?? 0, epochStart, end - liveBytes - this.#historyBytesMax);
+  }
+
+  get historyBytes(): number {
+    return Math.max(0, this.#index.end - this.#index.liveBytes - this.historyStart);
+  }
+
+  /** The live records of the wanted kinds, by default the messages, in the order of instance, kind and sequence number. */
+  *records(isWanted: (kind: number) => boolean = isMessage): Generator<StoredRecord> {
+    const entries = this.#index.live().filter(({ kind }) => isWanted(kind));
+    for (const entry of entries.sort(compareKeys)) {
+      const { instance, kind, seq } = entry;
+      yield { key: { instance, kind, seq }, value: this.valueAt(entry) };
+    }
+  }
+
+  /**
+   * The records of one instance and kind, live or history, from `first` to `last` inclusive. Returns as many
+   * as fit in `bytesMax`, but at least one if there is one.
+   */
+  range(
+    lane: Omit<LogKey, "seq">,
+    first: SequenceNumber,
+    last: SequenceNumber,
+    bytesMax: number,
+  ): { readonly seq: SequenceNumber; readonly value: Uint8Array }[] {
+    const records: { seq: SequenceNumber; value: Uint8Array }[] = [];
+    let bytes = 0;
+    for (const entry of this.#entries(lane, first, last)) {
+      bytes += entry.length;
+      if (records.length > 0 && bytes > bytesMax) break;
+      records.push({ seq: entry.seq, value: this.valueAt(entry) });
+    }
+    return records;
+  }
+
+  valueAt(entry: Entry): Uint8Array {
+    return readValue(this.#log.device, entry);
+  }
+
+  #entries(lane: Omit<LogKey, "seq">, first: SequenceNumber, last: SequenceNumber): Entry[] {
+    const newest = new Map<SequenceNumber, Entry>();
+    const isAskedFor = ({ instance, kind, seq }: Entry): boolean =>
+      instance === lane.instance && kind === lane.kind && seq >= first && seq <= last;
+    const { historyStart } = this;
+    for (const segment of this.#segmentsWithHistory({ ...lane, seq: first }, last)) {
+      for (const entry of this.tableOf(segment))
+        if (isAskedFor(entry) && segment + entry.offset >= historyStart) newest.set(entry.seq, entry);
+    }
+    for (const entry of this.#index.lane(lane)) if (isAskedFor(entry)) newest.set(entry.seq, entry);
+    return [...newest.values()].sort(compareKeys);
+  }
+
+  /** All entries of a segment, in the order of writing. */
+  tableOf(segment: number): readonly Entry[] {
+    const table = this.#tables.get(segment) ?? { entries: [], end: 0 };
+    this.#tables.set(segment, table);
+    for (const { entries, end } of groupsFrom(this.#log, { segment, offset: table.end })) {
+      if (segment + end > this.#index.end) break; // The group is not durable yet.
+      for (const entry of entries) table.entries.push(entry);
+      table.end = end;
+    }
+    return table.entries;
+  }
+
+  #segmentsWithHistory(first: LogKey, last: SequenceNumber): number[] {
+    if (!this.#index.isRetired(first)) return [];
+    const { segments, end } = this.#index;
+    const { historyStart } = this;
+    const overlapping = segments.filter(({ spans }, at) => {
+      const span = spans.get(first.instance);
+      const hasHistory = (segments[at + 1]?.name ?? end) > historyStart;
+      return hasHistory && span !== undefined && span.first <= last && span.last >= first.seq;
+    });
+    return overlapping.map(({ name }) => name);
+  }
+}
+
+/** Orders keys by instance, then kind, then sequence number. */
+export function compareKeys(a: LogKey, b: LogKey): number {
+  return a.instance - b.instance || a.kind - b.kind || a.seq - b.seq;
+}
