@@ -7,7 +7,7 @@ import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { Refusal } from "@destiny/core/wire/reply";
-import { Countdown, runningMillis } from "@destiny/system/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
 import type { ClientFault, ClientLimits } from "./options.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { Traffic } from "./traffic.ts";
@@ -69,11 +69,10 @@ export class ClientConnection {
   #closed = false;
   readonly #replies: ReplyQueue;
   readonly #pauses = new Set<PauseReason>();
-  /**
-   * The number of bytes that have arrived of an incomplete frame, and the time at which its first byte came.
-   */
+  /** The number of bytes that have arrived of an incomplete frame. */
   #partialBytes = 0;
-  #partialSinceMillis = 0;
+  /** When a sweep first saw that frame; null if none has. */
+  #partialSinceMillis: number | null = null;
   /** Number of sweeps since the client last sent data. */
   #silentSweeps = 0;
 
@@ -109,10 +108,7 @@ export class ClientConnection {
     return this.#replies.bytes;
   }
 
-  /**
-   * Queues an encoded message. All messages of the current callback are written together, before the messages
-   * for peers.
-   */
+  /** Queues an encoded message. The messages of one turn of the event loop are written together. */
   send(message: Uint8Array): void {
     if (this.#closed) return;
     const { traffic } = this.#owner;
@@ -152,8 +148,9 @@ export class ClientConnection {
     // not reading its replies.
     if (this.#pauses.size > 0 && !this.#pauses.has("replies")) this.#partialSinceMillis = nowMillis;
     if (this.takesNotices && this.clients.size > 0 && this.#silentSweeps > silentSweepsMax) return "silent";
-    if (this.#partialBytes > 0 && nowMillis - this.#partialSinceMillis > frameTimeoutMillis)
-      return "slow-frame";
+    if (this.#partialBytes === 0) this.#partialSinceMillis = null;
+    else this.#partialSinceMillis ??= nowMillis;
+    if (nowMillis - (this.#partialSinceMillis ?? nowMillis) > frameTimeoutMillis) return "slow-frame";
     return this.#replies.stalledMillis(nowMillis) > stallTimeoutMillis ? "stalled" : undefined;
   }
 
@@ -197,7 +194,6 @@ export class ClientConnection {
     this.#owner.traffic.bytesIn += chunk.length;
     if (this.#closed) return;
     this.#silentSweeps = 0;
-    if (this.#partialBytes === 0) this.#partialSinceMillis = runningMillis();
     this.#partialBytes += chunk.length;
     // Convert to a plain Uint8Array, because `Buffer.slice` returns a view where a copy is needed.
     const fits = this.#parser.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
@@ -209,14 +205,14 @@ export class ClientConnection {
   #onFrame(frame: Uint8Array): void {
     this.#owner.traffic.framesIn += 1;
     this.#partialBytes -= HEADER_BYTES + frame.length;
-    this.#partialSinceMillis = runningMillis();
+    this.#partialSinceMillis = null;
     // Copy the frame, because a queued request would otherwise keep the whole chunk in memory.
     this.#owner.onFrame(this, frame.length === frame.buffer.byteLength ? frame : frame.slice());
   }
 
   #onBacklog(bytes: number): void {
     if (this.#replies.bytes > this.#owner.limits.backlogBytesMax) this.pause("replies");
-    else this.resume("replies");
+    else if (bytes < 0) this.resume("replies");
     this.#owner.onBacklog(bytes);
   }
 }

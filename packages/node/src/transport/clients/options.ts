@@ -6,6 +6,7 @@ import type { Notice } from "@destiny/core/wire/client-link";
 import type { ReadRequest } from "@destiny/core/wire/client-reads";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
+import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 
 /** Resource limits and timeouts of the client server. */
 export interface ClientLimits {
@@ -130,7 +131,7 @@ export interface ExportHandler {
 /** The replica's functions that the client server calls for certified reads. */
 export interface ReadHandler {
   /** Whether the client has signed this request for this replica. */
-  isSigned(request: ReadRequest): Promise<boolean>;
+  isSigned(request: ReadRequest): MaybePromise<boolean>;
   open(read: ClientRead): void;
   cancel(read: ClientRead): void;
 }
@@ -167,9 +168,9 @@ export interface ClientServerOptions extends ClientPortOptions {
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
   /**
-   * Handles a request from a client of the connection. The signature is not verified yet. The returned
-   * promise must settle once the request is accepted or refused; until then the request's bytes count against
-   * `underWayBytesMax`.
+   * Handles a request from a client of the connection. The signature is not verified yet. If the request
+   * cannot be accepted or refused at once, returns a promise that settles when it is; until then the request's
+   * bytes count against `underWayBytesMax`.
    */
   readonly onSubmit: (request: Request, from: ClientLink) => void | Promise<void>;
   /** Handles a client's request for another coordinator. The signature is not verified yet. */

@@ -1,6 +1,6 @@
 import type { Writable } from "node:stream";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
-import { runningMillis } from "@destiny/system/time/running-time";
+import { Phase, TurnTask } from "@destiny/system/time/turn";
 
 /** Estimated memory overhead of a queued message. */
 const MESSAGE_OVERHEAD_BYTES = 256;
@@ -10,14 +10,17 @@ const MESSAGE_OVERHEAD_BYTES = 256;
  */
 const WRITE_BYTES = 262_144;
 
-/** The outgoing messages of one client connection. Messages queued in one callback are sent in one write. */
+/** The outgoing messages of one client connection. The messages of one turn of the event loop share a write. */
 export class ReplyQueue {
   readonly #socket: Writable;
   readonly #onChange: (bytes: number) => void;
   #messages: Uint8Array[] = [];
   #bytes = 0;
-  #lastProgressAt = 0;
-  #scheduled = false;
+  readonly #writing = new TurnTask(Phase.Replies, () => this.flush());
+  /** Bytes that were given to the socket, and whose write has not completed. */
+  #bytesInFlight = 0;
+  /** When {@link stalledMillis} first saw messages wait, since the last write completed; null if it has not. */
+  #waitingSeenMillis: number | null = null;
   #closed = false;
 
   /** `onChange` gets the difference whenever {@link bytes} has changed. */
@@ -31,25 +34,24 @@ export class ReplyQueue {
     return this.#bytes;
   }
 
-  /** Time for which messages have been waiting without any write completing. */
+  /** Called at each sweep. Returns the time for which messages have been waiting without any write completing. */
   stalledMillis(nowMillis: number): number {
-    return this.#bytes === 0 ? 0 : nowMillis - this.#lastProgressAt;
+    if (this.#bytes === 0) return 0;
+    this.#waitingSeenMillis ??= nowMillis;
+    return nowMillis - this.#waitingSeenMillis;
   }
 
   push(message: Uint8Array): void {
-    if (this.#bytes === 0) this.#lastProgressAt = runningMillis();
     // Copy a message that has to wait, so that it does not keep a whole pooled buffer in memory.
-    const pinsPool = this.#socket.writableLength > 0 && message.length < WRITE_BYTES;
+    const pinsPool = this.#bytesInFlight > 0 && message.length < WRITE_BYTES;
     this.#messages.push(pinsPool ? message.slice() : message);
-    if (!this.#scheduled) process.nextTick(() => this.flush());
-    this.#scheduled = true;
+    this.#writing.schedule();
     this.#adjustBytes(message.length + MESSAGE_OVERHEAD_BYTES);
   }
 
   /** Writes the waiting messages for which the socket has room. */
   flush(): void {
-    this.#scheduled = false;
-    while (this.#messages.length > 0 && this.#socket.writableLength < WRITE_BYTES) this.#write();
+    while (this.#messages.length > 0 && this.#bytesInFlight < WRITE_BYTES) this.#write();
   }
 
   /** Drops all messages. */
@@ -68,9 +70,12 @@ export class ReplyQueue {
       length += message.length;
     }
     const frames = encodeFrames(this.#messages.splice(0, count));
-    const pinsPool = this.#socket.writableLength > 0 && length < WRITE_BYTES;
+    const pinsPool = this.#bytesInFlight > 0 && length < WRITE_BYTES;
+    const written = frames.length;
+    this.#bytesInFlight += written;
     this.#socket.write(pinsPool ? frames.slice() : frames, () => {
-      this.#lastProgressAt = runningMillis();
+      this.#bytesInFlight -= written;
+      this.#waitingSeenMillis = null;
       this.#adjustBytes(-length - count * MESSAGE_OVERHEAD_BYTES);
       this.flush();
     });

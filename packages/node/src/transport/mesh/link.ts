@@ -1,6 +1,7 @@
 import type { TLSSocket } from "node:tls";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
-import { Countdown, runningMillis } from "@destiny/system/time/running-time";
+import { Countdown } from "@destiny/system/time/running-time";
+import { Phase, TurnTask } from "@destiny/system/time/turn";
 import { decodeHello, HELLO_BYTES } from "./hello.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 import type { Peer } from "./peer.ts";
@@ -50,13 +51,13 @@ export class Link {
   readonly #usesHeartbeats: boolean;
   #opened = false;
   #closed = false;
-  #scheduled = false;
+  readonly #writing = new TurnTask(Phase.Peers, () => this.#flush());
   #lingerTimer: NodeJS.Timeout | null = null;
   /** Bytes passed to the socket and not yet accepted by the kernel; 0 if no write is in progress. */
   #bytesInFlight = 0;
   #framesInFlight = 0;
-  /** When the last write began, by `runningMillis()`. */
-  #progressMillis = 0;
+  /** When {@link isStalled} first saw the write that is in progress; null if it has not seen that write. */
+  #writeSeenMillis: number | null = null;
   /**
    * Whether anything was written to the socket, and whether anything was read from it, in this heartbeat
    * interval.
@@ -104,10 +105,9 @@ export class Link {
       this.peer.statistics.framesDropped += 1;
       return;
     }
-    if (this.#scheduled || this.#bytesInFlight > 0) return;
-    if (!isUrgent) return this.#scheduleDelayedFlush();
-    this.#scheduled = true;
-    setImmediate(this.#flush);
+    if (isUrgent) this.#writing.schedule();
+    // A write does not cancel the timer, which would cost more than an occasional early write.
+    else this.#lingerTimer ??= setTimeout(this.#endLingering, LINGER_MILLIS).unref();
   }
 
   /** Stops reading, so that TCP slows the peer down. Frames that were already read may still be delivered. */
@@ -119,9 +119,11 @@ export class Link {
     this.#socket.resume();
   }
 
-  /** Whether a write has been under way for too long without an end. */
+  /** Called several times per stall timeout. Returns whether a write has been under way for too long. */
   isStalled(nowMillis: number): boolean {
-    return this.#bytesInFlight > 0 && nowMillis - this.#progressMillis > this.#limits.stallTimeoutMillis;
+    if (this.#bytesInFlight === 0) return false;
+    this.#writeSeenMillis ??= nowMillis;
+    return nowMillis - this.#writeSeenMillis > this.#limits.stallTimeoutMillis;
   }
 
   /**
@@ -171,19 +173,16 @@ export class Link {
     return this.#usesHeartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
   }
 
-  #scheduleDelayedFlush(): void {
-    if (this.#lingerTimer !== null) return;
-    this.#lingerTimer = setTimeout(this.#flush, LINGER_MILLIS);
-  }
+  readonly #endLingering = (): void => {
+    this.#lingerTimer = null;
+    if (this.#queue.length > 0) this.#writing.schedule();
+  };
 
   /**
    * Writes queued frames. Only one write is in progress at a time: its completion shows that the peer is
    * reading, and frames queued meanwhile are batched into the next write.
    */
-  readonly #flush = (): void => {
-    this.#scheduled = false;
-    if (this.#lingerTimer !== null) clearTimeout(this.#lingerTimer);
-    this.#lingerTimer = null;
+  #flush(): void {
     if (this.#closed || this.#bytesInFlight > 0) return;
     const waiting = this.#queue.length;
     const pieces = this.#queue.take(WRITE_BYTES);
@@ -191,15 +190,16 @@ export class Link {
     if (last === undefined) return;
 
     this.#framesInFlight = waiting - this.#queue.length;
-    this.#bytesInFlight = pieces.reduce((sum, piece) => sum + piece.length, last.length);
-    this.#progressMillis = runningMillis();
+    this.#bytesInFlight = last.length;
+    for (const piece of pieces) this.#bytesInFlight += piece.length;
+    this.#writeSeenMillis = null;
     this.#hasWritten = true;
     if (pieces.length === 0) return void this.#socket.write(last, this.#onWritten);
     this.#socket.cork();
     for (const piece of pieces) this.#socket.write(piece);
     this.#socket.write(last, this.#onWritten);
     this.#socket.uncork();
-  };
+  }
 
   readonly #onWritten = (error?: Error | null): void => {
     if (this.#closed || error) return; // The socket's close event follows an error.
@@ -207,6 +207,6 @@ export class Link {
     this.peer.statistics.framesOut += this.#framesInFlight;
     this.#bytesInFlight = 0;
     this.#framesInFlight = 0;
-    this.#flush();
+    if (this.#queue.length > 0) this.#flush();
   };
 }

@@ -45,10 +45,12 @@ test("what is not urgent waits for the next frame, or leaves by itself after a m
     zero.mesh.broadcast(Buffer.from("first"), false);
     for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
     expect(zero.mesh.backlogBytes(1)).toBeGreaterThan(0);
+    zero.mesh.send(1, Buffer.from("second"));
+    while (zero.mesh.backlogBytes(1) > 0) await new Promise((resolve) => setImmediate(resolve));
+    vi.runOnlyPendingTimers();
   } finally {
     vi.useRealTimers();
   }
-  zero.mesh.send(1, Buffer.from("second"));
   await until(() => one.frames.length === 2 && zero.mesh.backlogBytes(1) === 0);
   zero.mesh.broadcast(Buffer.from("third"), false);
   await until(() => one.frames.length === 3);

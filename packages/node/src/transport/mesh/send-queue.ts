@@ -1,4 +1,3 @@
-import { present } from "@destiny/core/kernel/invariant";
 import { HEADER_BYTES } from "@destiny/core/wire/frame-parser";
 import { Writer } from "@destiny/core/wire/writer";
 
@@ -59,7 +58,7 @@ export class SendQueue {
   take(bytesMax: number): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let budget = bytesMax;
-    while (this.length > 0 && budget > 0) {
+    while (this.#bytes > 0 && budget > 0) {
       const piece = this.#takenBytes > 0 ? this.#takePart(budget) : this.#takeRun(budget);
       if (piece.length === 0) break;
       pieces.push(piece);
@@ -80,7 +79,7 @@ export class SendQueue {
 
   /** The rest of a large frame, or as much of it as the budget allows. */
   #takePart(budget: number): Uint8Array {
-    const frame = this.#frameAt(this.#firstIndex);
+    const frame = this.#frames[this.#firstIndex] as Uint8Array;
     const start = this.#takenBytes - HEADER_BYTES;
     const end = Math.min(frame.length, start + budget);
     if (end === frame.length) this.#dropFirstFrame();
@@ -93,7 +92,7 @@ export class SendQueue {
     const bytes = this.#runBytes(budget);
     const run = Writer.pooled(bytes);
     while (run.length < bytes) {
-      const frame = this.#frameAt(this.#firstIndex);
+      const frame = this.#frames[this.#firstIndex] as Uint8Array;
       run.u32(frame.length);
       if (frame.length >= COPY_BELOW_BYTES) {
         this.#takenBytes = HEADER_BYTES;
@@ -108,7 +107,7 @@ export class SendQueue {
   #runBytes(budget: number): number {
     let bytes = 0;
     for (let i = this.#firstIndex; i < this.#frames.length; i += 1) {
-      const { length } = this.#frameAt(i);
+      const { length } = this.#frames[i] as Uint8Array;
       const large = length >= COPY_BELOW_BYTES;
       const next = bytes + HEADER_BYTES + (large ? 0 : length);
       if (next > budget) break;
@@ -118,10 +117,6 @@ export class SendQueue {
     return bytes;
   }
 
-  #frameAt(index: number): Uint8Array {
-    return present(this.#frames[index], "frames from the first on are there");
-  }
-
   #dropFirstFrame(): void {
     this.#frames[this.#firstIndex] = undefined;
     this.#firstIndex += 1;
@@ -129,7 +124,7 @@ export class SendQueue {
   }
 
   #compact(): void {
-    if (this.length > 0 && this.#firstIndex < COMPACT_AT) return;
+    if (this.#bytes > 0 && this.#firstIndex < COMPACT_AT) return;
     this.#frames.splice(0, this.#firstIndex);
     this.#firstIndex = 0;
   }
