@@ -72,7 +72,7 @@ function sharesOf({ scheme, signers }: Group, statement: Uint8Array): Share[] {
 }
 
 /** Tenth percentile of the time per job, in microseconds. One call of `run` performs `each` jobs. */
-async function time(rounds: number, each: number, run: (round: number) => Promise<unknown>): Promise<number> {
+async function time(rounds: number, each: number, run: (round: number) => unknown): Promise<number> {
   const micros: number[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const start = process.hrtime.bigint();
@@ -163,7 +163,7 @@ async function verifications(ed25519: Ed25519, keyIs: string): Promise<Row[]> {
       });
       await verifier.verifyMany(items);
       const each = await time(9, count, () => verifier.verifyMany(items));
-      const longest = await longestTurn(verifier.verifyMany(items));
+      const longest = await longestTurn(Promise.resolve(verifier.verifyMany(items)));
       rows.push({
         library: ed25519.library,
         key: keyIs,

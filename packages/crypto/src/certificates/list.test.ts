@@ -98,5 +98,6 @@ test.each<[string, Share[]]>([
   ["two shares of one signer", [shareOf(0), shareOf(1), shareOf(1)]],
   ["a share of an unknown signer", [shareOf(0), shareOf(1), { ...shareOf(2), signer: N, own: true }]],
 ])("combining %s violates an invariant, and makes no invalid certificate", async (_, shares) => {
-  await expect((await open()).combine(statement, shares)).rejects.toThrow(InvariantViolation);
+  const scheme = await open();
+  expect(() => scheme.combine(statement, shares)).toThrow(InvariantViolation);
 });

@@ -1,10 +1,11 @@
 import { invariant } from "@destiny/core/kernel/invariant";
-import { openEd25519, SIGNATURE_BYTES } from "../signatures/ed25519.ts";
+import { allOf, andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
+import { openEd25519, SIGNATURE_BYTES, type Signed } from "../signatures/ed25519.ts";
 import { SignatureVerifier } from "../signatures/verifier.ts";
 import { bitmapBytes, decodeBitmap, encodeBitmap } from "./bitmap.ts";
 import type { CertificateScheme, CertifiedStatement, Combined, Share } from "./scheme.ts";
 
-/** Maximum group size for list certificates, which grow by 64 bytes with each required signer. */
+/** Maximum group size for list certificates, which grow by 64 bytes with each required signer. A set of signers fits in 32 bits. */
 export const LIST_SIGNERS_MAX = 32;
 const NO_KEY: Uint8Array = new Uint8Array(0);
 
@@ -28,31 +29,38 @@ export class ListScheme implements CertificateScheme {
     this.certificateBytes = this.#bitmapBytes + threshold * SIGNATURE_BYTES;
   }
 
-  verify(claims: readonly CertifiedStatement[]): Promise<boolean[]> {
-    return Promise.all(claims.map((claim) => this.#verifyOne(claim)));
+  verify(claims: readonly CertifiedStatement[]): MaybePromise<boolean[]> {
+    return allOf(claims.map((claim) => this.#verifyOne(claim)));
   }
 
-  async combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined> {
-    const signers = new Set(shares.map(({ signer }) => signer));
-    const known = shares.every(({ signer }) => this.#keys[signer] !== undefined);
-    invariant(known && signers.size === shares.length, "shares of distinct signers of the group");
+  combine(statement: Uint8Array, shares: readonly Share[]): MaybePromise<Combined> {
+    let signers = 0;
+    for (const { signer } of shares) {
+      const isNew = this.#keys[signer] !== undefined && (signers & (1 << signer)) === 0;
+      invariant(isNew, "shares of distinct signers of the group");
+      signers |= 1 << signer;
+    }
     invariant(shares.length >= this.threshold, "enough shares to combine");
     const chosen = shares.slice(0, this.threshold);
-    const first = await this.#verifyShares(statement, chosen);
-    if (first.every((good) => good)) return { certificate: this.#encodeCertificate(chosen) };
-    const verdicts = [...first, ...(await this.#verifyShares(statement, shares.slice(this.threshold)))];
+    return andThen(this.#areValid(statement, chosen), (areValid) =>
+      areValid ? { certificate: this.#encodeCertificate(chosen) } : this.#combineValid(statement, shares),
+    );
+  }
+
+  verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): MaybePromise<boolean> {
+    return this.#areValid(statement, [{ signer, share }]);
+  }
+
+  /** Verifies each share, names the signers of invalid ones, and combines the others if they are enough. */
+  async #combineValid(statement: Uint8Array, shares: readonly Share[]): Promise<Combined> {
+    const verdicts = await allOf(shares.map((share) => this.#areValid(statement, [share])));
     const culprits = shares.filter((_, i) => verdicts[i] !== true).map(({ signer }) => signer);
     const good = shares.filter((_, i) => verdicts[i] === true);
     if (good.length < this.threshold) return { culprits };
     return { certificate: this.#encodeCertificate(good.slice(0, this.threshold)), culprits };
   }
 
-  async verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): Promise<boolean> {
-    const [good] = await this.#verifyShares(statement, [{ signer, share }]);
-    return good === true;
-  }
-
-  async #verifyOne({ statement, certificate }: CertifiedStatement): Promise<boolean> {
+  #verifyOne({ statement, certificate }: CertifiedStatement): MaybePromise<boolean> {
     if (certificate.length !== this.certificateBytes) return false;
     const signers = decodeBitmap(certificate.subarray(0, this.#bitmapBytes), this.#keys.length);
     if (signers === undefined || signers.length !== this.threshold) return false;
@@ -60,30 +68,26 @@ export class ListScheme implements CertificateScheme {
       const at = this.#bitmapBytes + i * SIGNATURE_BYTES;
       return { signer, share: certificate.subarray(at, at + SIGNATURE_BYTES) };
     });
-    return (await this.#verifyShares(statement, shares)).every((good) => good);
+    return this.#areValid(statement, shares);
   }
 
-  async #verifyShares(message: Uint8Array, shares: readonly Share[]): Promise<boolean[]> {
-    const others = shares.filter(({ own }) => own !== true);
-    const verdicts = await this.#signatures.verifyMany(
-      others.map(({ signer, share }) => ({
-        publicKey: this.#keys[signer] ?? NO_KEY,
-        message,
-        signature: share,
-      })),
-    );
-    return shares.map(({ own }) => own === true || verdicts.shift() === true);
+  /** Whether all shares are valid. This replica's own shares are not verified. */
+  #areValid(message: Uint8Array, shares: readonly Share[]): MaybePromise<boolean> {
+    const signed: Signed[] = [];
+    for (const { signer, share, own } of shares)
+      if (own !== true) signed.push({ publicKey: this.#keys[signer] ?? NO_KEY, message, signature: share });
+    return andThen(this.#signatures.verifyMany(signed), (verdicts) => !verdicts.includes(false));
   }
 
-  /** Encodes the shares sorted by signer, so that a set of signatures has exactly one encoding. */
-  #encodeCertificate(shares: readonly Share[]): Uint8Array {
-    const ordered = [...shares].sort((a, b) => a.signer - b.signer);
+  /** Sorts the shares by signer and encodes them, so that a set of signatures has exactly one encoding. */
+  #encodeCertificate(shares: Share[]): Uint8Array {
     const certificate = new Uint8Array(this.certificateBytes);
-    const signers = ordered.map(({ signer }) => signer);
-    certificate.set(encodeBitmap(signers, this.#keys.length));
-    for (const [i, { share }] of ordered.entries()) {
-      certificate.set(share, this.#bitmapBytes + i * SIGNATURE_BYTES);
+    const signers: number[] = [];
+    for (const { signer, share } of shares.sort((a, b) => a.signer - b.signer)) {
+      certificate.set(share, this.#bitmapBytes + signers.length * SIGNATURE_BYTES);
+      signers.push(signer);
     }
+    certificate.set(encodeBitmap(signers, this.#keys.length));
     return certificate;
   }
 }

@@ -1,4 +1,5 @@
 import type { SchemeKind, ShareSigner } from "@destiny/signer/cryptography";
+import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 
 export type { SchemeKind, ShareSigner };
 
@@ -26,7 +27,7 @@ export type Combined =
 
 /**
  * Verifies and combines certificates, which prove that `threshold` of n signers have signed a statement. This
- * is the public half of ThreshSign in linear-hybster.md 1.
+ * is the public half of ThreshSign in linear-hybster.md 1. A list scheme mostly answers at once.
  */
 export interface CertificateScheme {
   readonly kind: SchemeKind;
@@ -35,15 +36,15 @@ export interface CertificateScheme {
   /** Exact length of every certificate. */
   readonly certificateBytes: number;
   /** Returns one verdict per claim. Never throws for malformed bytes. */
-  verify(claims: readonly CertifiedStatement[]): Promise<boolean[]>;
+  verify(claims: readonly CertifiedStatement[]): MaybePromise<boolean[]>;
   /**
    * Combines shares into a certificate. BLS schemes verify only the combined result, and check single shares
    * only if that result is invalid. The caller must pass shares of at least `threshold` distinct signers, all
    * with an index below n.
    */
-  combine(statement: Uint8Array, shares: readonly Share[]): Promise<Combined>;
+  combine(statement: Uint8Array, shares: readonly Share[]): MaybePromise<Combined>;
   /** Whether `share` is this signer's valid share for the statement. Never throws for malformed bytes. */
-  verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): Promise<boolean>;
+  verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): MaybePromise<boolean>;
 }
 
 /** Length of a BLS share on the wire: an uncompressed point of G1, whose decoding costs 1 us instead of 60. */

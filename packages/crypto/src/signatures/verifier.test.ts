@@ -28,7 +28,15 @@ test.each([0, 1, 8, 9, 100])("%i signatures at once, each judged for itself", as
   expect(await inline.verifyMany(signed)).toEqual(good);
 });
 
-test("many callers share one slice per turn", async () => {
+test("a few signatures in each turn are verified at once, without a promise", async () => {
+  const { signed, good } = items(5);
+  for (let turn = 0; turn < 40; turn += 1) {
+    await new Promise(setImmediate);
+    for (const verifier of [inline, threaded]) expect(verifier.verifyMany(signed)).toEqual(good);
+  }
+});
+
+test("beyond the allowance of a turn, many callers share one slice per turn", async () => {
   const { signed, good } = items(4);
   let inTurn = 0;
   let most = 0;
@@ -46,6 +54,8 @@ test("many callers share one slice per turn", async () => {
     },
   };
   const verifier = new SignatureVerifier(slow, false);
+  expect(verifier.verifyMany(items(64).signed)).toHaveLength(64);
+  [inTurn, most] = [0, 0];
   const answers = await Promise.all(Array.from({ length: 10 }, () => verifier.verifyMany(signed)));
   expect(answers).toEqual(answers.map(() => good));
   expect(most).toBe(8);

@@ -1,10 +1,17 @@
 import { availableParallelism } from "node:os";
+import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 import { Thread } from "../threads/thread.ts";
 import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Signed } from "./ed25519.ts";
 
 /** Time spent verifying signatures before yielding to the event loop, in milliseconds. */
 const SLICE_MILLIS = 2;
-/** Up to this many signatures are verified inline, because the round trip to the thread costs more. */
+/**
+ * Signatures that are verified at once in one turn of the event loop, without and with a worker thread. The first
+ * number takes about as long as a slice. Further signatures are queued.
+ */
+const AT_ONCE_MAX = 64;
+const AT_ONCE_WITH_THREAD_MAX = 16;
+/** Up to this many queued signatures are verified inline, because the round trip to the thread costs more. */
 const INLINE_MAX = 8;
 /** The maximum number of signatures in one batch for the worker thread, which takes about 10 ms for them. */
 const BATCH_MAX = 256;
@@ -26,14 +33,16 @@ interface QueuedSignature {
 }
 
 /**
- * Verifies signatures without blocking the event loop for long. Signatures are taken from a FIFO queue and
- * verified inline in slices of 2 ms, or in a worker thread if one is enabled and more than a few wait.
- * Callers must bound the length of the queue.
+ * Verifies signatures without blocking the event loop for long. The first signatures of a turn are verified at once.
+ * Further ones are taken from a FIFO queue and verified inline in slices of 2 ms, or in a worker thread if one is
+ * enabled and more than a few wait. Callers must bound the length of the queue.
  */
 export class SignatureVerifier {
   readonly #ed25519: Ed25519;
   readonly #thread: Thread<PackedSigned, Uint8Array> | undefined;
   readonly #waiting: QueuedSignature[] = [];
+  readonly #atOnceMax: number;
+  #atOnceCount = 0;
   #scheduled = false;
 
   /**
@@ -43,10 +52,12 @@ export class SignatureVerifier {
   constructor(ed25519: Ed25519 = openEd25519(), threaded: boolean = availableParallelism() > 2) {
     this.#ed25519 = ed25519;
     this.#thread = threaded ? new Thread("signatures/verifier-worker") : undefined;
+    this.#atOnceMax = threaded ? AT_ONCE_WITH_THREAD_MAX : AT_ONCE_MAX;
   }
 
   /** Returns one verdict per item. Never throws for malformed bytes. */
-  verifyMany(items: readonly Signed[]): Promise<boolean[]> {
+  verifyMany(items: readonly Signed[]): MaybePromise<boolean[]> {
+    if (this.#takeAllowance(items.length)) return items.map(this.#ed25519.verify);
     return new Promise((resolve) => {
       const verdicts = new Array<boolean>(items.length).fill(false);
       let left = items.length;
@@ -62,13 +73,31 @@ export class SignatureVerifier {
   }
 
   /** Like {@link verifyMany}, for one signature. */
-  verify(signed: Signed): Promise<boolean> {
+  verify(signed: Signed): MaybePromise<boolean> {
+    if (this.#takeAllowance(1)) return this.#ed25519.verify(signed);
     return new Promise((resolve) => this.#enqueue(signed, resolve));
   }
 
   async close(): Promise<void> {
     await this.#thread?.close();
   }
+
+  /**
+   * Whether so many signatures may be verified at once. The allowance is renewed in the turn in which half of it is
+   * spent, so light traffic needs no callback in most turns.
+   */
+  #takeAllowance(count: number): boolean {
+    const before = this.#atOnceCount;
+    if (this.#waiting.length > 0 || before + count > this.#atOnceMax) return false;
+    this.#atOnceCount += count;
+    const half = this.#atOnceMax / 2;
+    if (before <= half && this.#atOnceCount > half) setImmediate(this.#renewAllowance);
+    return true;
+  }
+
+  readonly #renewAllowance = (): void => {
+    this.#atOnceCount = 0;
+  };
 
   #enqueue(signed: Signed, resolve: QueuedSignature["resolve"]): void {
     this.#waiting.push({ signed, resolve });

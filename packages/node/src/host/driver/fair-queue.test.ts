@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { FairQueue } from "./fair-queue.ts";
 
-const all = (): boolean => true;
+const NOBODY = new Set<number>();
 const frame = (text: string): Uint8Array => Buffer.from(text);
 
 /** Takes so many, each for its cost, and says of whom. */
 function taken(queue: FairQueue, count: number, cost: (from: number) => number = () => 1): string {
   let order = "";
   for (let i = 0; i < count; i += 1) {
-    const next = queue.take(all);
+    const next = queue.take(NOBODY);
     if (next === null) return `${order}.`;
     queue.charge(next.from, cost(next.from));
     order += next.from;
@@ -27,7 +27,7 @@ test("frames of one peer keep their order", () => {
   const queue = new FairQueue();
   const texts: string[] = [];
   for (let i = 0; i < 5_000; i += 1) queue.push(1, frame(`${i}`));
-  for (let next = queue.take(all); next !== null; next = queue.take(all))
+  for (let next = queue.take(NOBODY); next !== null; next = queue.take(NOBODY))
     texts.push(Buffer.from(next.frame).toString());
   expect(texts.length).toBe(5_000);
   expect(texts).toEqual(Array.from({ length: 5_000 }, (_, i) => `${i}`));
@@ -50,7 +50,7 @@ test("who had nothing to do has saved nothing up, and owes nothing", () => {
 test("who may not be served is passed over, and keeps its turn", () => {
   const queue = new FairQueue();
   for (const peer of [1, 1, 2]) queue.push(peer, frame("x"));
-  expect(queue.take((peer) => peer !== 1)?.from).toBe(2);
-  expect(queue.take((peer) => peer !== 1)).toBe(null);
+  expect(queue.take(new Set([1]))?.from).toBe(2);
+  expect(queue.take(new Set([1]))).toBe(null);
   expect(taken(queue, 9)).toBe("11.");
 });

@@ -22,6 +22,12 @@ export class FairQueue {
    * Virtual time: the accumulated cost of the peer served last. An idle peer resumes here, without credit.
    */
   #virtualTime = 0;
+  #length = 0;
+
+  /** The number of frames that wait. */
+  get length(): number {
+    return this.#length;
+  }
 
   push(from: ReplicaId, frame: Uint8Array): void {
     let line = this.#queues.get(from);
@@ -31,21 +37,23 @@ export class FairQueue {
     }
     if (line.head === line.frames.length) line.totalCost = Math.max(line.totalCost, this.#virtualTime);
     line.frames.push(frame);
+    this.#length += 1;
   }
 
-  /** Takes the next frame of the least-served peer that `may` allows; null if no such peer has a frame. */
-  take(may: (peer: ReplicaId) => boolean): { readonly from: ReplicaId; readonly frame: Uint8Array } | null {
+  /** Takes the next frame of the least-served peer that is not `excluded`; null if no such peer has a frame. */
+  take(excluded: ReadonlySet<ReplicaId>): { readonly from: ReplicaId; readonly frame: Uint8Array } | null {
     let least: { readonly from: ReplicaId; readonly line: PeerQueue } | null = null;
     for (const [from, line] of this.#queues) {
       if (line.head === line.frames.length || (least !== null && line.totalCost >= least.line.totalCost))
         continue;
-      if (may(from)) least = { from, line };
+      if (!excluded.has(from)) least = { from, line };
     }
     if (least === null) return null;
     const { from, line } = least;
     this.#virtualTime = line.totalCost;
     const frame = line.frames[line.head];
     line.head += 1;
+    this.#length -= 1;
     if (line.head === line.frames.length || line.head > COMPACT_FRAMES) {
       line.frames.splice(0, line.head);
       line.head = 0;

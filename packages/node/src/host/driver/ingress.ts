@@ -4,8 +4,9 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { type Check, isLater } from "@destiny/core/wire/check";
 import type { Message } from "@destiny/core/wire/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
-import { applyVerdicts } from "@destiny/core/wire/verdicts";
+import { applyVerdicts, type Verdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import { FairQueue } from "./fair-queue.ts";
 import type { FrameCache } from "./frames.ts";
@@ -32,10 +33,12 @@ interface PeerLoad {
 
 /** A message that is not known to be authentic. */
 interface UnverifiedMessage {
+  readonly from: ReplicaId;
   readonly instance: InstanceId;
   readonly message: Message;
-  readonly bytes: number;
-  readonly neededChecks: readonly Check[];
+  readonly checks: readonly Check[];
+  /** When the work on its frame began, by `performance.now()`. */
+  readonly startMillis: number;
 }
 
 export interface IngressOptions {
@@ -66,8 +69,9 @@ export class Ingress {
   readonly #options: IngressOptions;
   readonly #loads = new Map<ReplicaId, PeerLoad>();
   readonly #queue = new FairQueue();
-  readonly #hasRoomForChecks = (from: ReplicaId): boolean => this.#loadOf(from).checks < CHECKS_MAX;
-  #scheduled = false;
+  readonly #slice = new TurnTask(Phase.Input, () => this.#processSlice());
+  /** The peers whose frames wait because too many of their checks are pending. */
+  readonly #busyPeers = new Set<ReplicaId>();
   /** Whether frames wait until the replica has caught up. */
   #waitsForReplica = false;
   #closed = false;
@@ -81,7 +85,7 @@ export class Ingress {
     const load = this.#loadOf(from);
     load.bytes += bytes.length;
     this.#queue.push(from, bytes);
-    this.#schedule();
+    this.#slice.schedule();
     if (load.paused || load.bytes <= UNVERIFIED_BYTES_MAX) return;
     load.paused = true;
     this.#options.pause(from);
@@ -91,7 +95,7 @@ export class Ingress {
   wake(): void {
     if (!this.#waitsForReplica || this.#options.behind()) return;
     this.#waitsForReplica = false;
-    this.#schedule();
+    this.#slice.schedule();
   }
 
   /** Stops processing; queued frames are dropped. */
@@ -99,68 +103,78 @@ export class Ingress {
     this.#closed = true;
   }
 
-  #schedule(): void {
-    if (this.#scheduled || this.#closed) return;
-    this.#scheduled = true;
-    setImmediate(this.#processSlice);
-  }
-
-  /**
-   * Processes frames for one time slice. Runs by `setImmediate`, after pending network input has been queued.
-   */
-  readonly #processSlice = (): void => {
-    this.#scheduled = false;
-    const end = performance.now() + TURN_MILLIS;
-    while (!this.#closed) {
+  /** Processes frames for one time slice, after all pending network input has been queued. */
+  #processSlice(): void {
+    const start = performance.now();
+    for (let now = start; !this.#closed; now = performance.now()) {
+      if (now - start > TURN_MILLIS) return this.#slice.schedule();
       this.#waitsForReplica = this.#options.behind();
       if (this.#waitsForReplica) return;
-      const next = this.#queue.take(this.#hasRoomForChecks);
+      const next = this.#queue.take(this.#busyPeers);
       if (next === null) return;
-      this.#processFrame(next.from, next.frame);
-      if (performance.now() > end) return this.#schedule();
+      this.#processFrame(next.from, next.frame, now);
+      if (this.#queue.length === 0) return;
     }
-  };
+  }
 
-  #processFrame(from: ReplicaId, bytes: Uint8Array): void {
-    const { admits, checks, deliver, report, frames } = this.#options;
+  #processFrame(from: ReplicaId, bytes: Uint8Array, startMillis: number): void {
     this.#queue.charge(from, FRAME_COST + bytes.length);
-    const frame = tryDecodeFrame(bytes);
-    if (frame !== null && !admits(from, frame.instance, frame.message))
-      return this.#release(from, bytes.length, 0);
-    const needed = frame === null ? null : checks(frame.instance, frame.message);
-    if (frame !== null && needed !== null) frames.remember(frame.message, bytes);
-    if (frame !== null && needed !== null && needed.length > 0) {
-      return this.#verify(from, {
-        instance: frame.instance,
-        message: frame.message,
-        bytes: bytes.length,
-        neededChecks: needed,
-      });
+    const unverified = this.#decode(from, bytes, startMillis);
+    if (unverified === null) return this.#release(from, bytes.length);
+    const { instance, message, checks } = unverified;
+    if (checks.length === 0) this.#options.deliver(from, instance, message);
+    else {
+      this.#queue.charge(from, checks.length * CHECK_COST);
+      const verdicts = this.#options.verifier.verify(checks);
+      if (verdicts instanceof Promise) return void this.#awaitVerdicts(unverified, verdicts, bytes.length);
+      this.#conclude(unverified, verdicts);
     }
-    this.#release(from, bytes.length, 0);
+    this.#release(from, bytes.length);
+  }
+
+  /** The message in a frame, with the checks that it needs; null if the frame is dropped. */
+  #decode(from: ReplicaId, bytes: Uint8Array, startMillis: number): UnverifiedMessage | null {
+    const { admits, report, frames } = this.#options;
+    const frame = tryDecodeFrame(bytes);
     if (frame === null) report(from, Misbehaviour.BadFrame);
-    else if (needed === null) report(from, Misbehaviour.NotForUs);
-    else deliver(from, frame.instance, frame.message);
+    if (frame === null || !admits(from, frame.instance, frame.message)) return null;
+    const { instance, message } = frame;
+    const checks = this.#options.checks(instance, message);
+    if (checks === null) {
+      report(from, Misbehaviour.NotForUs);
+      return null;
+    }
+    frames.remember(message, bytes);
+    return { from, instance, message, checks, startMillis };
   }
 
-  #verify(from: ReplicaId, { instance, message, bytes, neededChecks: needed }: UnverifiedMessage): void {
-    const { verifier, recorder, deliver, report } = this.#options;
-    this.#queue.charge(from, needed.length * CHECK_COST);
-    this.#loadOf(from).checks += needed.length;
-    const start = performance.now();
-    void verifier.verify(needed).then((verdicts) => {
-      recorder.verified(needed.length, (performance.now() - start) / 1_000);
-      this.#release(from, bytes, needed.length);
-      this.#schedule();
-      if (applyVerdicts(needed, verdicts)) deliver(from, instance, message);
-      else if (!isLater(needed)) report(from, Misbehaviour.BadCertificate);
-    });
+  /** Counts a message against its sender's limits until the verdicts have come. */
+  async #awaitVerdicts(
+    unverified: UnverifiedMessage,
+    pending: Promise<Verdicts>,
+    bytes: number,
+  ): Promise<void> {
+    const { from, checks } = unverified;
+    const load = this.#loadOf(from);
+    load.checks += checks.length;
+    if (load.checks >= CHECKS_MAX) this.#busyPeers.add(from);
+    const verdicts = await pending;
+    load.checks -= checks.length;
+    if (load.checks < CHECKS_MAX && this.#busyPeers.delete(from)) this.#slice.schedule();
+    this.#release(from, bytes);
+    this.#conclude(unverified, verdicts);
   }
 
-  #release(from: ReplicaId, bytes: number, checks: number): void {
+  #conclude({ from, instance, message, checks, startMillis }: UnverifiedMessage, verdicts: Verdicts): void {
+    const { recorder, deliver, report } = this.#options;
+    recorder.verified(checks.length, (performance.now() - startMillis) / 1_000);
+    if (applyVerdicts(checks, verdicts)) deliver(from, instance, message);
+    else if (!isLater(checks)) report(from, Misbehaviour.BadCertificate);
+  }
+
+  #release(from: ReplicaId, bytes: number): void {
     const load = this.#loadOf(from);
     load.bytes -= bytes;
-    load.checks -= checks;
     if (!load.paused || load.bytes > UNVERIFIED_BYTES_MAX / 2) return;
     load.paused = false;
     this.#options.resume(from);

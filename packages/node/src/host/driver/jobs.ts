@@ -9,7 +9,7 @@ import {
   statementOf,
 } from "@destiny/core/wire/claim";
 import type { Preamble } from "@destiny/core/wire/statement";
-import type { CertificateScheme, Share, ShareSigner } from "@destiny/crypto/certificates/scheme";
+import type { CertificateScheme, Combined, Share, ShareSigner } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
@@ -33,6 +33,7 @@ export interface JobRunnerOptions {
   readonly hostKey?: Pick<Ed25519Key, "sign"> | undefined;
   readonly subsystem: TrustedSubsystem;
   readonly recorder: HostRecorder;
+  /** Takes a job's result, possibly before `certify` or `combine` has returned. */
   readonly complete: (job: Job, result: JobResult) => void;
   /** Called when a job fails because of a local fault. The replica must stop. */
   readonly failed: (error: Error) => void;
@@ -47,7 +48,10 @@ interface HostShare {
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Carries out the core's jobs off the event loop. Jobs asked for in one tick go out together. */
+/**
+ * Carries out the core's jobs. The host's own Ed25519 signatures and lists of signatures are made at once. Jobs for
+ * BLS and for the trusted subsystem that are asked for in one tick go out together.
+ */
 export class JobRunner {
   readonly #options: JobRunnerOptions;
   #trustedRequests: { readonly job: Job; readonly request: CertifyRequest }[] = [];
@@ -69,23 +73,25 @@ export class JobRunner {
   certify({ job, claim }: Effect & { type: "certify" }): void {
     this.#runningCount += 1;
     if (claim.type === "request") return this.#signRequest(job, claim);
-    if (isTrusted(claim)) {
-      this.#trustedRequests.push({ job, request: requestOfClaim(claim) });
-    } else this.#hostShares.push({ job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) });
+    if (isTrusted(claim)) this.#trustedRequests.push({ job, request: requestOfClaim(claim) });
+    else {
+      const share = { job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) };
+      if (this.#schemeFor(claim).kind === "list") return this.#certifyShareAtOnce(share);
+      this.#hostShares.push(share);
+    }
     this.#schedule();
   }
 
   combine({ job, claim, shares }: Effect & { type: "combine" }): void {
     this.#runningCount += 1;
-    const scheme = this.#schemeFor(claim);
     const start = performance.now();
-    this.#failOnRejection(
-      scheme.combine(this.#statementOf(claim), this.#markOwnShares(shares)).then((combined) => {
-        this.#options.recorder.combined((performance.now() - start) / 1_000);
-        const { certificate: aggregate = null, culprits = [] } = combined;
-        this.#complete(job, { type: "combined", aggregate, culprits });
-      }),
-    );
+    const complete = ({ certificate: aggregate, culprits = [] }: Combined): void => {
+      this.#options.recorder.combined((performance.now() - start) / 1_000);
+      this.#complete(job, { type: "combined", aggregate: aggregate ?? null, culprits });
+    };
+    const combined = this.#schemeFor(claim).combine(this.#statementOf(claim), this.#markOwnShares(shares));
+    if (combined instanceof Promise) this.#failOnRejection(combined.then(complete));
+    else complete(combined);
   }
 
   #markOwnShares(shares: readonly Share[]): readonly Share[] {
@@ -98,10 +104,10 @@ export class JobRunner {
     return present(this.#options[scheme], "a scheme that the protocol asks for");
   }
 
-  /** Signs a request with the host key. Readmission requests are rare, so they are not batched. */
+  /** Signs a request with the host key. */
   #signRequest(job: Job, claim: RequestClaim): void {
     const certificate = present(this.#options.hostKey, "a host key").sign(this.#statementOf(claim));
-    queueMicrotask(() => this.#complete(job, { type: "certified", share: NO_BYTES, certificate }));
+    this.#complete(job, { type: "certified", share: NO_BYTES, certificate });
   }
 
   #schedule(): void {
@@ -141,11 +147,19 @@ export class JobRunner {
     const start = performance.now();
     const made = await signer.sign(shares.map(({ statement }) => statement));
     this.#options.recorder.certified(shares.length, (performance.now() - start) / 1_000);
-    for (const [index, { job }] of shares.entries()) {
-      const share = made[index] ?? NO_BYTES;
-      this.#ownShares.add(share);
-      this.#complete(job, { type: "certified", share, certificate: NO_BYTES });
-    }
+    for (const [index, { job }] of shares.entries()) this.#completeShare(job, made[index] ?? NO_BYTES);
+  }
+
+  #certifyShareAtOnce({ job, signer, statement }: HostShare): void {
+    const start = performance.now();
+    const share = signer.signSync(statement);
+    this.#options.recorder.certified(1, (performance.now() - start) / 1_000);
+    this.#completeShare(job, share);
+  }
+
+  #completeShare(job: Job, share: Uint8Array): void {
+    this.#ownShares.add(share);
+    this.#complete(job, { type: "certified", share, certificate: NO_BYTES });
   }
 
   #complete(job: Job, result: JobResult): void {

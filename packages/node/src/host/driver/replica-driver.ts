@@ -20,6 +20,7 @@ import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
+import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../../store/state/checkpoint.ts";
 import type { Store } from "../../store/store.ts";
@@ -93,7 +94,8 @@ export interface ReplicaDriverOptions<R extends Driven> {
  * such as store writes and timers, are performed at once. Messages, replies and `certify` jobs pass through
  * the `EffectGate`, which holds them until earlier `persist` records are durable, and then reach
  * `#performReleased`.
- * The result of a job returns from the `JobRunner` as a new event.
+ * The result of a job returns from the `JobRunner` as a new event. An event that arises during a step, such as the
+ * result of a job that was done at once, runs right after that step.
  */
 export class ReplicaDriver<R extends Driven> {
   readonly #options: ReplicaDriverOptions<R>;
@@ -107,8 +109,9 @@ export class ReplicaDriver<R extends Driven> {
   readonly #log: MessageLog;
   readonly #pages: PageReader;
   readonly #stopListeningToStore: () => void;
-  #effects: Effect[] = [];
-  #isInStep = false;
+  readonly #effects: Effect[] = [];
+  /** The event that is running, and those that have arisen since. Empty between steps. */
+  readonly #events: (() => void)[] = [];
   #started = false;
   #stopped = false;
   #failure: Error | null = null;
@@ -190,18 +193,20 @@ export class ReplicaDriver<R extends Driven> {
   }
 
   /** Verifies a client's request and passes it to the replica. Returns whether the signature is valid. */
-  async submit(request: Request): Promise<boolean> {
+  submit(request: Request): MaybePromise<boolean> {
     const { verifier } = this.#options;
     const checks = [requestCheck(request)];
-    applyVerdicts(checks, await verifier.verifyClients(checks));
-    // A coordinator does not verify its own batch again.
-    const change = request.valid === true ? changeOf(request) : null;
-    if (change !== null) {
+    return andThen(verifier.verifyClients(checks), (verdicts) => {
+      applyVerdicts(checks, verdicts);
+      // A coordinator does not verify its own batch again.
+      const change = request.valid === true ? changeOf(request) : null;
+      if (change === null) return this.#submitVerified(request);
       const approvals = approvalChecks(change);
-      applyVerdicts(approvals, await verifier.verifyClients(approvals));
-    }
-    this.#step(() => this.replica.submit(request));
-    return request.valid === true;
+      return andThen(verifier.verifyClients(approvals), (approved) => {
+        applyVerdicts(approvals, approved);
+        return this.#submitVerified(request);
+      });
+    });
   }
 
   /** Like {@link submit}, for a client's request to be assigned another coordinator. */
@@ -234,6 +239,11 @@ export class ReplicaDriver<R extends Driven> {
     this.#ingress.close();
   }
 
+  #submitVerified(request: Request): boolean {
+    this.#step(() => this.replica.submit(request));
+    return request.valid === true;
+  }
+
   #complete(job: Job, result: JobResult): void {
     this.#step(() => this.replica.complete(job, result));
     this.#ingress.wake();
@@ -248,21 +258,22 @@ export class ReplicaDriver<R extends Driven> {
   }
 
   /**
-   * Runs one event and performs its effects. An exception stops the driver and drops the remaining effects.
+   * Runs one event and performs its effects, and then does the same for each event that has arisen meanwhile. An
+   * exception stops the driver and drops the remaining effects.
    */
-  #step(event: () => void): void {
-    if (this.#stopped) return;
-    if (this.#isInStep) return queueMicrotask(() => this.#step(event));
-    this.#isInStep = true;
+  #step(first: () => void): void {
+    if (this.#stopped || this.#events.push(first) > 1) return;
     try {
-      event();
-      const effects = this.#effects;
-      this.#effects = [];
-      for (const effect of effects) this.#perform(effect);
+      for (const event of this.#events) {
+        if (this.#stopped) break;
+        event();
+        for (const effect of this.#effects) this.#perform(effect);
+        this.#effects.length = 0;
+      }
     } catch (error) {
       this.#fail(error instanceof Error ? error : new Error(String(error)));
     } finally {
-      this.#isInStep = false;
+      this.#events.length = 0;
     }
   }
 

@@ -57,6 +57,11 @@ test("each signature of an authentic message holds", async () => {
   expect(await openVerifier().verify(genuine)).toEqual([true, true, true]);
 });
 
+test("a message with a few Ed25519 signatures is verified at once, without a promise", () => {
+  const checks = [...genuine, requestCheck(requestSignedBy(0, 1)), requestCheck(requestSignedBy(1, 2))];
+  expect(openVerifier().verify(checks)).toEqual([true, true, true, true, false]);
+});
+
 test.each(failing)("one failing $type check refuses a message, also when it is repeated", async (bad) => {
   const verifier = openVerifier();
   const checks = [...genuine, bad, requestCheck(requestSignedBy(0, 1))];

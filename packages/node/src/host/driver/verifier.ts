@@ -24,6 +24,7 @@ import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Signed } from "@destiny/crypto/signatures/ed25519";
 import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
+import { allOf, andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
 import type { KeyTables, TrustedIdentity } from "./key-tables.ts";
 import { RequestVerdicts } from "./request-verdicts.ts";
 import { VerifiedCache } from "./verified-cache.ts";
@@ -53,7 +54,10 @@ export interface VerifierOptions {
   readonly admission?: ((check: AdmissionCheck) => Promise<boolean>) | undefined;
 }
 
-/** Carries out the checks that the core names, off the event loop and in batches (architecture: ingress). */
+/**
+ * Carries out the checks that the core names. A few Ed25519 signatures are verified at once; many of them, and BLS
+ * certificates, are verified in batches, and their verdicts are promised.
+ */
 export class Verifier {
   readonly #options: VerifierOptions;
   readonly #cache: VerifiedCache = new VerifiedCache(CACHE_MAX);
@@ -68,12 +72,13 @@ export class Verifier {
    * there may be thousands, and only a valid certificate makes a replica accountable for that work. If a replica's
    * signature is invalid, no client signature is verified and all verdicts are false.
    */
-  async verify(checks: readonly Check[]): Promise<Verdicts> {
-    const ofReplicas: Promise<boolean>[] = [];
+  verify(checks: readonly Check[]): MaybePromise<Verdicts> {
+    const ofReplicas: MaybePromise<boolean>[] = [];
     for (const check of checks) if (!hasSubject(check)) ofReplicas.push(this.#runCheck(check));
-    const verdicts = await Promise.all(ofReplicas);
-    if (verdicts.includes(false)) return checks.map(() => false);
-    return verdicts.length === checks.length ? verdicts : await this.verifyClients(checks);
+    return andThen(allOf(ofReplicas), (verdicts) => {
+      if (verdicts.includes(false)) return checks.map(() => false);
+      return verdicts.length === checks.length ? verdicts : this.verifyClients(checks);
+    });
   }
 
   /**
@@ -81,7 +86,7 @@ export class Verifier {
    * suffices for records from this replica's own log: their certificates are trusted, but execution needs the
    * verdicts on their requests.
    */
-  async verifyClients(checks: readonly Check[]): Promise<Verdicts> {
+  verifyClients(checks: readonly Check[]): MaybePromise<Verdicts> {
     const verdicts = new Array<boolean>(checks.length).fill(false);
     const requests: number[] = [];
     const others: number[] = [];
@@ -89,52 +94,58 @@ export class Verifier {
       const check = checks[index] as Check;
       const known = hasSubject(check) ? this.#knownVerdict(check) : true;
       if (known !== null) verdicts[index] = known;
-      else if (check.type === "admission")
-        verdicts[index] = (await this.#options.admission?.(check)) === true;
-      else (isRequestCheck(check) ? requests : others).push(index);
+      else if (check.type === "client" && check.statement.type === "request") requests.push(index);
+      else others.push(index);
     }
-    if (others.length > 0) await this.#verifyOthers(checks, others, verdicts);
-    await this.#verifyRequests(checks, requests, verdicts);
-    return verdicts;
+    if (others.length === 0) return this.#verifyRequests(checks, requests, verdicts);
+    return this.#verifyOthers(checks, others, verdicts).then(() =>
+      this.#verifyRequests(checks, requests, verdicts),
+    );
   }
 
   /** Whether a client has signed this request for a certified read at this replica. */
-  isReadSigned({ client, topic, request, signature }: ReadRequest, replica: ReplicaId): Promise<boolean> {
+  isReadSigned(
+    { client, topic, request, signature }: ReadRequest,
+    replica: ReplicaId,
+  ): MaybePromise<boolean> {
     const { preamble, signatures } = this.#options;
     const message = readRequestStatement(lastingOf(preamble), replica, subjectOf(topic, request, digestOf));
     return signatures.verify({ publicKey: fromDigest(client), message, signature });
   }
 
-  /** Verifies the requests' signatures at these indexes of `checks`, and fills in `verdicts` at the same indexes. */
-  async #verifyRequests(
-    checks: readonly Check[],
-    indexes: readonly number[],
-    verdicts: boolean[],
-  ): Promise<void> {
-    for (let first = 0; first < indexes.length; first += CLIENT_SIGNATURES_MAX) {
-      const some = indexes.slice(first, first + CLIENT_SIGNATURES_MAX);
-      const signed = some.map((index) => this.#signatureToVerify(checks[index] as ClientCheck));
-      const found = await this.#options.signatures.verifyMany(signed);
+  /** Verifies the requests' signatures at these indexes of `checks`, fills in `verdicts` there, and returns `verdicts`. */
+  #verifyRequests(checks: readonly Check[], indexes: number[], verdicts: boolean[]): MaybePromise<Verdicts> {
+    const some = indexes.splice(0, CLIENT_SIGNATURES_MAX);
+    const signed: Signed[] = [];
+    for (const index of some) signed.push(this.#signatureToVerify(checks[index] as ClientCheck));
+    return andThen(this.#options.signatures.verifyMany(signed), (found) => {
       for (const [at, index] of some.entries()) {
         const { statement, signature } = checks[index] as ClientCheck;
         const good = found[at] === true;
         verdicts[index] = good;
         if (statement.type === "request") this.#requestVerdicts.set(statement.digest, signature, good);
       }
-    }
+      return indexes.length === 0 ? verdicts : this.#verifyRequests(checks, indexes, verdicts);
+    });
   }
 
   /**
-   * Like `#verifyRequests`, for reassignment requests and approvals. Their verdicts are cached, because every replica
-   * relays such a request and it appears again in the order. The cache key includes the public key, which the
-   * statement does not name.
+   * Like `#verifyRequests`, for admissions, reassignment requests and approvals. The verdicts on signatures are cached,
+   * because every replica relays such a request and it appears again in the order. The cache key includes the public
+   * key, which the statement does not name.
    */
   async #verifyOthers(
     checks: readonly Check[],
     indexes: readonly number[],
     verdicts: boolean[],
   ): Promise<void> {
-    const pending = indexes.map(async (index) => {
+    const signatures: number[] = [];
+    for (const index of indexes) {
+      const check = checks[index] as Check;
+      if (check.type === "admission") verdicts[index] = (await this.#options.admission?.(check)) === true;
+      else signatures.push(index);
+    }
+    const pending = signatures.map(async (index) => {
       const signed = this.#signatureToVerify(checks[index] as ClientCheck);
       const about = [signed.message, signed.publicKey, signed.signature];
       verdicts[index] = await this.#cache.answer(about, () => this.#options.signatures.verify(signed));
@@ -142,7 +153,7 @@ export class Verifier {
     await Promise.all(pending);
   }
 
-  #runCheck(check: Exclude<Check, ClientCheck | AdmissionCheck>): Promise<boolean> {
+  #runCheck(check: Exclude<Check, ClientCheck | AdmissionCheck>): MaybePromise<boolean> {
     switch (check.type) {
       case "identity":
         return this.#verifyIdentity(check);
@@ -151,13 +162,13 @@ export class Verifier {
       case "share":
         return this.#verifyShare(check);
       case "later":
-        return Promise.resolve(false);
+        return false;
     }
   }
 
-  #verifyIdentity(check: IdentityCheck): Promise<boolean> {
+  #verifyIdentity(check: IdentityCheck): MaybePromise<boolean> {
     const [identity, ...others] = this.#options.keys.identitiesOf(check.signer, check.claim);
-    if (identity === undefined) return Promise.resolve(false);
+    if (identity === undefined) return false;
     return others.length === 0
       ? this.#isSignedBy(identity, check)
       : this.#isSignedByAny([identity, ...others], check);
@@ -168,7 +179,7 @@ export class Verifier {
     return false;
   }
 
-  #isSignedBy({ bootEpoch, publicKey }: TrustedIdentity, check: IdentityCheck): Promise<boolean> {
+  #isSignedBy({ bootEpoch, publicKey }: TrustedIdentity, check: IdentityCheck): MaybePromise<boolean> {
     const { preamble, signatures } = this.#options;
     const claim = statementOf(check.claim, preamble, digestOf);
     const message = identityStatement(preamble, { replica: check.signer, bootEpoch }, claim);
@@ -178,15 +189,15 @@ export class Verifier {
     );
   }
 
-  #verifyCertificate(check: CertificateCheck): Promise<boolean> {
+  #verifyCertificate(check: CertificateCheck): MaybePromise<boolean> {
     const statement = statementOf(check.claim, this.#options.preamble, digestOf);
-    return this.#cache.answer([statement, check.aggregate], async () => {
-      const [good] = await this.#schemeFor(check.claim).verify([{ statement, certificate: check.aggregate }]);
-      return good === true;
-    });
+    const claims = [{ statement, certificate: check.aggregate }];
+    return this.#cache.answer([statement, check.aggregate], () =>
+      andThen(this.#schemeFor(check.claim).verify(claims), ([good]) => good === true),
+    );
   }
 
-  #verifyShare({ claim, signer, share }: ShareCheck): Promise<boolean> {
+  #verifyShare({ claim, signer, share }: ShareCheck): MaybePromise<boolean> {
     const statement = statementOf(claim, this.#options.preamble, digestOf);
     return this.#schemeFor(claim).verifyShare(statement, signer, share);
   }
@@ -208,8 +219,4 @@ export class Verifier {
     const message = clientStatementOf(statement, this.#options.preamble);
     return { publicKey: fromDigest(client), message, signature };
   }
-}
-
-function isRequestCheck(check: Check): boolean {
-  return check.type === "client" && check.statement.type === "request";
 }

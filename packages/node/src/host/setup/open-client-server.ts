@@ -1,5 +1,6 @@
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Replica } from "@destiny/core/replica/replica";
+import { andThen } from "@destiny/system/time/maybe-promise";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { ClientPort } from "../../transport/clients/client-port.ts";
 import { ClientServer } from "../../transport/clients/client-server.ts";
@@ -48,9 +49,10 @@ export function openClientServer(
         return { client, latest: replica.latestOf(client), assigns, crowded: assigns && overload.crowded };
       },
       admits: (client) => clientPolicy.type === "anyone" || clientPolicy.clients.has(client),
-      onSubmit: async (request, from) => {
-        if (await driver.submit(request)) from.prove();
-      },
+      onSubmit: (request, from) =>
+        andThen(driver.submit(request), (isSigned) => {
+          if (isSigned) from.prove();
+        }),
       onAssign: async (assign, from) => {
         if (await driver.reassign(assign)) from.prove();
       },

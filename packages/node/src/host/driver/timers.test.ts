@@ -1,0 +1,67 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterEach, expect, test, vi } from "vitest";
+import { Timers } from "./timers.ts";
+
+const MILLI = 1_000;
+const HOUR = 3_600_000 * MILLI;
+
+let timers: Timers;
+afterEach(() => {
+  timers.close();
+  vi.restoreAllMocks();
+});
+
+/** Opens the timers, and returns the list of those that have fired, as "instance.timer". */
+function open(onFire: () => void = () => {}): string[] {
+  const fired: string[] = [];
+  timers = new Timers((instance, timer) => {
+    fired.push(`${instance}.${timer}`);
+    onFire();
+  });
+  return fired;
+}
+
+test("timers fire in the order of their deadlines, except those that were cancelled or restarted", async () => {
+  const fired = open();
+  timers.set(9, 9, HOUR);
+  timers.set(65_535, 1, 60 * MILLI);
+  timers.set(0, 2, 5 * MILLI);
+  timers.set(0, 3, MILLI);
+  timers.set(0, 4, MILLI);
+  timers.cancel(0, 3);
+  timers.set(0, 4, HOUR);
+  await vi.waitUntil(() => fired.length === 2);
+  expect(fired).toEqual(["0.2", "65535.1"]);
+});
+
+test("a timer does not fire at the deadline of one that was cancelled", async () => {
+  let firedAt = 0;
+  open(() => {
+    firedAt = performance.now();
+  });
+  timers.set(0, 1, MILLI);
+  timers.cancel(0, 1);
+  const start = performance.now();
+  timers.set(0, 1, 30 * MILLI);
+  await vi.waitUntil(() => firedAt > 0);
+  expect(firedAt - start).toBeGreaterThanOrEqual(29);
+});
+
+test("a timer that is due does not fire if the timer before it cancels it", async () => {
+  const fired = open(() => timers.cancel(0, 2));
+  timers.set(0, 1, 0);
+  timers.set(0, 2, 0);
+  await vi.waitUntil(() => fired.length > 0);
+  await sleep(5);
+  expect(fired).toEqual(["0.1"]);
+});
+
+test("a timer that is set and cancelled for each slot uses one timer of Node", () => {
+  open();
+  const spy = vi.spyOn(globalThis, "setTimeout");
+  for (let slot = 0; slot < 100; slot += 1) {
+    timers.set(0, 1, HOUR);
+    timers.cancel(0, 1);
+  }
+  expect(spy).toHaveBeenCalledTimes(1);
+});
