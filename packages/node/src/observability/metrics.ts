@@ -1,6 +1,7 @@
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "prom-client";
+import { Counter, collectDefaultMetrics, Gauge, Registry } from "prom-client";
 import type { HostRecorder } from "./host-recorder.ts";
+import { type Buckets, registerHistogram } from "./plain-histogram.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
 /** Histogram buckets in seconds, from the time of a fast signature to that of a very slow disk write. */
@@ -40,6 +41,7 @@ export function createMetrics(options: MetricsOptions): Metrics {
   let source: (() => MetricsSource) | undefined;
   return {
     ...spanRecorders(registry),
+    ...httpRecorder(registry),
     ...refusalRecorder(registry),
     watch(watched) {
       source = watched;
@@ -63,49 +65,26 @@ function addProcessMetrics(registry: Registry): void {
   }
 }
 
-/**
- * Buffers values for a metric. The library records a batch of values much faster than single values, because
- * its code drops out of the processor's caches between slots.
- */
-class ValueBuffer {
-  readonly #values: Float64Array = new Float64Array(64);
-  readonly #recordValue: (value: number) => void;
-  #count = 0;
-
-  constructor(take: (value: number) => void) {
-    this.#recordValue = take;
-  }
-
-  add(value: number): void {
-    this.#values[this.#count] = value;
-    this.#count += 1;
-    if (this.#count === this.#values.length) this.flush();
-  }
-
-  flush(): void {
-    for (const value of this.#values.subarray(0, this.#count)) this.#recordValue(value);
-    this.#count = 0;
-  }
+/** Registers a counter that is a plain number until it is scraped. */
+function registerCounter(registry: Registry, name: string, help: string): { total: number } {
+  const count = { total: 0 };
+  const counter: Counter = new Counter({
+    ...{ name, help, registers: [registry] },
+    collect() {
+      counter.reset();
+      counter.inc(count.total);
+    },
+  });
+  return count;
 }
 
-type SpanRecorders = Pick<
-  Metrics,
-  "batchProposed" | "certified" | "combined" | "verified" | "groupSynced" | "httpAnswered"
->;
+type SpanRecorders = Pick<Metrics, "batchProposed" | "certified" | "combined" | "verified" | "groupSynced">;
 
 function spanRecorders(registry: Registry): SpanRecorders {
-  const registers = [registry];
-  const histogram = (name: string, help: string, buckets: number[]): ValueBuffer => {
-    const made: Histogram = new Histogram({ name, help, buckets, registers, collect: () => values.flush() });
-    const values: ValueBuffer = new ValueBuffer((value) => made.observe(value));
-    return values;
-  };
-  const counter = (name: string, help: string): ValueBuffer => {
-    const made: Counter = new Counter({ name, help, registers, collect: () => values.flush() });
-    const values: ValueBuffer = new ValueBuffer((value) => made.inc(value));
-    return values;
-  };
-  const timeHistogram = (name: string, help: string): ValueBuffer => histogram(name, help, TIME_BUCKETS);
+  const histogram = (name: string, help: string, bounds: number[]): Buckets =>
+    registerHistogram(registry, { name, help, bounds })();
+  const counter = (name: string, help: string): { total: number } => registerCounter(registry, name, help);
+  const timeHistogram = (name: string, help: string): Buckets => histogram(name, help, TIME_BUCKETS);
   const batch = histogram("destiny_batch_bytes", "Size of batches proposed here", BATCH_BUCKETS);
   const certify = timeHistogram("destiny_certify_seconds", "Time to sign one group of shares");
   const certifyCount = counter("destiny_certified_total", "Certificate shares that this replica signed");
@@ -118,29 +97,39 @@ function spanRecorders(registry: Registry): SpanRecorders {
     GROUP_BUCKETS,
   );
   const sync = timeHistogram("destiny_store_sync_seconds", "Time until a group of records was durable");
-  const http = new Histogram({
-    name: "destiny_http_seconds",
-    help: "Time until the gateway answered",
-    labelNames: ["method", "status"],
-    buckets: TIME_BUCKETS,
-    registers,
-  });
   return {
     batchProposed: (bytes) => batch.add(bytes),
     certified(count, seconds) {
-      certifyCount.add(count);
+      certifyCount.total += count;
       certify.add(seconds);
     },
     combined: (seconds) => combine.add(seconds),
     verified(count, seconds) {
-      verifyCount.add(count);
+      verifyCount.total += count;
       verify.add(seconds);
     },
     groupSynced(records, seconds) {
       groupRecords.add(records);
       sync.add(seconds);
     },
-    httpAnswered: (method, status, seconds) => http.observe({ method, status }, seconds),
+  };
+}
+
+function httpRecorder(registry: Registry): Pick<Metrics, "httpAnswered"> {
+  const addSeries = registerHistogram(registry, {
+    name: "destiny_http_seconds",
+    help: "Time until the gateway answered",
+    labelNames: ["method", "status"],
+    bounds: TIME_BUCKETS,
+  });
+  const series = new Map<string, Buckets>();
+  return {
+    httpAnswered(method, status, seconds) {
+      const key = `${method} ${status}`;
+      const buckets = series.get(key) ?? addSeries({ method, status });
+      series.set(key, buckets);
+      buckets.add(seconds);
+    },
   };
 }
 

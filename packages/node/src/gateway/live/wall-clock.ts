@@ -1,4 +1,6 @@
+const { timeOrigin } = performance;
+
 /** Milliseconds since 1970, with their fractions: to be compared between processes of one machine. */
 export function wallClock(): number {
-  return performance.timeOrigin + performance.now();
+  return timeOrigin + performance.now();
 }
