@@ -61,6 +61,7 @@ function resultOf(service: Service, body: Uint8Array): Uint8Array {
 
 interface Life {
   readonly isClean?: boolean;
+  readonly isKilled?: boolean;
   readonly earlierVersion?: ReplayCheckOptions["earlierVersion"];
   readonly accept?: (text: string) => void;
   /** Whose state replaces the replica's own at the end. */
@@ -83,10 +84,11 @@ function run(given: Service, how: Life = {}): void {
       const delivery = { seq: at + 1, entry: 0, coordinator: 0, value: Value.of(body, digestOf) };
       check.onResults(delivery, [{ request, results: [resultOf(service, body)] }]);
     }
+    if (how.isKilled === true) return;
     if (how.transferred !== undefined) service.state.load([how.transferred.state.page(0)]);
     if (how.isClean === true) check.recordState();
   } finally {
-    log.close();
+    if (how.isKilled !== true) log.close();
   }
 }
 
@@ -97,6 +99,11 @@ test("a replay with another result is refused, and names slot, command and the w
   );
   expect(() => run(plain("throws"))).toThrow(/slot 2/);
   run(plain("none"));
+});
+
+test("the results of a user's service are recorded at once, so a killed process has recorded them all", () => {
+  run(plain("none"), { isKilled: true });
+  expect(() => run(plain("throws"))).toThrow(/slot 2/);
 });
 
 test("accepted results replace the recorded ones", () => {
@@ -177,6 +184,7 @@ test("records that a saved checkpoint covers are deleted, and later ones stay", 
   const results = new Array<number>(10_000).fill(7);
   for (let seq = 1; seq <= 100; seq += 1) {
     log.append({ seq, entry: 0, batch: 0, results, writes: null, state: null });
+    log.write();
     saved = Math.max(0, seq - 10);
   }
   log.close();

@@ -72,28 +72,35 @@ export class ReplayCheck {
       this.#accept(text);
     }
     this.#refusedChanges = refusedChanges;
-    if (recorded === undefined || difference !== null) log.append(now);
+    if (recorded === undefined || difference !== null) this.#record(now);
     this.#lastRecord = now;
     this.#stateLoadsAtLastRecord = checksums.loads;
     return now.results;
   }
 
   /**
-   * Adds the checksum of the whole state to the last entry's record, unless the state was replaced since.
-   * Must be called between entries.
+   * Adds the checksum of the whole state to the last entry's record, unless the state was replaced since, and
+   * writes the records that wait. Must be called between entries.
    */
   recordState(): void {
     const { log, checksums } = this.#options;
-    if (
-      this.#lastRecord === null ||
-      this.#lastRecord.state !== null ||
-      this.#stateLoadsAtLastRecord !== checksums.loads
-    )
-      return;
-    const state = checksums.ofWholeState();
-    if (state === null) return;
-    this.#lastRecord = { ...this.#lastRecord, state };
-    log.append(this.#lastRecord);
+    const last = this.#lastRecord;
+    if (last?.state === null && this.#stateLoadsAtLastRecord === checksums.loads) {
+      const state = checksums.ofWholeState();
+      this.#lastRecord = { ...last, state };
+      if (state !== null) log.append(this.#lastRecord);
+    }
+    log.write();
+  }
+
+  /**
+   * A user's service can be edited between a kill and the next start, so its record is written before the replies
+   * leave. The records of the built-in store wait for {@link recordState}.
+   */
+  #record(results: EntryResults): void {
+    const { log, checksums } = this.#options;
+    log.append(results);
+    if (!checksums.isBuiltIn) log.write();
   }
 }
 

@@ -12,13 +12,15 @@ type MapMembers = Pick<PagedState, "copyInto" | "moveInto">;
 export class StateChecksums {
   /** The service for the replica to run. Its writes are observed if its state is a map. */
   readonly service: Service;
+  /** Whether the service is the built-in store, which has no code that a user can edit. */
+  readonly isBuiltIn: boolean;
   /** The sum of the checksums of the writes since it was last taken; null while writes are not observed. */
   #writesChecksum: number | null = null;
   #loadCount = 0;
 
   constructor(service: Service) {
-    // The built-in store has no code that a user can edit, so it does not pay for checksums of its writes.
-    this.service = service.id?.name === KEY_VALUE.name ? service : this.#observeService(service);
+    this.isBuiltIn = service.id?.name === KEY_VALUE.name;
+    this.service = this.isBuiltIn ? service : this.#observeService(service);
   }
 
   /** How often the pages of the state were replaced as a whole, as by a state transfer. */

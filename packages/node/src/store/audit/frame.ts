@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import type { Value } from "@destiny/core/wire/value";
-import type { Writer } from "@destiny/core/wire/writer";
+import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
 /**
@@ -26,13 +26,10 @@ export function frameWith(fields: Writer, { bytes, digest }: Value): Uint8Array[
   return [encodeHead([checked], bytes.length), checked, bytes];
 }
 
-function encodeHead(fields: readonly Uint8Array[], batchLength: number): Buffer {
-  const head = Buffer.alloc(FRAME_HEAD_BYTES);
-  const checksum = fields.reduce((sum, part) => crc32(part, sum), batchLength);
-  head.writeUInt32LE(lengthOf(fields), 0);
-  head.writeUInt32LE(batchLength, 4);
-  head.writeUInt32LE(checksum, 8);
-  return head;
+function encodeHead(fields: readonly Uint8Array[], batchLength: number): Uint8Array {
+  let checksum = batchLength;
+  for (const part of fields) checksum = crc32(part, checksum);
+  return new Writer(FRAME_HEAD_BYTES).u32(lengthOf(fields)).u32(batchLength).u32(checksum).finish();
 }
 
 /**
@@ -60,5 +57,7 @@ export function frameEnd(bytes: Buffer, offset: number): number {
 
 /** The length of all parts together. */
 export function lengthOf(parts: readonly Uint8Array[]): number {
-  return parts.reduce((sum, part) => sum + part.length, 0);
+  let length = 0;
+  for (const part of parts) length += part.length;
+  return length;
 }

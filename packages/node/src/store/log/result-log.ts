@@ -2,6 +2,7 @@ import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync }
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { syncDirectory, writeAll } from "@destiny/system/files/writing";
@@ -30,16 +31,18 @@ const SEGMENT_NAME = /^results-(\d+)\.log$/;
 /** A segment of this size is closed, and is deleted once a checkpoint covers it. */
 const SEGMENT_BYTES = 262_144;
 const ENTRIES_PER_SLOT = 65_536;
+/** The length of a record's body without the results. */
+const FIELDS_BYTES = 22;
 
 /**
- * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record
- * is written before the replies leave, so it survives the process. It is not synced, so a power failure can
- * lose the newest records.
+ * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record that
+ * `write` has written survives the process. It is not synced, so a power failure can lose the newest records.
  */
 export class ResultLog {
   readonly #dir: string;
   readonly #savedSeq: () => SequenceNumber;
   readonly #earlierResults = new Map<number, EntryResults>();
+  #unwritten: EntryResults[] = [];
   #segments: Segment[] = [];
   #nextSegmentNumber = 0;
   #openSegment: { readonly segment: Segment; readonly fd: number; bytes: number } | null = null;
@@ -66,23 +69,29 @@ export class ResultLog {
 
   /** Removes and returns the newest record that an earlier process wrote for this entry. */
   take(place: Pick<EntryResults, "seq" | "entry">): EntryResults | undefined {
+    if (this.#earlierResults.size === 0) return undefined;
     const record = this.#earlierResults.get(keyOf(place));
     this.#earlierResults.delete(keyOf(place));
     return record;
   }
 
-  /**
-   * Writes a record, which replaces earlier ones of its entry. Throws `ConfigurationError` if the disk
-   * refuses it.
-   */
+  /** Adds a record, which replaces earlier ones of its entry. The record waits in memory for {@link write}. */
   append(record: EntryResults): void {
+    this.#unwritten.push(record);
+  }
+
+  /** Writes the records that wait. Throws `ConfigurationError` if the disk refuses them. */
+  write(): void {
+    const records = this.#unwritten;
+    if (records.length === 0) return;
+    this.#unwritten = [];
     withAdvice(this.#openSegment?.segment.path ?? this.#dir, () => {
       this.#openSegment ??= this.#startSegment();
       const open = this.#openSegment;
-      const bytes = encodeRecord(record);
+      const bytes = encodeRecords(records);
       writeAll(open.fd, bytes, open.bytes);
       open.bytes += bytes.length;
-      open.segment.lastSeq = Math.max(open.segment.lastSeq, record.seq);
+      for (const { seq } of records) open.segment.lastSeq = Math.max(open.segment.lastSeq, seq);
       if (open.bytes < SEGMENT_BYTES) return;
       this.#openSegment = null;
       closeSync(open.fd);
@@ -90,7 +99,9 @@ export class ResultLog {
     });
   }
 
+  /** Writes the records that wait, and syncs the open segment. */
   close(): void {
+    this.write();
     if (this.#openSegment === null) return;
     const { fd } = this.#openSegment;
     this.#openSegment = null;
@@ -138,16 +149,20 @@ function segmentsIn(dir: string): { readonly path: string; readonly number: numb
     .sort((a, b) => a.number - b.number);
 }
 
-function encodeRecord({ seq, entry, batch, results, writes, state }: EntryResults): Uint8Array {
-  const out = Writer.pooled(22 + 4 * results.length);
-  out.u48(seq).u16(entry).u32(batch);
-  for (const checksum of [writes, state]) out.u8(checksum === null ? 0 : 1).u32(checksum ?? 0);
-  for (const result of results) out.u32(result);
-  const body = out.finish();
-  return Writer.pooled(body.length + 8)
-    .bytes(body)
-    .u32(crc32(body))
-    .finish();
+/** Encodes each record as its length, its body and the body's CRC-32. */
+function encodeRecords(records: readonly EntryResults[]): Uint8Array {
+  let length = 0;
+  for (const { results } of records) length += 8 + FIELDS_BYTES + 4 * results.length;
+  const bytes = pooledBytes(length);
+  const out = new Writer(bytes);
+  for (const { seq, entry, batch, results, writes, state } of records) {
+    const start = out.u32(FIELDS_BYTES + 4 * results.length).length;
+    out.u48(seq).u16(entry).u32(batch);
+    for (const checksum of [writes, state]) out.u8(checksum === null ? 0 : 1).u32(checksum ?? 0);
+    for (const result of results) out.u32(result);
+    out.u32(crc32(bytes.subarray(start, out.length)));
+  }
+  return bytes;
 }
 
 /** All records up to the first one that is torn or damaged. */
