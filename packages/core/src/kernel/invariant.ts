@@ -15,3 +15,8 @@ export function present<T>(value: T | null | undefined, message: string): T {
   if (value === null || value === undefined) throw new InvariantViolation(message);
   return value;
 }
+
+/** Throws an {@link InvariantViolation}. After `??`, it asserts that a value is present at no cost if the value is. */
+export function violated(message: string): never {
+  throw new InvariantViolation(message);
+}

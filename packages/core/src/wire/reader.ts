@@ -18,7 +18,10 @@ export function unlessMalformed<T>(decode: () => T): T | null {
   }
 }
 
-/** Decodes the fields that {@link Writer} encodes. Throws {@link DecodeError} for malformed input. */
+/**
+ * Decodes the fields that {@link Writer} encodes. Throws {@link DecodeError} for malformed input. The bytes are
+ * read one by one, because creating a DataView would take longer than reading most messages.
+ */
 export class Reader {
   readonly #bytes: Uint8Array;
   #offset = 0;
@@ -40,21 +43,32 @@ export class Reader {
   }
 
   u8(): number {
-    return this.#bytes[this.#consume(1)] as number;
+    const byte = this.#bytes[this.#offset] ?? endsTooEarly();
+    this.#offset += 1;
+    return byte;
   }
 
   u16(): number {
-    return this.#readU16At(this.#consume(2));
+    const at = this.#offset;
+    const last = this.#bytes[at + 1] ?? endsTooEarly();
+    this.#offset = at + 2;
+    return (this.#bytes[at] as number) | (last << 8);
   }
 
   u32(): number {
-    const at = this.#consume(4);
-    return this.#readU16At(at) + this.#readU16At(at + 2) * 0x1_0000;
+    const at = this.#offset;
+    let value = this.#bytes[at + 3] ?? endsTooEarly();
+    for (let i = 2; i >= 0; i -= 1) value = value * 256 + (this.#bytes[at + i] as number);
+    this.#offset = at + 4;
+    return value;
   }
 
   u48(): number {
-    const at = this.#consume(6);
-    return this.#readU16At(at) + this.#readU16At(at + 2) * 0x1_0000 + this.#readU16At(at + 4) * 0x1_0000_0000;
+    const at = this.#offset;
+    let value = this.#bytes[at + 5] ?? endsTooEarly();
+    for (let i = 4; i >= 0; i -= 1) value = value * 256 + (this.#bytes[at + i] as number);
+    this.#offset = at + 6;
+    return value;
   }
 
   /** Reads 0 or 1. Any other byte is rejected as non-canonical. */
@@ -96,20 +110,19 @@ export class Reader {
 
   /** Checks that all input was consumed. Trailing bytes are rejected as non-canonical. */
   end(): void {
-    if (this.remaining !== 0) throw new DecodeError(`${this.remaining} bytes after the end`);
-  }
-
-  /** Reads 16 bits, little-endian. Creating a DataView would take longer than reading most messages. */
-  #readU16At(at: number): number {
-    return (this.#bytes[at] as number) | ((this.#bytes[at + 1] as number) << 8);
+    if (this.#offset < this.#bytes.length) throw new DecodeError(`${this.remaining} bytes after the end`);
   }
 
   #consume(count: number): number {
     const at = this.#offset;
-    if (count > this.#bytes.length - at) throw new DecodeError("ends too early");
+    if (count > this.#bytes.length - at) endsTooEarly();
     this.#offset = at + count;
     return at;
   }
+}
+
+function endsTooEarly(): never {
+  throw new DecodeError("ends too early");
 }
 
 /** Converts 32 bytes to a `Digest`, the string form that can be compared with `===`. */

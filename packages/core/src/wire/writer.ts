@@ -1,8 +1,11 @@
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
-import { invariant } from "../kernel/invariant.ts";
+import { violated } from "../kernel/invariant.ts";
 import { pooledBytes } from "./pooled-bytes.ts";
 
-/** Writes little-endian fields into a growing buffer. A value out of range violates an invariant. */
+/**
+ * Writes little-endian fields into a growing buffer. A value out of range violates an invariant. The bytes are
+ * written one by one, because creating a DataView would take longer than writing most messages.
+ */
 export class Writer {
   #bytes: Uint8Array;
   #length = 0;
@@ -28,78 +31,79 @@ export class Writer {
 
   /** Ensures capacity for `count` more bytes, with at most one allocation. */
   reserve(count: number): this {
-    const needed = this.#length + count;
-    if (needed > this.#bytes.length) this.#grow(needed);
+    if (this.#length + count > this.#bytes.length) this.#grow(count);
     return this;
   }
 
   u8(value: number): this {
-    invariant(Number.isInteger(value) && value >= 0 && value <= 0xff, "an 8-bit field");
-    const at = this.#reserve(1);
-    this.#bytes[at] = value;
+    if (value !== (value & 0xff)) violated("an 8-bit field");
+    const at = this.#length;
+    const bytes = at + 1 > this.#bytes.length ? this.#grow(1) : this.#bytes;
+    bytes[at] = value;
+    this.#length = at + 1;
     return this;
   }
 
   u16(value: number): this {
-    invariant(Number.isInteger(value) && value >= 0 && value <= 0xffff, "a 16-bit field");
-    this.#writeLittleEndian(value, 2);
+    if (value !== (value & 0xffff)) violated("a 16-bit field");
+    const at = this.#length;
+    const bytes = at + 2 > this.#bytes.length ? this.#grow(2) : this.#bytes;
+    bytes[at] = value;
+    bytes[at + 1] = value >>> 8;
+    this.#length = at + 2;
     return this;
   }
 
   u32(value: number): this {
-    invariant(Number.isInteger(value) && value >= 0 && value <= 0xffff_ffff, "a 32-bit field");
-    this.#writeLittleEndian(value, 4);
+    if (value !== value >>> 0) violated("a 32-bit field");
+    const at = this.#length;
+    const bytes = at + 4 > this.#bytes.length ? this.#grow(4) : this.#bytes;
+    for (let i = 0; i < 4; i += 1) bytes[at + i] = value >>> (8 * i);
+    this.#length = at + 4;
     return this;
   }
 
   /** Writes an integer of 48 bits, as used for views, sequence numbers and timestamps. */
   u48(value: number): this {
-    invariant(Number.isInteger(value) && value >= 0 && value < 2 ** 48, "a 48-bit field");
-    this.#writeLittleEndian(value | 0, 4);
-    this.#writeLittleEndian(Math.floor(value / 0x1_0000_0000), 2);
+    if (!(Number.isInteger(value) && value >= 0 && value < 2 ** 48)) violated("a 48-bit field");
+    const at = this.#length;
+    const bytes = at + 6 > this.#bytes.length ? this.#grow(6) : this.#bytes;
+    for (let i = 0; i < 4; i += 1) bytes[at + i] = value >>> (8 * i);
+    const high = Math.floor(value / 0x1_0000_0000);
+    bytes[at + 4] = high;
+    bytes[at + 5] = high >>> 8;
+    this.#length = at + 6;
     return this;
   }
 
   digest(digest: Digest): this {
-    invariant(digest.length === DIGEST_BYTES, "a digest has 32 bytes");
-    const at = this.#reserve(DIGEST_BYTES);
-    const bytes = this.#bytes;
+    if (digest.length !== DIGEST_BYTES) violated("a digest has 32 bytes");
+    const at = this.#length;
+    const bytes = at + DIGEST_BYTES > this.#bytes.length ? this.#grow(DIGEST_BYTES) : this.#bytes;
     for (let i = 0; i < DIGEST_BYTES; i += 1) bytes[at + i] = digest.charCodeAt(i);
+    this.#length = at + DIGEST_BYTES;
     return this;
   }
 
   /** Writes bytes without a length prefix. */
-  raw(bytes: Uint8Array): this {
-    const at = this.#reserve(bytes.length);
-    this.#bytes.set(bytes, at);
+  raw(source: Uint8Array): this {
+    const at = this.#length;
+    const bytes = at + source.length > this.#bytes.length ? this.#grow(source.length) : this.#bytes;
+    bytes.set(source, at);
+    this.#length = at + source.length;
     return this;
   }
 
   /** Writes bytes with a 32-bit length prefix. */
-  bytes(bytes: Uint8Array): this {
-    return this.u32(bytes.length).raw(bytes);
+  bytes(source: Uint8Array): this {
+    return this.u32(source.length).raw(source);
   }
 
-  /**
-   * Writes the lowest `count` bytes of an integer, little-endian. Creating a DataView would take longer than
-   * writing most messages.
-   */
-  #writeLittleEndian(value: number, count: number): void {
-    const at = this.#reserve(count); // Must come first, because `#reserve` may replace the buffer.
-    for (let i = 0; i < count; i += 1) this.#bytes[at + i] = value >>> (8 * i);
-  }
-
-  #reserve(count: number): number {
-    const at = this.#length;
-    const needed = at + count;
-    if (needed > this.#bytes.length) this.#grow(needed);
-    this.#length = needed;
-    return at;
-  }
-
-  #grow(needed: number): void {
-    const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
+  /** Replaces the buffer by one with room for `count` more bytes, and returns the new buffer. */
+  #grow(count: number): Uint8Array {
+    const grown = new Uint8Array(Math.max(this.#length + count, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
+    return grown;
   }
 }
