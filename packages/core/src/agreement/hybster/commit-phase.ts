@@ -131,7 +131,7 @@ export class CommitPhase implements Phase<Slot> {
     const asked = 2 ** age;
     if (!wanted || asked > faults.f) return port.broadcast(pull);
     for (let rank = 0; rank < asked; rank += 1) {
-      const peer = (position.primary(position.baseView) + rank) % faults.n;
+      const peer = (position.basePrimary + rank) % faults.n;
       if (peer !== self) port.send(peer, pull);
     }
   }

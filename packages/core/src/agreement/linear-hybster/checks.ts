@@ -3,7 +3,7 @@ import { Certificate, type Message, MessageKind, Proposal, Vote } from "../../wi
 import { type InstanceAddress, primaryOf } from "../agreement.ts";
 import { isOfLaterConfiguration } from "../shared/configurations.ts";
 import { viewChecks } from "../shared/trusted/checks.ts";
-import { slotClaim } from "./claims.ts";
+import { claimOf, slotClaim } from "./claims.ts";
 
 /**
  * Returns the checks that authenticate a message, or null if it is malformed or not of this protocol. A
@@ -25,6 +25,6 @@ export function checks(address: InstanceAddress, message: Message): readonly Che
 
 function prepareCheck(address: InstanceAddress, prepare: Proposal): Check {
   const signer = primaryOf(address, prepare.view);
-  const claim = slotClaim(address.instance, prepare);
+  const claim = claimOf(address.instance, prepare);
   return { type: "identity", signer, claim, certificate: prepare.certificate };
 }

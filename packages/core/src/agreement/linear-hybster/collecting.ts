@@ -6,7 +6,7 @@ import type { AgreementContext } from "../agreement.ts";
 import type { Combined } from "../shared/trusted/phase.ts";
 import { combineTicket } from "../shared/trusted/tickets.ts";
 import type { ViewPosition } from "../shared/trusted/view-position.ts";
-import { slotClaim } from "./claims.ts";
+import { claimOf } from "./claims.ts";
 import type { Slot } from "./slot.ts";
 
 /** A peer counts as an active signer if it sent a share within this many slots. */
@@ -45,7 +45,7 @@ export class Collecting {
     const shares = slot.supporting(faults.quorum);
     if (shares.length < faults.quorum) return;
     slot.combining = slot.proposal;
-    port.combine(combineTicket(slot.seq), slotClaim(instance, slot.proposal), shares);
+    port.combine(combineTicket(slot.seq), claimOf(instance, slot.proposal), shares);
   }
 
   /**
@@ -70,7 +70,7 @@ export class Collecting {
   }
 
   #isCollector(slot: Slot): boolean {
-    return slot.collecting || this.#position.primary(this.#position.baseView) === this.#context.self;
+    return slot.collecting || this.#position.basePrimary === this.#context.self;
   }
 
   /**

@@ -50,7 +50,7 @@ export class SharePhase implements Phase<Slot> {
    * Prepare's certificate does not cover the share, so a relay could have replaced it.
    */
   onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void {
-    if (from === this.#primary) slot.addShare(from, proposal.digest, proposal.share);
+    if (from === this.#position.basePrimary) slot.addShare(from, proposal.digest, proposal.share);
   }
 
   onSigned(slot: Slot, { share }: Pick<Certified, "share">): void {
@@ -75,7 +75,7 @@ export class SharePhase implements Phase<Slot> {
   }
 
   lacksPrepare(slot: Slot): boolean {
-    return slot.proposal === null && this.#primary !== this.#context.self;
+    return slot.proposal === null && this.#position.basePrimary !== this.#context.self;
   }
 
   /** Starts combining the shares if they are a quorum. `onCombined` returns the certificate. */
@@ -102,9 +102,5 @@ export class SharePhase implements Phase<Slot> {
 
   help(slot: Slot, age: number): void {
     this.#fallback.help(slot, age);
-  }
-
-  get #primary(): ReplicaId {
-    return this.#position.primary(this.#position.baseView);
   }
 }

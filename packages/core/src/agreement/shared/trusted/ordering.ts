@@ -87,15 +87,12 @@ export class Ordering<Slot extends TrustedSlot> {
 
   get mayPropose(): boolean {
     if (!this.#isPrimary || !this.position.active || this.position.cannotSign) return false;
-    return this.slots.mayPropose(this.nextSlot) && this.voting.next === this.nextSlot;
+    const seq = this.nextSlot;
+    return this.slots.mayPropose(seq) && this.voting.next === seq;
   }
 
   get #isPrimary(): boolean {
-    return this.#primary === this.context.self;
-  }
-
-  get #primary(): ReplicaId {
-    return this.position.primary(this.view);
+    return this.position.basePrimary === this.context.self;
   }
 
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
@@ -160,13 +157,13 @@ export class Ordering<Slot extends TrustedSlot> {
   /** Handles the first Prepare that arrives for this slot in the base view. */
   #onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     if (proposal.extension !== this.position.base.standing.extension) {
-      return this.context.port.report(this.#primary, Misbehaviour.BadValue);
+      return this.context.port.report(this.position.basePrimary, Misbehaviour.BadValue);
     }
     // This replica certified the Prepare but its log lacks it: it has lost data and must stop signing.
     if (this.#isPrimary) this.refused();
     // No certificate covers the evidence, so a relay may have corrupted it. A relayed Prepare that is judged
     // faulty is dropped without blaming the primary (dqbft.md H29).
-    const relayed = from !== this.#primary && slot.commit === null && !this.#isPrimary;
+    const relayed = from !== this.position.basePrimary && slot.commit === null && !this.#isPrimary;
     if (relayed && this.context.superior.judge(proposal) === Verdict.Fault) return;
     this.decisions.expect(proposal.seq);
     slot.proposal = proposal;
@@ -220,7 +217,7 @@ export class Ordering<Slot extends TrustedSlot> {
    */
   #onContradiction(known: Proposal, other: Proposal): void {
     if (this.#isPrimary) return this.refused();
-    this.context.port.report(this.#primary, Misbehaviour.Equivocation);
+    this.context.port.report(this.position.basePrimary, Misbehaviour.Equivocation);
     this.context.superior.contradicted(known, other);
   }
 

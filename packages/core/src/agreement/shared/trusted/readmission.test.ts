@@ -53,7 +53,7 @@ test("a subsystem may not vote before it is admitted, nor then in what was befor
   expect([stranger.counts, stranger.cannotSign]).toEqual([false, true]);
   const position = new ViewPosition(addressOf({ ownSince: 1 }), validityRules);
   expect([position.counts, position.cannotSign]).toEqual([false, true]);
-  position.base = baseOf(validityRules, opening(first));
+  position.rebase(baseOf(validityRules, opening(first)));
   expect([position.counts, position.cannotSign]).toEqual([true, false]);
 });
 

@@ -76,7 +76,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   }
 
   get primary(): ReplicaId {
-    return this.#position.primary(this.view);
+    return this.#position.primary(this.#position.view);
   }
 
   get mayPropose(): boolean {
@@ -92,7 +92,7 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
   }
 
   get low(): SequenceNumber {
-    return this.#ordering.low;
+    return this.#ordering.slots.low;
   }
 
   get nextSlot(): SequenceNumber {

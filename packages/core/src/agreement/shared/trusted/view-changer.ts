@@ -214,7 +214,7 @@ export class ViewChanger {
     const { view } = base.standing;
     const position = this.#position;
     const entering = view >= position.view;
-    position.base = base;
+    position.rebase(base);
     position.signerRefused = false;
     this.#lacksBaseValues = false;
     this.#viewChangeBuilder.rebase(view, entering);
@@ -326,9 +326,8 @@ export class ViewChanger {
   recover(state: ViewState): void {
     const position = this.#position;
     for (const kept of state.kept) this.#views.newViews.restore(kept);
-    position.base = present(
-      this.#views.newViews.base(state.base),
-      "the log must hold the NewView of the base view",
+    position.rebase(
+      present(this.#views.newViews.base(state.base), "the log must hold the NewView of the base view"),
     );
     position.view = state.view;
     position.active = state.view === state.base;

@@ -11,8 +11,11 @@ export class ViewPosition {
   /** The current view, or the target view during a view change: `view` of hybster.md 3. */
   view: View = 0;
   active = true;
-  /** The last NewView that this replica accepted, called its base (`stableView` in hybster.md). */
+  /** The last NewView that this replica accepted, called its base (`stableView` in hybster.md). {@link rebase} sets it. */
   base: Base = FIRST_BASE;
+  /** The view of the base, and (`basePrimary`) that view's primary. */
+  baseView: View = 0;
+  basePrimary: ReplicaId;
   /**
    * The last view that this replica entered. It can be older than the base, because a replica that is already
    * changing to a later view accepts a NewView without entering that view.
@@ -31,10 +34,14 @@ export class ViewPosition {
   constructor(address: InstanceAddress, validityRules: ValidityRules) {
     this.address = address;
     this.validityRules = validityRules;
+    this.basePrimary = this.primary(this.baseView);
   }
 
-  get baseView(): View {
-    return this.base.standing.view;
+  /** Makes an accepted NewView the base. */
+  rebase(base: Base): void {
+    this.base = base;
+    this.baseView = base.standing.view;
+    this.basePrimary = this.primary(this.baseView);
   }
 
   /**
