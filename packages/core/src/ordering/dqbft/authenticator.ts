@@ -1,6 +1,6 @@
 import type { AgreementProtocol, InstanceAddress } from "../../agreement/agreement.ts";
 import type { InstanceId } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
+import { violated } from "../../kernel/invariant.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { Check } from "../../wire/check.ts";
 import { assignCheck } from "../../wire/client-checks.ts";
@@ -30,6 +30,7 @@ export interface DqbftRecipe {
 export class Authenticator {
   readonly #recipe: DqbftRecipe;
   readonly #hash: Hash;
+  readonly #n: number;
   readonly #addresses: readonly InstanceAddress[];
 
   constructor(
@@ -39,6 +40,7 @@ export class Authenticator {
     const { faults, hash, parameters, members } = place;
     this.#recipe = recipe;
     this.#hash = hash;
+    this.#n = faults.n;
     this.#addresses = Array.from({ length: faults.n + 1 }, (_, instance) => ({
       instance,
       home: instance % faults.n,
@@ -55,7 +57,7 @@ export class Authenticator {
    * first primary is replica 0.
    */
   address(instance: InstanceId): InstanceAddress {
-    return present(this.#addresses[instance], "the instance must exist in this cluster");
+    return this.#addresses[instance] ?? violated("the instance must exist in this cluster");
   }
 
   /** The checks that authenticate a message, or null if the message is not valid for this instance. */
@@ -111,10 +113,6 @@ export class Authenticator {
   #evidenceChecks(evidence: Evidence): readonly Check[] | null {
     const { instance, message } = evidence;
     return instance < this.#n ? this.#recipe.disseminate.checks(this.address(instance), message) : null;
-  }
-
-  get #n(): number {
-    return this.#addresses.length - 1;
   }
 }
 

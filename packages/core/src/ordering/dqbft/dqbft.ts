@@ -52,6 +52,8 @@ class Dqbft implements Orderer {
   readonly #sequencer: Sequencer;
   readonly #orderPrimary: OrderPrimary;
   readonly #router: NoticeRouter;
+  /** Whether `Batches` has yet to hear that this replica's batches have executed, which sets the size of the next batch. */
+  #hasBatchInFlight = false;
 
   constructor(recipe: DqbftRecipe, context: OrdererContext) {
     this.#context = context;
@@ -109,11 +111,15 @@ class Dqbft implements Orderer {
 
   /** Proposes batches in this replica's own D-instance while the replica is its primary. */
   propose(batches: Batches): void {
+    if (!this.#hasBatchInFlight && !batches.waiting) return;
     const { instances, submissions } = this.#state;
     const { self } = this.#context;
     const { own } = instances;
-    while (own.mayPropose && own.view % this.#n === 0) {
-      const value = batches.next((this.#sequencer.cut[self] ?? 0) >= own.nextSlot - 1);
+    for (;;) {
+      const idle = (this.#sequencer.cut[self] ?? 0) >= own.nextSlot - 1;
+      if (!(idle || batches.waiting) || !own.mayPropose || own.view % this.#n !== 0) return;
+      const value = batches.next(idle);
+      this.#hasBatchInFlight = value !== null || (this.#hasBatchInFlight && !idle);
       if (value === null) return;
       submissions.add(own.propose(value, []), value);
       this.#router.settle(self);

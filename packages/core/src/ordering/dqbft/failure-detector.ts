@@ -1,7 +1,7 @@
 import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
+import { violated } from "../../kernel/invariant.ts";
 import { proposalWindowOf } from "../../kernel/slot-ring.ts";
 import { requestsOf } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
@@ -204,22 +204,27 @@ export class FailureDetector {
     for (const client of this.#expectations.of(instance)) this.#expectFrom(instance, client);
   }
 
-  /** Updates an instance's stopwatches, after an event of the instance or an O-slot that refers to it. */
+  /** Updates an instance's stopwatches after an event of the instance. */
   updateStopwatches(instance: InstanceId): void {
     this.#watch(instance).follow();
-    if (instance === this.#options.instances.orderInstance) return this.#updateOrderPause();
+    const { context, instances } = this.#options;
+    if (instance === instances.orderInstance) return this.#updateOrderPause();
+    const { known, low } = instances.of(instance);
+    const isFull = known >= low + proposalWindowOf(context.parameters.disseminationWindow);
+    this.#pauseWhileWindowIsFull(instance, Duty.Proposal, isFull);
+    this.updateOrderStopwatches(instance);
+  }
+
+  /** Updates the stopwatches that compare a D-instance with the order, after an O-slot that refers to the D-instance. */
+  updateOrderStopwatches(instance: ReplicaId): void {
     const { context, log, instances } = this.#options;
-    const { known, low, decided } = instances.of(instance);
-    const high = low + context.parameters.disseminationWindow;
-    this.#pauseWhileWindowIsFull(
-      instance,
-      Duty.Proposal,
-      known >= low + proposalWindowOf(context.parameters.disseminationWindow),
-    );
     const due = this.#unorderedSlots[instance] ?? 0;
     if (due > 0 && due !== log.next(instance)) this.awaitOrder(instance);
-    const owed = Math.min(log.owed(instance), high);
-    this.#awaitFill(instance, decided < owed ? decided + 1 : 0);
+    const agreement = instances.of(instance);
+    const { decided } = agreement;
+    const isOwed =
+      decided < log.owed(instance) && decided < agreement.low + context.parameters.disseminationWindow;
+    this.#awaitFill(instance, isOwed ? decided + 1 : 0);
   }
 
   #updateOrderPause(): void {
@@ -317,6 +322,6 @@ export class FailureDetector {
   }
 
   #watch(instance: InstanceId): Watch {
-    return present(this.#watches[instance], "the instance must exist in this cluster");
+    return this.#watches[instance] ?? violated("the instance must exist in this cluster");
   }
 }

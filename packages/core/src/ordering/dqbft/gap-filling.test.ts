@@ -34,6 +34,7 @@ function order(instance: number, last: number): void {
     seq: i + 1,
   }));
   log.decide(log.decided + 1, new OrderList(entries, true));
+  fill.onOrdered();
 }
 
 test("H2: a substitute fills every ordered slot that has no proposal with the no-op, and no slot more", () => {

@@ -35,6 +35,8 @@ export class GapFilling {
   /** For each D-instance, the highest slot that each replica claims is ordered. */
   readonly #claims = new Map<ReplicaId, Map<ReplicaId, SequenceNumber>>();
   #anchor: Anchor | null = null;
+  /** False from the moment that {@link run} has found no gap until an event that can open one. */
+  #mayHaveGaps = true;
 
   constructor(options: GapFillingOptions) {
     this.#options = options;
@@ -47,6 +49,12 @@ export class GapFilling {
    */
   onAnchor(anchor: Anchor): void {
     if (anchor.seq > (this.#anchor?.seq ?? 0)) this.#anchor = anchor;
+    this.#mayHaveGaps = true;
+  }
+
+  /** Called when the ordering instance has decided a slot. */
+  onOrdered(): void {
+    this.#mayHaveGaps = true;
   }
 
   /** Called when a D-instance enters or leaves a view. Records whether this replica is now its primary. */
@@ -55,16 +63,20 @@ export class GapFilling {
     if (active && primary === this.#options.self) this.#ledInstances.add(instance);
     else this.#ledInstances.delete(instance);
     this.#claims.delete(instance);
+    this.#mayHaveGaps = true;
   }
 
   /** Proposes no-ops for the ordered slots that have no proposal. */
   run(): void {
+    if (!this.#mayHaveGaps) return;
+    this.#mayHaveGaps = false;
     for (const instance of this.#ledInstances) {
       const agreement = this.#options.instances.of(instance);
       const last = Math.max(this.#options.log.owed(instance), this.#claimedSlot(instance));
-      while (agreement.mayPropose && agreement.nextSlot <= last) {
+      while (agreement.nextSlot <= last && agreement.mayPropose) {
         agreement.propose(noop(this.#options.hash), []);
       }
+      this.#mayHaveGaps ||= agreement.nextSlot <= last;
     }
   }
 
@@ -89,6 +101,7 @@ export class GapFilling {
     if (ordered > log.decided) instances.order.pursue(ordered);
     const claims = this.#claims.get(instance) ?? new Map<ReplicaId, SequenceNumber>();
     this.#claims.set(instance, claims.set(from, Math.max(seq, claims.get(from) ?? 0)));
+    this.#mayHaveGaps = true;
   }
 
   /**

@@ -8,7 +8,7 @@ import {
 } from "../../agreement/agreement.ts";
 import { Port } from "../../effects/port.ts";
 import type { InstanceId, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
+import { present, violated } from "../../kernel/invariant.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { requestsOf } from "../../wire/batch.ts";
 import { Contradiction } from "../../wire/contradiction.ts";
@@ -42,6 +42,8 @@ export type InstanceTable = Pick<Instances, "of" | "order" | "orderInstance" | "
 export class Instances {
   readonly order: Agreement;
   readonly orderInstance: InstanceId;
+  /** The D-instance in which this replica proposes its clients' commands. */
+  readonly own: Agreement;
   /** All instances, indexed by id: the D-instance of each replica, then the O-instance. */
   readonly all: readonly Agreement[];
   readonly #options: InstancesOptions;
@@ -61,15 +63,11 @@ export class Instances {
     const ordering = { window: orderWindow, pullDelay, viewChangeDelay };
     this.order = this.#create(this.orderInstance, recipe.order, this.#orderSuperior(), ordering);
     this.all = [...disseminators, this.order];
-  }
-
-  /** The D-instance in which this replica proposes its clients' commands. */
-  get own(): Agreement {
-    return this.of(this.#options.context.self);
+    this.own = this.of(context.self);
   }
 
   of(instance: InstanceId): Agreement {
-    return present(this.all[instance], "the instance must exist in this cluster");
+    return this.all[instance] ?? violated("the instance must exist in this cluster");
   }
 
   /** The port for messages of this instance's own protocol. */

@@ -55,17 +55,17 @@ export class NoticeRouter {
    */
   settle(touched: InstanceId | null): void {
     for (;;) {
-      const notices = this.#state.instances.takeNotices();
-      for (const notice of notices) this.#onNotice(notice);
+      for (const notice of this.#state.instances.takeNotices()) this.#onNotice(notice);
       const blocked = this.#sequencer.run();
       const moved = this.#reconfigure();
       if (blocked !== null) this.#pullUpTo(blocked.instance, blocked.seq);
       this.#failures.gapFilling.run();
       const proposed = this.#orderPrimary.propose();
       if (proposed !== null) this.#onAccepted(proposed);
-      if (proposed === null && notices.length === 0 && !moved) break;
+      else if (!moved && !this.#state.instances.hasNotices) break;
     }
-    for (const instance of this.#state.log.takeMoved()) this.#failures.detector.updateStopwatches(instance);
+    for (const instance of this.#state.log.takeMoved())
+      this.#failures.detector.updateOrderStopwatches(instance);
     if (touched !== null) this.#reviewInstance(touched);
   }
 
@@ -170,6 +170,7 @@ export class NoticeRouter {
   #onOrdered(seq: SequenceNumber, list: OrderList): void {
     const { observer } = this.#context;
     this.#state.log.decide(seq, list);
+    this.#failures.gapFilling.onOrdered();
     this.#failures.orderPace.onOrdered(this.#state.log);
     this.#sequencer.onOrdered(seq, list);
     this.#onAccepted(list);

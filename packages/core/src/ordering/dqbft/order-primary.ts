@@ -49,6 +49,7 @@ export class OrderPrimary {
           headers.get(instance, seq) ??
           (instance === context.self ? instances.of(instance).draft?.(seq) : null),
         certificate: (instance, seq) => instances.of(instance).certificate(seq),
+        known: (instance) => instances.of(instance).known,
         decided: (instance) => instances.of(instance).decided,
         isSlow,
       },

@@ -29,6 +29,7 @@ class Stage {
       { ...LIMITS, ...limits },
       {
         next: (instance) => this.next[instance] ?? 0,
+        known: () => Number.POSITIVE_INFINITY,
         decided: (instance) => this.decided[instance] ?? 0,
         certificate: (instance, seq) =>
           seq <= (this.decided[instance] ?? 0) ? committed(instance, seq) : null,

@@ -28,6 +28,8 @@ export interface Disseminators {
   header(instance: ReplicaId, seq: SequenceNumber): Proposal | null | undefined;
   /** The proof that the slot is decided, if this replica has it. */
   certificate(instance: ReplicaId, seq: SequenceNumber): Evidence | null;
+  /** The highest slot that this replica knows to exist. No later slot has a header or a certificate. */
+  known(instance: ReplicaId): SequenceNumber;
   /** Every slot up to this one is decided here. */
   decided(instance: ReplicaId): SequenceNumber;
   /** Whether the D-instance decides much later than the others (dqbft.md H35). */
@@ -85,13 +87,12 @@ export class OrderQueue {
   /** The number of this D-instance's slots that may be ordered now, at most `referencesPerInstanceMax`. */
   #orderableCount(instance: ReplicaId): number {
     const first = this.#disseminators.next(instance);
+    const countMax = Math.min(
+      this.#limits.referencesPerInstanceMax,
+      this.#disseminators.known(instance) - first + 1,
+    );
     let count = 0;
-    while (
-      count < this.#limits.referencesPerInstanceMax &&
-      this.#evidence(instance, first + count) !== null
-    ) {
-      count += 1;
-    }
+    while (count < countMax && this.#evidence(instance, first + count) !== null) count += 1;
     return count;
   }
 

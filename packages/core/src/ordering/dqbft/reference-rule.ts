@@ -1,5 +1,5 @@
 import type { InstanceId, SequenceNumber } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
+import { violated } from "../../kernel/invariant.ts";
 import type { OrderLimits, OrderList, Reference } from "./order-value.ts";
 
 /**
@@ -25,7 +25,7 @@ export class ReferenceRule {
   }
 
   next(instance: InstanceId): SequenceNumber {
-    return present(this.#lastReferencedSlots[instance], "the D-instance must exist in this cluster") + 1;
+    return (this.#lastReferencedSlots[instance] ?? violated("the D-instance must exist in this cluster")) + 1;
   }
 
   copy(): ReferenceRule {
