@@ -101,6 +101,7 @@ export class Checkpointer {
   readonly #forms: StateForms;
   #pending: PendingCheckpoint | null = null;
   #isTimerSet = false;
+  #isBusy = false;
   readonly #checkpoints: Checkpoints;
   readonly #anchors: Anchors;
   readonly #snapshots: Snapshots;
@@ -194,8 +195,14 @@ export class Checkpointer {
     return this.#checkpoints.waiting;
   }
 
+  /** Whether {@link settle} has work to do even after an event of the orderer that executes nothing. */
+  get isBusy(): boolean {
+    return this.#isBusy;
+  }
+
   /** Begins the checkpoint after the executed slot `seq`. `part` is the orderer's part of the state. */
   take(seq: SequenceNumber, part: Uint8Array): void {
+    this.#isBusy = true;
     this.#hashSlice(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
     this.#options.history?.onCheckpoint(seq, part);
     const form = this.#forms.at(seq);
@@ -256,6 +263,7 @@ export class Checkpointer {
 
   /** Called when an instance skips to a stable checkpoint above the executed slots. */
   onOutrun(anchor: Anchor): void {
+    this.#isBusy = true;
     if (this.#anchors.onAnchor(anchor)) this.#trigger.onOutrun(anchor);
   }
 
@@ -291,8 +299,10 @@ export class Checkpointer {
       this.#retireLog(this.#options.orderer().stabilise(coverage.anchor, coverage.part));
       this.#options.covered(coverage.seq);
     }
-    if (this.#trigger.isUrgent(this.#options.orderer().executed, this.#anchors.newest))
-      this.#transfer.start();
+    const { executed } = this.#options.orderer();
+    const isBehind = this.#anchors.stable > executed;
+    this.#isBusy = isBehind || this.#pending !== null || this.#forms.isWriting;
+    if (isBehind && this.#trigger.isUrgent(executed, this.#anchors.newest)) this.#transfer.start();
   }
 
   /** Restores numbered pages, and converts them to a tree if `treeFrom` was since set at or below `seq`. */

@@ -1,4 +1,3 @@
-import { BatchPacer } from "../effects/batch-pacer.ts";
 import type { Effect, Job, JobResult, LogRecord } from "../effects/effects.ts";
 import { Jobs } from "../effects/jobs.ts";
 import { type Outbox, Port } from "../effects/port.ts";
@@ -12,7 +11,7 @@ import {
   type TimerId,
 } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
-import type { Batches, Delivery, Orderer, OrdererSuperior } from "../ordering/orderer.ts";
+import type { Delivery, Orderer, OrdererSuperior } from "../ordering/orderer.ts";
 import { repliesOf } from "../parameters.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
@@ -35,21 +34,14 @@ import { lastOrdered } from "./executor.ts";
 import type { HistoryObserver } from "./history-observer.ts";
 import { LogRequests } from "./log-requests.ts";
 import { MemoryCheck } from "./memory-check.ts";
+import { Pump } from "./pump.ts";
 import { Readmission } from "./readmission.ts";
 import { CertifiedReads } from "./reads/certified-reads.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import type { ReplicaStatus } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
-import {
-  BATCH_TIMER,
-  HELP_TIMER,
-  READ_TIMER,
-  STATUS_TIMER,
-  TAKING_TIMER,
-  TIME_TIMER,
-  TRANSFER_TIMER,
-} from "./root-timers.ts";
+import { HELP_TIMER, READ_TIMER, STATUS_TIMER, TAKING_TIMER, TIME_TIMER, TRANSFER_TIMER } from "./root-timers.ts";
 import { Silence } from "./silence.ts";
 import { StatusExchange } from "./status-exchange.ts";
 import { ClockReader } from "./time/clock-reader.ts";
@@ -83,13 +75,12 @@ export class Replica {
   readonly #checkpointer: Checkpointer;
   readonly #handler: RequestHandler;
   readonly #status: StatusExchange;
-  readonly #pacer: BatchPacer;
-  readonly #batches: Batches;
+  readonly #batches: BatchSource;
+  readonly #pump: Pump;
   /** The handlers of messages that are addressed to the replica itself and not to an instance. */
   readonly #handlers: RootHandlers;
   /** Recovered log records, buffered until `start`, when the newest anchor is known. */
   readonly #recovered: LogRecord[] = [];
-  #helpTimerSet = false;
   #transferCount = 0;
 
   constructor(given: ReplicaOptions) {
@@ -125,8 +116,7 @@ export class Replica {
     this.#handler = handler;
     const isBehind = (): boolean => checkpointer.behind;
     this.#clock = new ClockReader({ ...options, ...common, time, orderer, handler, isBehind });
-    this.#pacer = new BatchPacer(this.#port, BATCH_TIMER, parameters.batchDelay);
-    this.#batches = new BatchSource({ hash, handler, pacer: this.#pacer, checkpointer, epoch });
+    this.#batches = new BatchSource({ hash, handler, port: this.#port, parameters, checkpointer, epoch });
     const { anchors } = checkpointer;
     this.#status = new StatusExchange({
       orderer,
@@ -142,6 +132,7 @@ export class Replica {
     });
     this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads };
+    this.#pump = this.#createPump();
   }
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
@@ -164,50 +155,52 @@ export class Replica {
   receive(from: ReplicaId, instance: InstanceId, message: Message): void {
     if (!this.#status.allows(from, message)) return this.#port.report(from, Misbehaviour.TooManyPulls);
     if (instance !== ROOT) {
-      if (this.#orderer.receive(from, instance, message)) this.#pump();
+      if (this.#orderer.receive(from, instance, message)) this.#pump.afterOrdering();
       return;
     }
-    if (this.#epochs.receive(from, message) || this.#checkpointer.receive(from, message)) return this.#pump();
+    if (this.#epochs.receive(from, message) || this.#checkpointer.receive(from, message))
+      return this.#pump.run();
     if (message instanceof Milestones) return this.#memory?.onMilestones(from, message);
     if (message instanceof Status) this.#memory?.onStatus(from);
     dispatchRoot(from, message, this.#handlers);
     // Shares and proofs of execution cannot enable any other progress.
-    if (!(message instanceof ExecSig || message instanceof ExecProof) || this.#epoch.hasEnded) this.#pump();
+    if (!(message instanceof ExecSig || message instanceof ExecProof) || this.#epoch.hasEnded)
+      this.#pump.run();
   }
 
   /** Handles a client's request, whose signature the driver has checked. */
   submit(request: Request): void {
     this.#handler.submit(request);
-    this.#pump();
+    this.#pump.afterOrdering();
   }
 
   /** Handles a client's request for another coordinator, whose signature the driver has checked. */
   reassign(request: AssignRequest): void {
     if (request.valid === true && this.#state.executor.wants(request))
       this.#orderer.routing.reassign(request);
-    this.#pump();
+    this.#pump.run();
   }
 
   /** Submits this machine's signed `Ready` request for the pending change of epoch. */
   sayReady(request: Request): void {
     this.#epochs.sayReady(request);
-    this.#pump();
+    this.#pump.run();
   }
 
   /** Called by the driver when a timer of the replica or of one of its instances has expired. */
   expire(instance: InstanceId, timer: TimerId): void {
     if (instance !== ROOT) this.#orderer.expire(instance, timer);
     else this.#onTimer(timer);
-    this.#pump();
+    this.#pump.run();
   }
 
   complete(job: Job, result: JobResult): void {
     if (job.instance !== ROOT) {
-      if (this.#orderer.complete(job, result)) this.#pump();
+      if (this.#orderer.complete(job, result)) this.#pump.afterOrdering();
       return;
     }
     this.#jobs.complete(job.ticket, result);
-    this.#pump();
+    this.#pump.run();
   }
 
   /** Start-up step 1: loads the saved state, if there is one. Throws DecodeError if it is invalid. */
@@ -234,7 +227,7 @@ export class Replica {
     this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
     this.#orderer.start({ ...saved, records: this.#recovered.splice(0) });
     this.#status.announce();
-    this.#pump();
+    this.#pump.run();
   }
 
   /** Broadcasts this replica's progress: in every status period, and when a peer reconnects. */
@@ -297,6 +290,21 @@ export class Replica {
     });
   }
 
+  #createPump(): Pump {
+    return new Pump({
+      port: this.#port,
+      helpDelay: this.#options.parameters.pullDelay,
+      orderer: this.#orderer,
+      batches: this.#batches,
+      checkpointer: this.#checkpointer,
+      proofs: this.#proofs,
+      clock: this.#clock,
+      epochs: this.#epochs,
+      reads: this.reads,
+      history: this.#history,
+    });
+  }
+
   #stateHooks(): StateHooks {
     return {
       isPartitioned: () => this.#orderer.routing.partitioned,
@@ -335,6 +343,7 @@ export class Replica {
   #execute(ordered: Delivery): void {
     const { self, hash, needsPlainReplies } = this.#options;
     if (this.#epoch.hasEnded) return;
+    this.#pump.onExecuted();
     const delivery = fromGenesis(ordered, this.#epoch);
     const execution = this.#state.executor.execute(delivery);
     this.#history?.onExecuted(ordered, execution?.root ?? null);
@@ -370,31 +379,12 @@ export class Replica {
       this.#memory?.renew();
       this.announce();
       this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);
-    } else if (timer === HELP_TIMER) {
-      this.#helpTimerSet = false;
-      this.#proofs.tick();
-      this.#epochs.help();
-      this.#checkpointer.help();
-    } else if (timer === TRANSFER_TIMER) this.#checkpointer.tick();
+    } else if (timer === HELP_TIMER) this.#pump.help();
+    else if (timer === TRANSFER_TIMER) this.#checkpointer.tick();
     else if (timer === TAKING_TIMER) this.#checkpointer.proceed();
     else if (timer === READ_TIMER) this.reads.tick();
     else if (timer === TIME_TIMER) this.#clock.tick();
-    else this.#pacer.onTimer();
-  }
-
-  /**
-   * Runs after events: settles checkpoints, proposes batches, and arms the retry timer for missing proofs.
-   */
-  #pump(): void {
-    this.#checkpointer.settle();
-    this.#orderer.propose(this.#batches);
-    this.#clock.poll();
-    this.#epochs.poll();
-    this.#history?.onFinished(this.#orderer.executed);
-    this.reads.proceed();
-    if (this.#helpTimerSet || !(this.#proofs.waiting || this.#checkpointer.waiting)) return;
-    this.#helpTimerSet = true;
-    this.#port.setTimer(HELP_TIMER, this.#options.parameters.pullDelay);
+    else this.#batches.onTimer();
   }
 
   #pushEffect(effect: Effect): void {

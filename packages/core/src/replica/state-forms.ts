@@ -40,6 +40,11 @@ export class StateForms {
     return this.#current;
   }
 
+  /** Whether changes are being written early, or the state is being copied into the tree. Both advance in slices. */
+  get isWriting(): boolean {
+    return this.#nextForm !== null || (this.#current instanceof TreeForm && this.#current.isWritingEarly);
+  }
+
   /** Whether the checkpoint after slot `seq` uses the tree form. */
   isTree(seq: SequenceNumber): boolean {
     const { parameters, finalSeq } = this.#options;

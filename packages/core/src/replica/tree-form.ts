@@ -130,6 +130,11 @@ export class TreeForm implements StateForm {
     if (this.#earlyWrite?.advance(bytes) === true) this.#earlyWrite = null;
   }
 
+  /** Whether {@link writeEarly} has begun to write changes and has not finished. */
+  get isWritingEarly(): boolean {
+    return this.#earlyWrite !== null;
+  }
+
   /** Marks unreferenced nodes on the disk, so that the next checkpoint drops them. */
   forget(ids: readonly number[]): void {
     this.#orphanIds = [...this.#orphanIds, ...ids];

@@ -1,0 +1,81 @@
+import type { Port } from "../effects/port.ts";
+import type { Micros, SequenceNumber } from "../kernel/ids.ts";
+import type { Batches, Orderer } from "../ordering/orderer.ts";
+import type { Checkpointer } from "./checkpointer.ts";
+import type { Epochs } from "./epochs/epochs.ts";
+import type { ExecutionProofs } from "./execution-proofs.ts";
+import type { HistoryObserver } from "./history-observer.ts";
+import type { CertifiedReads } from "./reads/certified-reads.ts";
+import { HELP_TIMER } from "./root-timers.ts";
+import type { ClockReader } from "./time/clock-reader.ts";
+
+/** The parts of a replica that have work to do after an event. */
+export interface PumpOptions {
+  readonly port: Port;
+  /** The time after which the shares of missing proofs are sent again. */
+  readonly helpDelay: Micros;
+  readonly orderer: Orderer;
+  readonly batches: Batches;
+  readonly checkpointer: Checkpointer;
+  readonly proofs: ExecutionProofs;
+  readonly clock: ClockReader;
+  readonly epochs: Epochs;
+  readonly reads: CertifiedReads;
+  readonly history: HistoryObserver | undefined;
+}
+
+/**
+ * Does the work that an event has made possible, outside any call of an instance: settles checkpoints, proposes batches, passes
+ * the executed state to the parts that wait for it, and sets the timer for missing proofs.
+ */
+export class Pump {
+  readonly #parts: PumpOptions;
+  /** Whether an entry has executed since the last {@link run}. */
+  #hasExecuted = false;
+  /** The last executed slot at the end of the last {@link run}. A slot without entries changes only this number. */
+  #finishedSlot: SequenceNumber = 0;
+  #isHelpTimerSet = false;
+
+  constructor(parts: PumpOptions) {
+    this.#parts = parts;
+  }
+
+  onExecuted(): void {
+    this.#hasExecuted = true;
+  }
+
+  /** Runs after an event that concerns only the orderer or the waiting requests. Most such events execute nothing. */
+  afterOrdering(): void {
+    if (!this.#concernsAllParts) this.#parts.orderer.propose(this.#parts.batches);
+    if (this.#concernsAllParts) this.run();
+  }
+
+  /** Runs after an event that may concern any part. */
+  run(): void {
+    const { orderer, batches, checkpointer, proofs, clock, epochs, reads, history } = this.#parts;
+    this.#hasExecuted = false;
+    checkpointer.settle();
+    orderer.propose(batches);
+    clock.poll();
+    epochs.poll();
+    this.#finishedSlot = orderer.executed;
+    history?.onFinished(this.#finishedSlot);
+    reads.proceed();
+    if (this.#isHelpTimerSet || !(proofs.waiting || checkpointer.waiting)) return;
+    this.#isHelpTimerSet = true;
+    this.#parts.port.setTimer(HELP_TIMER, this.#parts.helpDelay);
+  }
+
+  /** Called when `HELP_TIMER` expires. Sends the shares of missing proofs again. */
+  help(): void {
+    this.#isHelpTimerSet = false;
+    this.#parts.proofs.tick();
+    this.#parts.epochs.help();
+    this.#parts.checkpointer.help();
+  }
+
+  get #concernsAllParts(): boolean {
+    const { orderer, checkpointer } = this.#parts;
+    return this.#hasExecuted || checkpointer.isBusy || orderer.executed !== this.#finishedSlot;
+  }
+}
