@@ -1,6 +1,9 @@
-import { expect, test } from "vitest";
+import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/replica/failure-text";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { DeadlineError, OvertakenError, SupersededError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
+import { HOLD_MILLIS } from "./bundle-pacer.ts";
 import { Bundler } from "./bundler.ts";
 
 const COMMAND = Uint8Array.of(0);
@@ -36,7 +39,22 @@ function fakeClient() {
   return { calls, submit };
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const oneTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+/** Waits until a bundler has gathered what follows a reply. */
+async function turn(): Promise<void> {
+  for (let count = 0; count < 3; count += 1) await oneTurn();
+}
+
+/** Stops the clock and the timers, but not the turns of the event loop. */
+function stopClock(): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+}
+
+function sizesOf({ calls }: ReturnType<typeof fakeClient>): number[] {
+  return calls.map(({ operations }) => operations.length);
+}
 
 /** A bundler that has seen a small result of a command and of a query, and so expects small results. */
 async function warmBundler(client: ReturnType<typeof fakeClient>): Promise<Bundler> {
@@ -45,6 +63,7 @@ async function warmBundler(client: ReturnType<typeof fakeClient>): Promise<Bundl
   await turn();
   client.calls.pop()?.answer();
   await Promise.all(replies);
+  await turn();
   return bundler;
 }
 
@@ -74,14 +93,91 @@ test("what is asked in one turn shares requests, in order, each with its own ans
   expect(results[88]?.reply.seq).toBe(9);
 });
 
-test("operations with small results fill a request", async () => {
+test("a thousand operations with small results share a request, and all can fail with the longest text", async () => {
   const client = fakeClient();
   const bundler = await warmBundler(client);
   for (let i = 0; i < 5_000; i += 1) {
     bundler.execute(Uint8Array.of(i), { deadlineMillis: 1_000, resultBytesMax: 2 }).catch(() => undefined);
   }
   await turn();
-  expect(client.calls.map(({ operations }) => operations.length)).toEqual([4096, 904]);
+  expect(sizesOf(client)).toEqual([1026, 1026, 1026, 1026, 896]);
+  expect(1026 * (2 + FAILURE_TEXT_BYTES_MAX)).toBeLessThan(LIMITS.requestResultsBytesMax);
+});
+
+test("a single caller's operations are sent without a turn of the event loop", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  for (let count = 1; count <= 3; count += 1) {
+    const reply = bundler.execute(COMMAND, PATIENT);
+    await Promise.resolve();
+    expect(client.calls).toHaveLength(count);
+    client.calls.at(-1)?.answer();
+    await reply;
+  }
+});
+
+test("what arrives while a request is in flight, and in the turns after its reply, shares the next request", async () => {
+  stopClock();
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const arrive = async (count: number): Promise<void> => {
+    for (let i = 0; i < count; i += 1) {
+      void bundler.execute(COMMAND, PATIENT);
+      await oneTurn();
+    }
+  };
+  await arrive(4);
+  expect(sizesOf(client)).toEqual([1]);
+  client.calls[0]?.answer();
+  await oneTurn();
+  await arrive(5);
+  await turn();
+  expect(sizesOf(client)).toEqual([1, 8]);
+});
+
+test("operations that arrive in every turn delay a request only briefly", async () => {
+  stopClock();
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  for (let millis = 0; millis < 12; millis += 1) {
+    void bundler.execute(COMMAND, PATIENT);
+    if (millis === 1) client.calls[0]?.answer();
+    await oneTurn();
+    vi.advanceTimersByTime(1);
+  }
+  expect(client.calls).toHaveLength(2);
+});
+
+test("a slow reply holds the next request back only briefly, and an urgent one not at all", async () => {
+  stopClock();
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  for (const sequencing of [undefined, { isUrgent: true }, undefined]) {
+    void bundler.execute(COMMAND, { ...PATIENT, sequencing });
+    await turn();
+  }
+  expect(client.calls).toHaveLength(2);
+  vi.advanceTimersByTime(HOLD_MILLIS);
+  await turn();
+  expect(client.calls).toHaveLength(3);
+});
+
+test("one timer watches all deadlines, and stops with the last operation", async () => {
+  stopClock();
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  const expired: number[] = [];
+  for (const deadlineMillis of [3_000, 1_000, 2_000, 1_000])
+    bundler.execute(COMMAND, { deadlineMillis }).catch(() => expired.push(deadlineMillis));
+  expect(vi.getTimerCount()).toBe(1);
+  for (const expected of [[], [1_000, 1_000], [1_000, 1_000, 2_000]]) {
+    vi.advanceTimersByTime(900);
+    await turn();
+    expect(expired).toEqual(expected);
+  }
+  client.calls[0]?.answer();
+  await turn();
+  expect(vi.getTimerCount()).toBe(0);
 });
 
 test("a bundle never outgrows a request", async () => {

@@ -1,11 +1,14 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/replica/failure-text";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
-import { Countdown, runningMillis } from "@destiny/system/time/running-time";
+import { runningMillis } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, OvertakenError, SupersededError } from "../client-errors.ts";
 import type { Executed } from "../proofs/verified-reply.ts";
+import { BundlePacer } from "./bundle-pacer.ts";
 import type { Client } from "./client.ts";
+import { Deadlines } from "./deadlines.ts";
 import type { ReceiptOption } from "./receipt-option.ts";
 import { exceedsKeptBytes, isQuery, ResultWindow, type SizedOperation } from "./result-window.ts";
 import type { Sequencing } from "./sequencing.ts";
@@ -14,12 +17,6 @@ import type { Sequencing } from "./sequencing.ts";
 const REQUEST_OVERHEAD_BYTES = 256;
 const OPERATION_OVERHEAD_BYTES = 8;
 const RESULT_OVERHEAD_BYTES = 64;
-/**
- * Delay of the bundler's timeout after an operation's deadline, so that the client's more detailed error can
- * arrive first. The client reports only at the latest deadline of a bundle, so operations with earlier
- * deadlines need the bundler's timeout.
- */
-const DEADLINE_GRACE_MILLIS = 50;
 /** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
 const BUNDLES_MAX = 8;
 const REPLY_LOST_MESSAGE = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
@@ -28,8 +25,8 @@ const REPLY_LOST_MESSAGE = `the reply was lost, and replicas keep only the last 
 export interface ExecuteOptions {
   /** Time in milliseconds from now by which the promise resolves or rejects. */
   readonly deadlineMillis: number;
-  /** Maximum size of the operation's result. Defaults to the limit for all operations. */
-  readonly resultBytesMax?: number;
+  /** Maximum size of the operation's result if it succeeds. Defaults to the limit for all operations. */
+  readonly resultBytesMax?: number | undefined;
   /**
    * Cancels the operation: the promise rejects with the signal's reason. An operation that was already sent
    * may still execute.
@@ -61,16 +58,18 @@ interface PendingOperation extends SizedOperation {
   readonly receipt: ReceiptOption | undefined;
   readonly sequencing: Sequencing | undefined;
   readonly since: number;
-  settled: boolean;
   readonly deadline: number;
   readonly resolve: (executed: Executed) => void;
   readonly reject: (reason: unknown) => void;
+  /** Stops listening to the operation's signal. */
+  release: (() => void) | undefined;
 }
 
 /**
- * Packs many operations into few signed requests. Operations that are submitted in one turn of the event
- * loop, or while the pipeline is full, are sent together; an idle bundler adds no delay. Operations keep
- * their order of submission, except as their {@link Sequencing} says. When results are large, fewer requests are in flight: see {@link ResultWindow}.
+ * Packs many operations into few signed requests. Operations that are submitted together, or while a request
+ * is in flight, are sent together; an idle bundler adds no delay ({@link BundlePacer}). Operations keep their
+ * order of submission, except as their {@link Sequencing} says. When results are large, fewer requests are in
+ * flight: see {@link ResultWindow}.
  */
 export class Bundler {
   readonly #client: Pick<Client, "submit">;
@@ -84,7 +83,9 @@ export class Bundler {
   readonly #bundlesInFlight = new Set<readonly PendingOperation[]>();
   readonly #window = new ResultWindow();
   #sentTotals: SentTotals = { commands: 0, resultBytes: 0 };
-  #isScheduled = false;
+  readonly #pacer = new BundlePacer(() => this.#sendBundles());
+  /** All operations that have not settled. */
+  readonly #unsettled = new Deadlines<PendingOperation>((each) => this.#reject(each, this.#deadlineError(each)));
 
   constructor(
     client: Pick<Client, "submit">,
@@ -106,33 +107,48 @@ export class Bundler {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const since = runningMillis();
-      const deadline = since + deadlineMillis;
-      const each = { operation, resultBytes: resultBytesMax + RESULT_OVERHEAD_BYTES, since, deadline };
-      const expire = (): void => settle(() => reject(this.#deadlineError(waiting)));
-      const abort = (): void => settle(() => reject(signal?.reason));
-      const late = new Countdown(deadlineMillis + DEADLINE_GRACE_MILLIS, expire);
-      const settle = (how: () => void): void => {
-        waiting.settled = true;
-        late.stop();
-        signal?.removeEventListener("abort", abort);
-        how();
-        this.#dequeue(waiting);
-      };
-      const waiting: PendingOperation = {
-        ...each,
+      const pending: PendingOperation = {
+        operation,
+        // An operation with a short result can still fail with a long text.
+        resultBytes: Math.max(resultBytesMax, FAILURE_TEXT_BYTES_MAX) + RESULT_OVERHEAD_BYTES,
+        since,
+        deadline: since + deadlineMillis,
         receipt,
         sequencing,
-        settled: false,
-        resolve: (executed) => settle(() => resolve(executed)),
-        reject: (reason) => settle(() => reject(reason)),
+        resolve,
+        reject,
+        release: undefined,
       };
-      signal?.addEventListener("abort", abort, { once: true });
-      this.#queue.add(waiting);
+      if (signal !== undefined) this.#rejectOnAbort(pending, signal);
+      this.#unsettled.add(pending);
+      this.#queue.add(pending);
       // The next attempt of the call that holds the barrier keeps the place of the first attempt.
-      if (sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier))
-        this.#urgent.add(waiting);
-      this.#schedule();
+      const isUrgent = sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier);
+      if (isUrgent) this.#urgent.add(pending);
+      this.#pacer.onQueued(!isUrgent && this.#bundlesInFlight.size > 0);
     });
+  }
+
+  #rejectOnAbort(pending: PendingOperation, signal: AbortSignal): void {
+    const abort = (): void => this.#reject(pending, signal.reason);
+    signal.addEventListener("abort", abort, { once: true });
+    pending.release = () => signal.removeEventListener("abort", abort);
+  }
+
+  #resolve(pending: PendingOperation, executed: Executed): void {
+    this.#forget(pending);
+    pending.resolve(executed);
+  }
+
+  #reject(pending: PendingOperation, reason: unknown): void {
+    this.#dequeue(pending);
+    this.#forget(pending);
+    pending.reject(reason);
+  }
+
+  #forget(pending: PendingOperation): void {
+    this.#unsettled.delete(pending);
+    pending.release?.();
   }
 
   /** The queued operations from which the next bundle is taken. */
@@ -151,7 +167,7 @@ export class Bundler {
     this.#barrier = sequencing;
     void sequencing.barrier.ended.then(() => {
       this.#barrier = undefined;
-      this.#schedule();
+      this.#pacer.onQueued(false);
     });
   }
 
@@ -162,22 +178,13 @@ export class Bundler {
       : new DeadlineError("no reply that could be verified came in time", true);
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    queueMicrotask(() => {
-      this.#isScheduled = false;
-      this.#sendBundles();
-    });
-  }
-
   #sendBundles(): void {
     while (this.#bundlesInFlight.size < BUNDLES_MAX && this.#queue.size > 0) {
       const bundle = this.#nextBundle();
-      if (bundle.length === 0) return;
-      const refusal = bundle[0]?.receipt?.refusal;
-      if (refusal !== undefined) {
-        bundle[0]?.reject(refusal);
+      const [first] = bundle;
+      if (first === undefined) return;
+      if (first.receipt?.refusal !== undefined) {
+        this.#reject(first, first.receipt.refusal);
         continue;
       }
       if (this.#bundlesInFlight.size > 0 && !this.#window.fits([...this.#bundlesInFlight, bundle])) return;
@@ -228,16 +235,14 @@ export class Bundler {
         bundle,
         reply.outcomes.map((outcome) => (outcome.ok ? outcome.result.length : 0)),
       );
-      for (const [position, { resolve }] of bundle.entries()) {
-        present(reply.outcomes[position], "one outcome per operation");
-        resolve({ reply, position });
-      }
+      present(reply.outcomes[bundle.length - 1], "one outcome per operation");
+      for (const [position, each] of bundle.entries()) this.#resolve(each, { reply, position });
       this.#refuseOverdue();
     } catch (error) {
       this.#onFailure(bundle, error, before, after);
     } finally {
       this.#bundlesInFlight.delete(bundle);
-      this.#sendBundles();
+      if (bundle.length > 1 || this.#queue.size > 0) this.#pacer.gather();
     }
   }
 
@@ -253,7 +258,7 @@ export class Bundler {
     const hasOnlyQueries = this.#sentTotals.commands === before.commands;
     if (error instanceof SupersededError && displaced) return this.#onReplyLost(bundle, hasOnlyQueries);
     if (error instanceof OvertakenError && (hasOnlyQueries || this.#isUnordered)) return this.#repeat(bundle);
-    for (const { reject } of bundle) reject(error);
+    for (const each of bundle) this.#reject(each, error);
   }
 
   /**
@@ -265,15 +270,15 @@ export class Bundler {
     const now = runningMillis();
     for (const each of this.#queue) {
       if (now - each.since <= limit) return;
-      each.reject(
-        new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
+      this.#reject(
+ each,       new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
       );
     }
   }
 
   /** Returns the unsettled operations of a bundle to the front of the queue. */
   #repeat(bundle: readonly PendingOperation[]): void {
-    const unsettled = bundle.filter(({ settled }) => !settled);
+    const unsettled = bundle.filter((each) => this.#unsettled.has(each));
     this.#queue = new Set([...unsettled, ...this.#queue]);
     // The call that holds a barrier cannot end while its operation waits behind that barrier.
     for (const each of unsettled)
@@ -289,7 +294,7 @@ export class Bundler {
     this.#window.reset();
     if (mayRepeat) return this.#repeat(bundle);
     for (const each of bundle) {
-      each.reject(
+      this.#reject(each,
         isQuery(each) ? new OverloadedError(REPLY_LOST_MESSAGE) : new DeadlineError(REPLY_LOST_MESSAGE, true),
       );
     }

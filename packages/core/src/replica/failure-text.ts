@@ -2,6 +2,8 @@ import { PlainDataError } from "../service/canonical-json.ts";
 
 /** Longest text that a client gets, in UTF-16 code units. */
 const TEXT_MAX = 1_000;
+/** Longest text that a client gets, in bytes of UTF-8. */
+export const FAILURE_TEXT_BYTES_MAX: number = 3 * TEXT_MAX;
 /** Error classes that the JavaScript runtime itself also throws. */
 const RUNTIME_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;
 

@@ -1,8 +1,10 @@
 import type { Sequencing } from "@destiny/client/calls/sequencing";
 import {
   encodeRequest,
+  hasShortResult,
   needsIndex,
   onlyReads,
+  SHORT_RESULT_BYTES,
   type StoreRequest,
   type TransactionRequest,
 } from "@destiny/core/service/key-value/requests";
@@ -54,8 +56,6 @@ import type {
 import { StillIndexing, untilIndexed } from "./until-indexed.ts";
 import { type OpenEvents, Watch } from "./watch.ts";
 
-/** Upper bound on a result without keys and values, so that many such calls travel in one request. */
-const SHORT_RESULT_BYTES = 1024;
 
 /** One call: the names of the options that it takes, its request, and how its result reads. */
 interface Asked<Request, T> {
@@ -296,11 +296,6 @@ export abstract class Store {
       request.type !== "transaction" || (needsIndex(request) ? this.#keeps.index : this.#keeps.revisions)
     );
   }
-}
-
-function hasShortResult(request: StoreRequest): boolean {
-  if (request.type !== "transaction") return request.type !== "timeToLive";
-  return [...request.success, ...request.failure].every(({ type }) => type !== "get" && type !== "range");
 }
 
 function conditionsOf(expect: Value | Conditions | null | undefined): Conditions {

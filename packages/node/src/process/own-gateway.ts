@@ -132,10 +132,11 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
   const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4, isUnordered: true });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
   return {
-    execute: async (operation, deadlineMillis, isUrgent = false) => {
+    execute: async (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) => {
       const received = wallClock();
       const { reply, position } = await bundler.execute(operation, {
         deadlineMillis,
+        resultBytesMax,
         sequencing: { isUrgent },
       });
       const { seq, entry } = reply;

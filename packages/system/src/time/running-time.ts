@@ -54,3 +54,8 @@ export class Countdown {
     }, millis);
   }
 }
+
+/** Calls back when the present turn of the event loop has handled its input. A call from such a callback waits for the next turn. */
+export function atEndOfTurn(callback: () => void): void {
+  setImmediate(callback);
+}

@@ -81,6 +81,15 @@ export function onlyReads(request: StoreRequest): boolean {
   return [...request.success, ...request.failure].every(({ type }) => type === "get" || type === "range");
 }
 
+/** Upper bound on the result of a plain put or delete, and on any other result without keys and values. */
+export const SHORT_RESULT_BYTES = 1024;
+
+/** Whether the request's result has at most {@link SHORT_RESULT_BYTES}, so that hundreds of such results fit into one reply. */
+export function hasShortResult(request: StoreRequest): boolean {
+  if (request.type !== "transaction") return request.type !== "timeToLive";
+  return [...request.success, ...request.failure].every(({ type }) => type !== "get" && type !== "range");
+}
+
 /** Whether a step of the request needs the keys in their order. */
 export function needsIndex({ success, failure }: TransactionRequest): boolean {
   return [...success, ...failure].some(({ type }) => type === "range" || type === "deleteRange");

@@ -18,3 +18,8 @@ export class Countdown {
     clearTimeout(this.#timer);
   }
 }
+
+/** Uses no timer, because browsers delay the timers of a hidden page by a second or more. */
+export function atEndOfTurn(callback: () => void): void {
+  queueMicrotask(callback);
+}

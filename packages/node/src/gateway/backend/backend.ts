@@ -30,9 +30,10 @@ export interface StatusBackend {
 export interface GatewayBackend extends StatusBackend {
   /**
    * Submits one operation (`encodeOperation`) under the gateway's own key, and resolves with its outcome.
-   * Settles by the deadline; rejects with a `ClientError` of the client library.
+   * Settles by the deadline; rejects with a `ClientError` of the client library. The smaller `resultBytesMax`
+   * is, the more operations share a request.
    */
-  execute(operation: Uint8Array, deadlineMillis: number, isUrgent?: boolean): Promise<GatewayReply>;
+  execute(operation: Uint8Array, deadlineMillis: number, isUrgent?: boolean, resultBytesMax?: number): Promise<GatewayReply>;
   /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */
   prove(key: Uint8Array): ProvenEntry | null;
   /** Relays for clients that verify replies themselves. */
@@ -53,6 +54,8 @@ export interface GatewayBackend extends StatusBackend {
 export interface RouteContext {
   /** Whether the operation is sent before the operations that wait, as the renewal of a lease is. */
   readonly isUrgent?: boolean;
+  /** Maximum size of the operation's result, if that is known to be small. */
+  readonly resultBytesMax?: number;
   readonly backend: GatewayBackend;
   readonly deadlineMillis: number;
 }

@@ -16,12 +16,13 @@ interface Executed {
 export async function executeOutcome(
   kind: OperationKind,
   body: Uint8Array,
-  { backend, deadlineMillis, isUrgent }: RouteContext,
+  { backend, deadlineMillis, isUrgent, resultBytesMax }: RouteContext,
 ): Promise<Executed> {
   const { outcome, seq, entry } = await backend.execute(
     encodeOperation(kind, body),
     deadlineMillis,
     isUrgent,
+    resultBytesMax,
   );
   return { outcome, headers: { "Destiny-Seq": String(seq), "Destiny-Entry": String(entry) } };
 }

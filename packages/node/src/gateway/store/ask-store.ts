@@ -1,7 +1,9 @@
 import { present } from "@destiny/core/kernel/invariant";
 import {
   encodeRequest,
+  hasShortResult,
   onlyReads,
+  SHORT_RESULT_BYTES,
   type Step,
   type StoreRequest,
   type TransactionRequest,
@@ -33,13 +35,18 @@ export async function askStore<Type extends StoreResult["type"]>(
 ): Promise<StoreAnswer<StoreResult & { readonly type: Type }>> {
   requireApplications(context, "Ranges, revisions, transactions, watches, leases and locks");
   const body = encodeRequest(request);
-  const remaining = sharingDeadline(context);
+  const remaining = sharingDeadline(hasShortResult(request) ? withShortResult(context) : context);
   for (let isQuery = onlyReads(request); ; isQuery = false) {
     const executed = await execute(isQuery ? OperationKind.Query : OperationKind.Command, body, remaining());
     const result = decodeResult(executed.result);
     if (result.type !== "indexing")
       return { result: ofType<StoreResult, Type>(result, type), headers: executed.headers };
   }
+}
+
+/** The context for an operation whose result has no keys and values. */
+export function withShortResult(context: RouteContext): RouteContext {
+  return { ...context, resultBytesMax: SHORT_RESULT_BYTES };
 }
 
 /** Submits a transaction. Parts that are not given are empty, and `withRevisions` is true unless given. */

@@ -15,7 +15,7 @@ import { type Answer, BYTES_TYPE, json, methodNotAllowedError } from "../http/an
 import { HttpError } from "../http/http-error.ts";
 import { readBody } from "../http/read-body.ts";
 import { flagOf, queryOf, refuseQuery, wholeNumberOf } from "../http/target.ts";
-import { ofType, runStep, type StoreAnswer, transact } from "./ask-store.ts";
+import { ofType, runStep, type StoreAnswer, transact, withShortResult } from "./ask-store.ts";
 import {
   alternativesOf,
   entityTagOf,
@@ -96,7 +96,7 @@ async function remove(request: IncomingMessage, key: string, context: RouteConte
 
 /** Executes an unconditional write. The result says whether the key existed. */
 async function writePlain(operation: Uint8Array, context: RouteContext): Promise<StoreAnswer<boolean>> {
-  const { result, headers } = await execute(OperationKind.Command, operation, context);
+  const { result, headers } = await execute(OperationKind.Command, operation, withShortResult(context));
   return { result: decodeExisted(result), headers };
 }
 
