@@ -57,7 +57,7 @@ test("the way of a command begins where it was sent, and ends where its proof wa
       ],
     ],
     ["Proven", [[2, 9.5]]],
-    ["Verified", [[null, 10]]],
+    ["Answered", [[null, 10]]],
   ]);
 });
 

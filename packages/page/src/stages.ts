@@ -55,7 +55,7 @@ export function journeyOf({ replicas, clients }: SlotReport, { seq, entry }: Ord
       detail: `replica ${coordinator} has a certificate`,
       marks: at(({ proven }) => proven),
     },
-    { name: "Verified", detail: sender?.verified ?? "", marks: markOf(sender, sender?.answered) },
+    { name: "Answered", detail: sender?.answer ?? "", marks: markOf(sender, sender?.answered) },
   ];
   return { seq, entry, commands, ...sinceBeginning(stages.filter(({ marks }) => marks.length > 0)) };
 }
@@ -75,23 +75,23 @@ function sinceBeginning(stages: readonly Stage[]): Pick<Journey, "stages" | "mil
   };
 }
 
-/** Who sent the command, and has verified its reply. */
+/** Who sent the command, and has got its reply. */
 interface Sender extends GatewayTimes {
   /** The replica whose gateway it is; null for a client beside the replicas. */
   readonly replica: number | null;
   readonly sent: string;
-  readonly verified: string;
+  readonly answer: string;
 }
 
 function senderOf({ replicas, clients }: SlotReport, entry: number): Sender | undefined {
   const client = clients.find((one) => one.entry === entry);
   if (client !== undefined) {
-    return { ...client, replica: null, sent: "by a client", verified: "by the client" };
+    return { ...client, replica: null, sent: "by a client", answer: "verified by the client" };
   }
   for (const { replica, commands } of replicas) {
     const command = commands.find((one) => one.entry === entry);
-    const verified = "by the gateway";
-    if (command !== undefined) return { ...command, replica, sent: `through gateway ${replica}`, verified };
+    const answer = "by the gateway";
+    if (command !== undefined) return { ...command, replica, sent: `through gateway ${replica}`, answer };
   }
   return undefined;
 }

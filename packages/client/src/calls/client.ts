@@ -10,7 +10,8 @@ import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
-import { type Link, LinkPool, type LinkSource } from "../links/link-pool.ts";
+import { LinkPool, type LinkSource } from "../links/link-pool.ts";
+import type { LocalLink, OpenLocalLink } from "../links/local-links.ts";
 import type { LinkEvents } from "../links/replica-link.ts";
 import { SharedLinks } from "../links/shared-links.ts";
 import type { ProofVerifier } from "../proof-verifier.ts";
@@ -41,6 +42,7 @@ interface ClientParts {
   readonly key: Ed25519Key;
   readonly proofs: ProofVerifier | null;
   readonly pool: LinkSource;
+  readonly openLocalLink?: OpenLocalLink | undefined;
   readonly onEpoch: OnEpoch | undefined;
   /**
    * Whether other clients may use the same connections. Unneeded links then stay open, because closing a link
@@ -72,7 +74,7 @@ export class Client {
   #chosenCoordinator: ReplicaId | undefined;
   /** The encoded first message that this client sends on each link. */
   readonly #hello: Uint8Array;
-  readonly #links = new Map<ReplicaId, Link>();
+  readonly #links = new Map<ReplicaId, LocalLink>();
   readonly #pending = new Map<number, PendingSubmission>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
   /** For each replica whose link is down, the reason. */
@@ -260,6 +262,7 @@ export class Client {
       dial: (replica) => this.#dial(replica),
       hangUp: this.#parts.sharesLinks ? undefined : (replica) => this.#hangUp(replica),
       send: (replica, message) => this.#links.get(replica)?.send(message),
+      trusts: (replica) => this.#links.get(replica)?.isTrusted === true,
       verify: (job) => void this.#verify(job),
       settle: (ticket, settlement) => this.#settle(ticket, settlement),
       wake: (at) => this.#setSessionTimer(at),
@@ -269,7 +272,9 @@ export class Client {
 
   #dial(replica: ReplicaId): void {
     const user = { client: this.id, hello: this.#hello, events: this.#createLinkEvents() };
-    const link = this.#pool.open(replica, user);
+    const { replicas, epoch = 0 } = this.#cluster;
+    const address = replicas[replica];
+    const link = (address && this.#parts.openLocalLink?.(address, epoch, user)) ?? this.#pool.open(replica, user);
     if (link !== null) this.#links.set(replica, link);
   }
 

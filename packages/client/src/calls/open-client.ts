@@ -29,6 +29,7 @@ export async function openClient(options: ConnectOptions): Promise<Client> {
     cluster,
     pool,
     onEpoch: options.onEpoch,
+    openLocalLink: options.openLocalLink,
     sharesLinks: options.links !== undefined,
     proofs: opened.proofs,
     release: opened.close,

@@ -30,6 +30,8 @@ export interface SessionPort {
   readonly hangUp?: ((replica: ReplicaId) => void) | undefined;
   /** Sends a message over a link that is up. The message may be lost. */
   send(replica: ReplicaId, message: Uint8Array): void;
+  /** Whether this replica's plain reply suffices, because the client runs in the replica's process. */
+  trusts?(replica: ReplicaId): boolean;
   /** Starts verification of the job's certificate, off the event loop. */
   verify(job: ProofJob): void;
   /** Reports the outcome of a submission. Called exactly once for every ticket. */

@@ -33,8 +33,8 @@ const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another k
  * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
  * `submit` queues a submission, `#advance` signs it and sends it to the coordinator, and `tick` retries
  * according to the {@link RetrySchedule}. `receive` passes a reply with a certificate to the port for
- * verification, and `verified` then settles the submission. A reply is accepted only with a valid certificate
- * or from f + 1 replicas that agree.
+ * verification, and `verified` then settles the submission. A reply is accepted only with a valid certificate,
+ * from f + 1 replicas that agree, or from a replica that the port trusts.
  */
 export class Session {
   readonly #options: SessionOptions;
@@ -221,6 +221,7 @@ export class Session {
   #onPlainReply(from: ReplicaId, reply: PlainReply, submission: Submission, now: Micros): void {
     // A receipt needs a certificate. The replicas make one when the request is repeated.
     if (!this.#options.plainReplies && reply.results.some(isStamped)) return;
+    if (this.#port.trusts?.(from) === true) return this.#acceptReply(submission, reply, null, now);
     const equal = submission.reply(from, digestOf(encodeReplicaMessage(reply)));
     if (equal >= this.#options.faults.oneCorrect) this.#acceptReply(submission, reply, null, now);
   }

@@ -13,9 +13,10 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
   /** The protocol's default style of replies. `parameters.replies` overrides it. */
   readonly replies: ExecutionStateOptions["replies"];
   /**
-   * Whether a client may lack the keys that verify proofs, because an upgrade has turned the cluster's plain
-   * replies into proven ones. Such a client also gets a plain reply from every replica. The function may
-   * return different values at different replicas.
+   * Whether a client also gets a plain reply from this replica as soon as its request has executed. That is for
+   * a client that trusts this replica, and for one that may lack the keys that verify proofs, because an upgrade
+   * has turned the cluster's plain replies into proven ones. The function may return different values at
+   * different replicas.
    */
   readonly needsPlainReplies?: ((client: Digest) => boolean) | undefined;
   /**

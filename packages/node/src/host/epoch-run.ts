@@ -31,6 +31,7 @@ import { ReplicaDriver } from "./driver/replica-driver.ts";
 import { guestsOf, outsidersOf } from "./epochs/guests.ts";
 import type { KnownEpochs } from "./epochs/known-epochs.ts";
 import { ExportServer } from "./export/export-server.ts";
+import type { LocalClients } from "./local-clients.ts";
 import type { Role } from "./running-replica.ts";
 import type { Disk } from "./setup/disk.ts";
 import { executionOptionsOf, type KeysAndVerifier, openVerifier } from "./setup/from-genesis.ts";
@@ -66,6 +67,7 @@ export interface SharedParts extends HostOptions {
   readonly known: KnownEpochs;
   readonly disk: Disk;
   readonly port: ClientPort;
+  readonly localClients: LocalClients;
   readonly backend: BlsBackend;
   readonly signatures: SignatureVerifier;
   readonly refusals: Refusals;
@@ -193,6 +195,8 @@ export class EpochRun {
     const clients = await openClientServer(configuration, { driver, replica, port, refusals, exports });
     this.#clients = clients;
     this.#stopList.onStop(() => clients.close());
+    const stopServing = this.shared.localClients.serve({ epoch: epoch.epoch ?? 0, id: self, driver, replica });
+    this.#stopList.onStop(async () => stopServing());
   }
 
   /**
@@ -251,7 +255,7 @@ export class EpochRun {
 
   async #replicaFactory(): Promise<(outbox: Outbox) => Replica> {
     const { configuration, epoch } = this;
-    const { disk, known, services, observerOf, log, fail, hasFailed } = this.shared;
+    const { disk, known, services, observerOf, localClients, log, fail, hasFailed } = this.shared;
     const { store, signer } = disk;
     if (configuration.externalSigner !== undefined)
       this.#approvals = new OwnApprovals(configuration, signer.description);
@@ -267,12 +271,12 @@ export class EpochRun {
     };
     const checked = openReplayCheck(life, configuration, { store, service: services.open(epoch), log });
     const { ordering, replies } = protocolOfGenesis(epoch);
+    const mayLackKeys = hasGainedProofs(known.all);
     const options = {
       ...{ self: configuration.id, ordering, replies, identities, memory: this.#options.memory },
       ...{ observer: observerOf?.(configuration), convert: services.convert, leavers: this.#leavers },
-      ...(hasGainedProofs(known.all) && {
-        needsPlainReplies: (client: Digest) => this.#clients?.hasOldLibrary(client) === true,
-      }),
+      needsPlainReplies: (client: Digest) =>
+        localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
       ...withHistory(checked, configuration, { store, identity: known.identity }),
@@ -298,7 +302,7 @@ export class EpochRun {
     { verifier, ...keys }: KeysAndVerifier,
   ): ReplicaDriver<Replica | Learner> {
     const { configuration, epoch } = this;
-    const { disk, backend, recorder, refusals, fail } = this.shared;
+    const { disk, backend, recorder, refusals, localClients, fail } = this.shared;
     return new ReplicaDriver({
       ...{ self, create, verifier, recorder, store: disk.store, failed: fail },
       signerSharesLog: configuration.externalSigner === undefined,
@@ -315,7 +319,9 @@ export class EpochRun {
         shareSigner: openReplyShares(configuration, backend),
         fastSigner: openFastShares(configuration, backend),
       },
-      reply: (reply) => this.#clients?.send(reply.client, reply),
+      reply: (reply) => {
+ if (!localClients.send(reply)) this.#clients?.send(reply.client, reply);
+},
       onEpoch: this.#options.onNews,
       report: (peer, reason) => {
         refusals.report(peer, reason);

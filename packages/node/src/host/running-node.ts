@@ -27,6 +27,7 @@ import { Refusals } from "./driver/refusals.ts";
 import { EpochRun } from "./epoch-run.ts";
 import { type DescribedChange, nextOf } from "./epochs/change-finder.ts";
 import { KnownEpochs } from "./epochs/known-epochs.ts";
+import { LocalClients } from "./local-clients.ts";
 import { idleReportOf, reportOf } from "./machine-report.ts";
 import { statusOf } from "./run-status.ts";
 import type { Ending, Role, RunningReplica } from "./running-replica.ts";
@@ -62,6 +63,7 @@ export class RunningNode implements RunningReplica {
   readonly failed: Promise<Error>;
   readonly ended: Promise<Ending>;
   readonly epochs: EpochSource;
+  readonly localClients: LocalClients = new LocalClients();
   readonly #options: HostOptions;
   readonly #knownEpochs: KnownEpochs;
   readonly #backend: BlsBackend;
@@ -269,7 +271,7 @@ export class RunningNode implements RunningReplica {
     if (role === "member") await this.#backfill.begin(configuration, disk.store);
     const shared = {
       ...{ ...this.#options, known: this.#knownEpochs, disk, port, refusals: this.#refusals },
-      ...{ backend: this.#backend, signatures: this.#signatures },
+      ...{ backend: this.#backend, signatures: this.#signatures, localClients: this.localClients },
       ...{ fail: this.#onFailure, hasFailed: () => this.#hasFailed },
     };
     const run: EpochRun = new EpochRun(shared, {

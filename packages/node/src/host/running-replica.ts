@@ -2,6 +2,7 @@ import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-me
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
+import type { LocalClients } from "./local-clients.ts";
 
 /**
  * What a machine with a store does in its epoch. Only a `member` runs a `Replica`. The others run a
@@ -21,6 +22,8 @@ export interface RunningReplica {
   readonly configuration: ReplicaConfiguration;
   readonly role: Role;
   readonly epochs: EpochSource;
+  /** Opens links for the clients in this process. */
+  readonly localClients: Pick<LocalClients, "open">;
   /** Resolves when the machine has nothing more to do, and must be stopped. */
   readonly ended: Promise<Ending>;
   /**

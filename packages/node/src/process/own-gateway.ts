@@ -3,8 +3,10 @@ import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
+import type { OpenLocalLink } from "@destiny/client/links/local-links";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { present } from "@destiny/core/kernel/invariant";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { fromHex } from "@destiny/core/wire/hex";
 import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts";
 import { ClientRelays } from "../gateway/backend/client-relays.ts";
@@ -50,7 +52,8 @@ interface Submitter {
 
 /**
  * A replica's HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client
- * with its own key, so it retries requests, verifies replies and follows epochs like any other client.
+ * with its own key, so it retries requests, changes coordinators and follows epochs like any other client. That
+ * client reaches its own replica within the process.
  */
 export class OwnGateway {
   readonly #parts: GatewayParts;
@@ -93,6 +96,7 @@ export class OwnGateway {
     const client = await openClient({
       cluster,
       pool,
+      openLocalLink: localLinksOf(this.#parts),
       seed: fromHex(secrets.gatewaySeed),
       coordinator: replica.role === "leaving" ? "assigned" : id,
       // The other replicas may start much later, so the gateway does not wait for them.
@@ -141,7 +145,8 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
       });
       const { seq, entry } = reply;
       const answer = { outcome: present(reply.outcomes[position], "an outcome"), seq, entry };
-      live.answered(answer, received);
+      // The live page shows one command of each request.
+      if (position === 0) live.answered(answer, received);
       return answer;
     },
     prove: (key) => replica.prove(provableKey(replica.configuration, key)),
@@ -158,6 +163,19 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
     slot: (seq) => live.slot(replica.configuration.member, seq),
     metrics: () => own.metrics(),
   };
+}
+
+/**
+ * Links the gateway's client to its own replica. For the built-in store, that replica's execution answers a
+ * command, because users of HTTP trust the replica anyway. The results of a user's service still need a proof,
+ * so that a service that is not deterministic cannot return a result that no other replica has.
+ */
+function localLinksOf({ replica, services }: GatewayParts): OpenLocalLink {
+  const isTrusted = services.versions[0]?.name === KEY_VALUE.name;
+  return ({ id, fingerprint }, epoch, user) =>
+    fingerprint === replica.configuration.self.certificate.fingerprint
+      ? replica.localClients.open({ epoch, id }, user, isTrusted)
+      : null;
 }
 
 /** Replaces this replica's advertised client address with its local listening address. */

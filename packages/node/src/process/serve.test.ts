@@ -78,9 +78,15 @@ describe.skipIf(!existsSync(SIGNER))("a cluster of three", () => {
   test("a command is followed from the gateway to its proof, by what each replica saw", async () => {
     const put = await fetch(url(0, "/kv/followed"), { method: "PUT", body: "one" });
     const [seq, entry] = ["destiny-seq", "destiny-entry"].map((name) => Number(put.headers.get(name)));
-    const slots = await Promise.all(
-      [0, 1, 2].map(async (id) => (await (await fetch(url(id, `/batches/${seq}`))).json()) as SlotReport),
-    );
+    const slots = await vi.waitFor(async () => {
+      const reports = await Promise.all(
+        [0, 1, 2].map(async (id) => (await (await fetch(url(id, `/batches/${seq}`))).json()) as SlotReport),
+      );
+      const batches = reports.map(({ replicas: [only] }) => only?.batches.find((batch) => batch.entry === entry));
+      expect(batches).not.toContain(undefined);
+      expect(batches.some((batch) => batch?.proven !== null)).toBe(true);
+      return reports;
+    }, 10_000);
     const seen = slots.map(({ replicas: [only] }) => only?.batches.find((batch) => batch.entry === entry));
     const coordinator = seen[0]?.coordinator ?? -1;
     for (const batch of seen) {
@@ -94,7 +100,17 @@ describe.skipIf(!existsSync(SIGNER))("a cluster of three", () => {
     );
     const [command] = slots[0]?.replicas[0]?.commands ?? [];
     expect(command?.received).toBeLessThan(seen[coordinator]?.proposed ?? 0);
-    expect(command?.answered).toBeGreaterThan(seen[coordinator]?.proven ?? Number.POSITIVE_INFINITY);
+    expect(command?.answered).toBeGreaterThan(seen[0]?.executed ?? Number.POSITIVE_INFINITY);
+  });
+
+  test("many puts at once share few requests, and the gateway has no connection to its replica", async () => {
+    const puts = await Promise.all(
+      Array.from({ length: 200 }, (_, index) => fetch(url(0, `/kv/many-${index}`), { method: "PUT", body: "x" })),
+    );
+    expect(new Set(puts.map(({ status }) => status))).toEqual(new Set([201]));
+    const places = puts.map(({ headers }) => `${headers.get("destiny-seq")} ${headers.get("destiny-entry")}`);
+    expect(new Set(places).size).toBeLessThan(50);
+    await vi.waitFor(async () => expect(await (await fetch(url(0, "/metrics"))).text()).toMatch(/^destiny_client_connections 0$/m), 10_000);
   });
 
   test("the live report has the replica's own word, and what it knows of its peers", async () => {

@@ -133,7 +133,7 @@ export class ClientServer {
    */
   send(client: Digest, message: ReplicaMessage): void {
     let encoded: Uint8Array | undefined;
-    const isLate = message.type === "refusal" && STALE_TIMESTAMP_CODES.includes(message.code);
+    const isLate = isTimestampRefusal(message);
     for (const connection of [...this.#registry.of(client)]) {
       if (isLate) this.#sendNotice(connection, client);
       encoded ??= encodeReplicaMessage(message);
@@ -333,6 +333,11 @@ export class ClientServer {
   #report(fault: ClientFault, client: Digest | undefined): void {
     if (!this.#closed) this.#options.report(fault, client);
   }
+}
+
+/** Whether the message refuses a request whose timestamp has passed. The client then needs a notice with its latest timestamp. */
+export function isTimestampRefusal(message: ReplicaMessage): boolean {
+  return message.type === "refusal" && STALE_TIMESTAMP_CODES.includes(message.code);
 }
 
 function createRefusal(client: Digest, code: RefusalCode = RefusalCode.Malformed): Refusal {
