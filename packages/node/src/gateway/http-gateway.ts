@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { createServer, type IncomingMessage, type OutgoingHttpHeaders, type Server, type ServerResponse } from "node:http";
 import { type Duplex, finished } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostPort } from "../genesis/genesis.ts";
@@ -16,7 +16,7 @@ import { touchesData } from "./routes.ts";
 /** Resource limits and timeouts of the gateway. */
 export interface GatewayLimits {
   readonly connectionsMax: number;
-  /** The most requests that are handled at once. Further requests get status 503. */
+  /** The most requests of one address that are handled at once. Further requests get status 503. */
   readonly commandsMax: number;
   /** Maximum time to receive a request, from its first byte to its last. */
   readonly requestTimeoutMillis: number;
@@ -28,7 +28,7 @@ export interface GatewayOptions extends HostOptions {
   readonly listen: HostPort;
   /** The name of the `replica.json` setting that `listen` came from, for error messages. */
   readonly setting: "listen.http" | "listen.status";
-  /** Answers a request. May reject with an {@link HttpError} or an error of the client library. */
+  /** Answers a request. May throw or reject with an {@link HttpError} or an error of the client library. */
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
   /**
    * Whether `answer` obeys the `If-Match` and `If-None-Match` of a request. All other conditions are refused.
@@ -51,7 +51,6 @@ const TIMEOUT_CHECK_INTERVAL_MILLIS = 1_000;
 /** How long commands under way may take to finish once the gateway closes. */
 const CLOSING_MILLIS = 2_000;
 const SUPPORTED_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
-const SECURITY_HEADERS = { "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store" };
 
 /**
  * The HTTP server of the gateway and of the status listener. A request passes the host check, the
@@ -143,17 +142,10 @@ export class HttpGateway {
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const started = performance.now();
-    response.on("error", () => undefined); // The user went away.
+    response.on("error", ignoreError);
     this.#trackResponse(request.socket, response);
-    const answer = await this.#answer(request).catch((error: unknown) => this.#errorResponse(error));
-    const bare = answer.status === 204 || answer.status === 304 || answer.stream !== undefined;
-    response.writeHead(answer.status, {
-      ...SECURITY_HEADERS,
-      ...answer.headers,
-      ...this.#crossOrigin.headers(request, answer.headers["Vary"]),
-      ...(this.#closing ? { Connection: "close" } : {}),
-      ...(bare ? {} : { "Content-Length": Buffer.byteLength(answer.body) }),
-    });
+    const answer = await this.#answer(request);
+    response.writeHead(answer.status, this.#headersOf(request, answer));
     if (answer.stream === undefined) this.#end(request, response, answer.body);
     else this.#stream(response, answer.stream);
     const { method = "" } = request;
@@ -188,14 +180,34 @@ export class HttpGateway {
   }
 
   async #answer(request: IncomingMessage): Promise<Answer> {
-    if (!this.#crossOrigin.isListed(request)) this.#hostCheck.check(request);
-    if (request.method === "OPTIONS" && request.headers["access-control-request-method"] !== undefined) {
-      return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
+    let release: (() => void) | undefined;
+    try {
+      if (!this.#crossOrigin.isListed(request)) this.#hostCheck.check(request);
+      if (isPreflight(request)) return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
+      release = this.#admit(request);
+      return await this.#options.answer(request);
+    } catch (error) {
+      return this.#errorResponse(error);
+    } finally {
+      release?.();
     }
-    if (touchesData(request)) this.#crossOrigin.check(request);
+  }
+
+  /** Throws an {@link HttpError} for a request that is refused. Returns the function that ends the request's count against the load limit. */
+  #admit(request: IncomingMessage): () => void {
+    const isData = touchesData(request);
+    if (isData) this.#crossOrigin.check(request);
     refuseConditions(request, this.#options.takesEntityTags?.(request));
-    const load = touchesData(request) ? this.#dataLoad : this.#otherLoad;
-    return load.run(request, () => this.#options.answer(request));
+    return (isData ? this.#dataLoad : this.#otherLoad).admit(request, request.socket.remoteAddress);
+  }
+
+  #headersOf(request: IncomingMessage, { status, headers: own, body, stream }: Answer): OutgoingHttpHeaders {
+    const headers: OutgoingHttpHeaders = { "X-Content-Type-Options": "nosniff", "Cache-Control": "no-store" };
+    Object.assign(headers, own, this.#crossOrigin.headers(request, own["Vary"]));
+    if (this.#closing) headers["Connection"] = "close";
+    if (status !== 204 && status !== 304 && stream === undefined)
+      headers["Content-Length"] = Buffer.byteLength(body);
+    return headers;
   }
 
   /**
@@ -233,3 +245,10 @@ export class HttpGateway {
     else refuseBytes(error, socket);
   }
 }
+
+function isPreflight({ method, headers }: IncomingMessage): boolean {
+  return method === "OPTIONS" && headers["access-control-request-method"] !== undefined;
+}
+
+/** An error of a response means that the user went away. */
+function ignoreError(): void {}

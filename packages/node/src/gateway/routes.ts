@@ -16,7 +16,7 @@ import {
 } from "./http/answer.ts";
 import { HttpError } from "./http/http-error.ts";
 import { readBody } from "./http/read-body.ts";
-import { keyOf, pathOf, refuseQuery } from "./http/target.ts";
+import { keyOf, pathOf, refuseQuery, withoutQuery } from "./http/target.ts";
 import { openApiDocument } from "./openapi/document.ts";
 import { pageFile, prefersPage } from "./page-files.ts";
 import { isStorePath, storeRoute } from "./store/store-routes.ts";
@@ -68,12 +68,15 @@ async function answerMetrics(backend: StatusBackend): Promise<Answer> {
 }
 
 /**
- * Answers a request to the gateway, or rejects with an {@link HttpError} or what the backend rejects with.
+ * Answers a request to the gateway. Throws or rejects with an {@link HttpError} or what the backend rejects with.
  */
-export async function route(request: IncomingMessage, context: RouteContext): Promise<Answer> {
-  const { backend } = context;
+export function route(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   const path = pathOf(request);
-  if (isStorePath(path)) return storeRoute(request, path, context);
+  return isStorePath(path) ? storeRoute(request, path, context) : otherRoute(request, path, context);
+}
+
+async function otherRoute(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
+  const { backend } = context;
   if (path === EVENTS_PATH && backend.service().kind !== "store") return eventsRoute(request, context);
   if (path === EPOCHS_PATH && backend.epochs !== undefined) return epochsRoute(request, backend.epochs);
   refuseQuery(request);
@@ -122,7 +125,7 @@ async function descriptionRoute(
  */
 export function touchesData({ method, url = "" }: IncomingMessage): boolean {
   if (method !== "GET" && method !== "HEAD") return true;
-  const [path = ""] = url.split("?", 1);
+  const path = withoutQuery(url);
   return isStorePath(path) || path === EVENTS_PATH || path === EPOCHS_PATH || path.startsWith(PROOF_PREFIX);
 }
 

@@ -2,8 +2,8 @@ import { isWithinShare } from "@destiny/core/kernel/fair-share";
 import { sourceOf } from "@destiny/system/network/source";
 
 /**
- * Shares the places for long-lived responses among the callers' addresses, because users of a gateway have no keys. One address can
- * take `perAddressMax` places, a second address half as many, and so on.
+ * Shares a resource, such as places for streams, among the callers' addresses, because users of a gateway have no keys. One address
+ * can take `perAddressMax` places, a second address half as many, and so on.
  */
 export class AddressShares {
   readonly #placesMax: number;
@@ -14,17 +14,17 @@ export class AddressShares {
     this.#placesMax = 2 * perAddressMax;
   }
 
-  hasRoom(address = ""): boolean {
+  hasRoom(address = "", places = 1): boolean {
     const own = this.#takenBySource.get(sourceOf(address)) ?? 0;
-    // An address without a place may take the last one.
-    return isWithinShare(own === 0 ? 0 : own + 1, this.#taken + 1, this.#placesMax);
+    // An address without a place may take the last ones.
+    return isWithinShare(own === 0 ? 0 : own + places, this.#taken + places, this.#placesMax);
   }
 
-  /** Takes a place, and returns the function that frees the place. That function must be called once. */
-  take(address = ""): () => void {
+  /** Takes places, and returns the function that frees them. That function must be called once. */
+  take(address = "", places = 1): () => void {
     const source = sourceOf(address);
-    this.#add(source, 1);
-    return () => this.#add(source, -1);
+    this.#add(source, places);
+    return () => this.#add(source, -places);
   }
 
   #add(source: string, places: number): void {

@@ -7,9 +7,9 @@ import { HttpError } from "./http-error.ts";
  */
 export function refuseConditions({ method, headers }: IncomingMessage, takesEntityTags = false): void {
   const reads = method === "GET" || method === "HEAD";
-  for (const [name, value] of Object.entries(headers)) {
+  for (const name in headers) {
     if (takesEntityTags && (name === "if-match" || name === "if-none-match")) continue;
-    if (reads ? isConditionOfRead(name, value) : isConditionOfWrite(name)) {
+    if (reads ? isConditionOfRead(name, headers[name]) : isConditionOfWrite(name)) {
       throw new HttpError(
         400,
         "unsupported-condition",

@@ -20,9 +20,9 @@ export class CrossOrigin {
     this.#allowedOrigins = new Set(allowed);
   }
 
-  /** The CORS headers for a response. `vary` is the response's own `Vary` header, which gains `Origin`. */
-  headers({ headers: { origin } }: IncomingMessage, vary?: string): Record<string, string> {
-    if (this.#allowedOrigins.size === 0) return {};
+  /** The CORS headers for a response, if it needs any. `vary` is the response's own `Vary` header, which gains `Origin`. */
+  headers({ headers: { origin } }: IncomingMessage, vary?: string): Record<string, string> | undefined {
+    if (this.#allowedOrigins.size === 0) return undefined;
     const depends = { Vary: vary === undefined ? "Origin" : `${vary}, Origin` };
     if (origin === undefined || !this.#allows(origin)) return depends;
     return {

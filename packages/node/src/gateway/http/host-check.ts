@@ -29,6 +29,8 @@ export class HostCheck {
    * which may be reached under names that it cannot know, such as a load balancer's.
    */
   readonly #servesProgramsByAnyName: boolean;
+  /** The last `Host` header with a known name. Most requests repeat it. */
+  #lastKnownHost: string | undefined;
 
   constructor({ listen, origins, hostNames = [], genesisNames = [] }: HostOptions) {
     const sites = origins.filter((origin) => URL.canParse(origin)).map((origin) => new URL(origin).hostname);
@@ -40,8 +42,13 @@ export class HostCheck {
 
   /** Throws an {@link HttpError} if the request may come from a page with a rebound name. */
   check({ headers }: IncomingMessage): void {
-    const name = normaliseHostName((headers.host ?? "").replace(/:\d{1,5}$/, "").replace(/^\[(.*)\]$/, "$1"));
-    if (isIP(name) !== 0 || this.#allowedNames.has(name)) return;
+    const { host = "" } = headers;
+    if (host === this.#lastKnownHost) return;
+    const name = normaliseHostName(host.replace(/:\d{1,5}$/, "").replace(/^\[(.*)\]$/, "$1"));
+    if (isIP(name) !== 0 || this.#allowedNames.has(name)) {
+ this.#lastKnownHost = host;
+ return;
+}
     if (this.#servesProgramsByAnyName && !mayBeBrowser(headers)) return;
     throw new HttpError(
       421,

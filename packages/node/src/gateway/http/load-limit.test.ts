@@ -5,17 +5,34 @@ import { DropPacer, LoadLimit } from "./load-limit.ts";
 const LARGE = { headers: { "content-length": "250000" } };
 const SMALL = { headers: { "content-length": "100" } };
 
-test("large bodies above the limit in bytes are refused at once, and small ones pass", async () => {
+/** Admits requests of this address until one is refused. */
+function fill(limit: LoadLimit, request: typeof LARGE, address: string): (() => void)[] {
+  const admitted: (() => void)[] = [];
+  expect(() => {
+    while (admitted.length < 1_000) admitted.push(limit.admit(request, address));
+  }).toThrow(request === LARGE ? /limit of 33554432 bytes/ : /httpCommandsMax/);
+  return admitted;
+}
+
+test("large bodies above the limit in bytes are refused at once, and small ones pass", () => {
   const limit = new LoadLimit(256);
-  const finish: (() => void)[] = [];
-  const taken = Array.from({ length: 134 }, () =>
-    limit.run(LARGE, () => new Promise<void>((resolve) => finish.push(resolve))),
-  );
-  await expect(limit.run(LARGE, async () => "ok")).rejects.toThrow(/limit of 33554432 bytes/);
-  expect(await limit.run(SMALL, async () => "ok")).toBe("ok");
-  for (const resolve of finish) resolve();
-  await Promise.all(taken);
-  expect(await limit.run(LARGE, async () => "ok")).toBe("ok");
+  const admitted = fill(limit, LARGE, "192.0.2.1");
+  expect(admitted).toHaveLength(134);
+  limit.admit(SMALL, "192.0.2.1");
+  for (const free of admitted) free();
+  expect(fill(limit, LARGE, "192.0.2.1")).toHaveLength(134);
+});
+
+test("one address, such as a proxy's, gets the whole limit, and leaves room for other addresses", () => {
+  const addresses = ["192.0.2.1", "192.0.2.2", "192.0.2.3"];
+  const counts = [SMALL, LARGE].map((request) => {
+    const limit = new LoadLimit(256);
+    return addresses.map((address) => fill(limit, request, address).length);
+  });
+  expect(counts).toEqual([
+    [256, 128, 64],
+    [134, 67, 33],
+  ]);
 });
 
 test("refused large bodies are read one after the other, within ten seconds", () => {

@@ -1,8 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
+import { AddressShares } from "./address-shares.ts";
 import { HttpError } from "./http-error.ts";
 
-/** Bytes of large request bodies that may be under way. A replica executes this much in about a second. */
+/** Bytes of large request bodies that one address may have under way. A replica executes this much in about a second. */
 const BODY_BYTES_MAX = 33_554_432;
 /** A body up to this length is not counted, so small writes pass while large ones are refused. */
 const SMALL_BODY_BYTES = 16_384;
@@ -13,32 +14,32 @@ const DROP_DELAY_MAX_MILLIS = 10_000;
 
 type Request = Pick<IncomingMessage, "headers">;
 
-/** Bounds the number of HTTP requests under way and the bytes of their bodies. */
+/** Bounds the number of HTTP requests under way and the bytes of their bodies. Each address gets a share of both. */
 export class LoadLimit {
   readonly #requestsMax: number;
-  #requestCount = 0;
-  #bodyBytes = 0;
+  readonly #requests: AddressShares;
+  readonly #bodyBytes = new AddressShares(BODY_BYTES_MAX);
 
   constructor(requestsMax: number) {
     this.#requestsMax = requestsMax;
+    this.#requests = new AddressShares(requestsMax);
   }
 
-  /** Runs `answer`, or rejects at once with a 503 that names the limit. */
-  async run<T>(request: Request, answer: () => Promise<T>): Promise<T> {
-    const bytes = countedBytes(request);
-    if (this.#requestCount >= this.#requestsMax) {
+  /** Counts a request until the returned function is called. Throws a 503 that names the limit. */
+  admit(request: Request, address: string | undefined): () => void {
+    if (!this.#requests.hasRoom(address)) {
       throw busyError(`${this.#requestsMax} requests under way (limits.httpCommandsMax in replica.json)`);
     }
-    if (this.#bodyBytes + bytes > BODY_BYTES_MAX)
+    const bytes = countedBytes(request);
+    if (bytes === 0) return this.#requests.take(address);
+    if (!this.#bodyBytes.hasRoom(address, bytes))
       throw busyError(`${BODY_BYTES_MAX} bytes of request bodies under way`);
-    this.#requestCount += 1;
-    this.#bodyBytes += bytes;
-    try {
-      return await answer();
-    } finally {
-      this.#requestCount -= 1;
-      this.#bodyBytes -= bytes;
-    }
+    const freeRequest = this.#requests.take(address);
+    const freeBytes = this.#bodyBytes.take(address, bytes);
+    return () => {
+      freeRequest();
+      freeBytes();
+    };
   }
 }
 
@@ -70,5 +71,5 @@ function countedBytes({ headers }: Request): number {
 }
 
 function busyError(limit: string): HttpError {
-  return new HttpError(503, "busy", `The gateway has reached its limit of ${limit}.`, { "Retry-After": "1" });
+  return new HttpError(503, "busy", `This address has reached its share of the gateway's limit of ${limit}.`, { "Retry-After": "1" });
 }

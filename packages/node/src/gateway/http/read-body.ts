@@ -20,9 +20,16 @@ export function readBody(request: IncomingMessage, bytesMax: number, what = "A v
       if (bytes <= bytesMax) chunks.push(chunk);
       else reject(tooLargeError(what, bytesMax));
     });
-    request.on("end", () => resolve(Uint8Array.from(Buffer.concat(chunks))));
+    request.on("end", () => resolve(joined(chunks)));
     request.on("error", () => reject(new HttpError(400, "aborted", "The request broke off.")));
   });
+}
+
+/** Node gives each chunk a buffer of its own, so a body of one chunk needs no copy. */
+function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const { buffer, byteOffset, length } = chunks.length === 1 ? (chunks[0] as Uint8Array) : Buffer.concat(chunks);
+  // A plain Uint8Array, because `Buffer.slice` returns a view where a copy is expected.
+  return new Uint8Array(buffer, byteOffset, length);
 }
 
 function tooLargeError(what: string, bytesMax: number): HttpError {

@@ -4,7 +4,13 @@ import { HttpError } from "./http-error.ts";
 /** The part of a request's target before the query. Throws an {@link HttpError} if the target is no path. */
 export function pathOf({ url = "" }: IncomingMessage): string {
   if (!url.startsWith("/")) throw new HttpError(400, "bad-path", "Give a path that starts with a slash.");
-  return url.split("?", 1)[0] ?? url;
+  return withoutQuery(url);
+}
+
+/** A target up to its query. */
+export function withoutQuery(url: string): string {
+  const end = url.indexOf("?");
+  return end === -1 ? url : url.slice(0, end);
 }
 
 /** Throws an {@link HttpError} if the request has a query. */
@@ -23,7 +29,8 @@ export function queryOf<Name extends string>(
   names: readonly Name[],
 ): Partial<Record<Name, string>> {
   const query: Partial<Record<Name, string>> = {};
-  const pairs = url.includes("?") ? url.slice(url.indexOf("?") + 1).split("&") : [];
+  if (!url.includes("?")) return query;
+  const pairs = url.slice(url.indexOf("?") + 1).split("&");
   for (const pair of pairs.filter((each) => each !== "")) {
     const [given = "", ...value] = pair.split("=").map(decodeParameter);
     const name = names.find((each) => each === given);

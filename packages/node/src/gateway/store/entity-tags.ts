@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import type { Comparison } from "@destiny/core/service/key-value/requests";
 import { fromHex } from "@destiny/core/wire/hex";
@@ -23,7 +23,7 @@ export interface Preconditions {
  * gateways give the same tag.
  */
 export function entityTagOf(value: Uint8Array): string {
-  return `"${createHash("sha256").update(value).digest("hex")}"`;
+  return `"${hash("sha256", value, "hex")}"`;
 }
 
 /**
