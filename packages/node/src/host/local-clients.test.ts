@@ -1,0 +1,95 @@
+import { openClient } from "@destiny/client/calls/open-client";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { FaultModel } from "@destiny/core/kernel/fault-model";
+import { present } from "@destiny/core/kernel/invariant";
+import { encodeOutcome, RefusalCode } from "@destiny/core/wire/reply";
+import type { Request } from "@destiny/core/wire/request";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { LocalClients } from "./local-clients.ts";
+
+const CLUSTER: ClusterDescription = {
+  cluster: "a".repeat(32),
+  configuration: 0,
+  replicas: [0, 1, 2].map((id) => ({ id, clientHost: "127.0.0.1", clientPort: id + 1, fingerprint: `${id}` })),
+  faults: FaultModel.hybrid(3),
+  replyScheme: { kind: "plain" },
+  pipeline: 8,
+};
+const OPERATION = Uint8Array.of(0, 7);
+
+/** A real client in the process of replica 0, whose execution the test plays. No connection can be opened. */
+async function bed(isTrusted: boolean) {
+  const local = new LocalClients();
+  const dialled = new Set<number>();
+  const client = await openClient({
+    cluster: CLUSTER,
+    seed: new Uint8Array(32),
+    coordinator: 0,
+    awaitReplicas: false,
+    openLocalLink: ({ id }, epoch, user) => (id === 0 ? local.open({ epoch, id }, user, isTrusted) : null),
+    pool: {
+      openSocket: ({ port }) => {
+        dialled.add(port - 1);
+        return Promise.reject(new Error("unreachable"));
+      },
+    },
+  });
+  onTestFinished(() => client.close());
+  const requests: Request[] = [];
+  const replica = { assigns: true, coordinatorOf: () => 0, latestOf: () => 0 };
+  const driver = { submit: (request: Request) => requests.push(request), reassign: () => undefined };
+  const next = (): Promise<Request> => vi.waitFor(() => present(requests.shift(), "a request"), { interval: 1 });
+  const execute = ({ client, timestamp }: Request): boolean => {
+    const results = [encodeOutcome({ ok: true, result: Uint8Array.of(1) })];
+    return local.send({ type: "plain", client, timestamp, seq: 5, entry: 0, results });
+  };
+  const serve = (epoch = 0) => local.serve({ epoch, id: 0, replica, driver });
+  return { local, client, dialled, requests, next, execute, serve };
+}
+
+test("a trusted replica's execution answers a request, which needs no connection and no verification", async () => {
+  const { local, client, dialled, next, execute, serve } = await bed(true);
+  serve();
+  const reply = client.submit(OPERATION);
+  const request = await next();
+  expect(request).toMatchObject({ valid: true, operations: [OPERATION] });
+  execute(request);
+  expect(await reply).toMatchObject({ seq: 5, proof: null, outcomes: [{ ok: true }] });
+  expect([local.trusts(client.id), dialled.has(0)]).toEqual([true, false]);
+});
+
+test("without trust, the reply of the client's own replica does not suffice", async () => {
+  const { local, client, next, execute, serve } = await bed(false);
+  serve();
+  const reply = client.submit(OPERATION, { deadlineMillis: 100 });
+  expect(execute(await next())).toBe(true);
+  await expect(reply).rejects.toMatchObject({ name: "DeadlineError", sent: true });
+  expect(local.trusts(client.id)).toBe(false);
+});
+
+test("a trusted replica's refusal alone does not end a request", async () => {
+  const { local, client, next, execute, serve } = await bed(true);
+  serve();
+  const reply = client.submit(OPERATION);
+  const request = await next();
+  const { timestamp } = request;
+  local.send({ type: "refusal", client: client.id, timestamp, code: RefusalCode.NotAdmitted, coordinator: 0 });
+  execute(request);
+  expect((await reply).seq).toBe(5);
+});
+
+test("a link serves only its epoch, and a request in flight is sent again when the replica is back", async () => {
+  const { client, requests, next, execute, serve } = await bed(true);
+  const stop = serve();
+  const reply = client.submit(OPERATION);
+  const request = await next();
+  stop();
+  const stopLater = serve(1);
+  await new Promise((resolve) => setTimeout(resolve, 10));
+  expect([execute(request), requests]).toEqual([false, []]);
+  stopLater();
+  serve();
+  expect((await next()).digest).toBe(request.digest);
+  execute(request);
+  expect((await reply).seq).toBe(5);
+});
