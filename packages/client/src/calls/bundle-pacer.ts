@@ -43,7 +43,9 @@ export class BundlePacer {
     const end = runningMillis() + GATHER_MILLIS;
     const awaitTurn = (): void => {
       const before = this.#queuedCount;
-      atEndOfTurn(() => (this.#queuedCount > before && runningMillis() < end ? awaitTurn() : this.#release()));
+      atEndOfTurn(() =>
+        this.#queuedCount > before && runningMillis() < end ? awaitTurn() : this.#release(),
+      );
     };
     // The present turn does not count, because the sockets are not read again before it ends.
     atEndOfTurn(awaitTurn);

@@ -85,7 +85,9 @@ export class Bundler {
   #sentTotals: SentTotals = { commands: 0, resultBytes: 0 };
   readonly #pacer = new BundlePacer(() => this.#sendBundles());
   /** All operations that have not settled. */
-  readonly #unsettled = new Deadlines<PendingOperation>((each) => this.#reject(each, this.#deadlineError(each)));
+  readonly #unsettled = new Deadlines<PendingOperation>((each) =>
+    this.#reject(each, this.#deadlineError(each)),
+  );
 
   constructor(
     client: Pick<Client, "submit">,
@@ -123,7 +125,8 @@ export class Bundler {
       this.#unsettled.add(pending);
       this.#queue.add(pending);
       // The next attempt of the call that holds the barrier keeps the place of the first attempt.
-      const isUrgent = sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier);
+      const isUrgent =
+        sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier);
       if (isUrgent) this.#urgent.add(pending);
       this.#pacer.onQueued(!isUrgent && this.#bundlesInFlight.size > 0);
     });
@@ -271,7 +274,8 @@ export class Bundler {
     for (const each of this.#queue) {
       if (now - each.since <= limit) return;
       this.#reject(
- each,       new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
+        each,
+        new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
       );
     }
   }
@@ -294,7 +298,8 @@ export class Bundler {
     this.#window.reset();
     if (mayRepeat) return this.#repeat(bundle);
     for (const each of bundle) {
-      this.#reject(each,
+      this.#reject(
+        each,
         isQuery(each) ? new OverloadedError(REPLY_LOST_MESSAGE) : new DeadlineError(REPLY_LOST_MESSAGE, true),
       );
     }

@@ -274,7 +274,8 @@ export class Client {
     const user = { client: this.id, hello: this.#hello, events: this.#createLinkEvents() };
     const { replicas, epoch = 0 } = this.#cluster;
     const address = replicas[replica];
-    const link = (address && this.#parts.openLocalLink?.(address, epoch, user)) ?? this.#pool.open(replica, user);
+    const link =
+      (address && this.#parts.openLocalLink?.(address, epoch, user)) ?? this.#pool.open(replica, user);
     if (link !== null) this.#links.set(replica, link);
   }
 

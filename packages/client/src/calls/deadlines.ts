@@ -38,7 +38,9 @@ export class Deadlines<Item extends { readonly deadline: number }> {
     this.#timer?.stop();
     this.#earliest = deadline;
     const millis = deadline + GRACE_MILLIS + SLACK_MILLIS - runningMillis();
-    this.#timer = Number.isFinite(millis) ? new Countdown(Math.max(0, millis), () => this.#onTimer()) : undefined;
+    this.#timer = Number.isFinite(millis)
+      ? new Countdown(Math.max(0, millis), () => this.#onTimer())
+      : undefined;
   }
 
   #onTimer(): void {

@@ -56,7 +56,6 @@ import type {
 import { StillIndexing, untilIndexed } from "./until-indexed.ts";
 import { type OpenEvents, Watch } from "./watch.ts";
 
-
 /** One call: the names of the options that it takes, its request, and how its result reads. */
 interface Asked<Request, T> {
   readonly names: Readonly<Record<string, true>>;

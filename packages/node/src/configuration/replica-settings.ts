@@ -31,7 +31,7 @@ export interface ReplicaLimits {
   readonly clientBacklogBytesMax: number;
   /** Connections to the HTTP gateway. */
   readonly httpConnectionsMax: number;
-  /** Commands that the HTTP gateway has under way at once. */
+  /** Commands that the HTTP gateway has under way at once for one address. */
   readonly httpCommandsMax: number;
   /** How long the HTTP gateway waits for a command. */
   readonly httpDeadlineMillis: number;

@@ -1,4 +1,10 @@
-import { createServer, type IncomingMessage, type OutgoingHttpHeaders, type Server, type ServerResponse } from "node:http";
+import {
+  createServer,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type Server,
+  type ServerResponse,
+} from "node:http";
 import { type Duplex, finished } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostPort } from "../genesis/genesis.ts";
@@ -183,7 +189,8 @@ export class HttpGateway {
     let release: (() => void) | undefined;
     try {
       if (!this.#crossOrigin.isListed(request)) this.#hostCheck.check(request);
-      if (isPreflight(request)) return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
+      if (isPreflight(request))
+        return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
       release = this.#admit(request);
       return await this.#options.answer(request);
     } catch (error) {

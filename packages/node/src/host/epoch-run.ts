@@ -195,7 +195,12 @@ export class EpochRun {
     const clients = await openClientServer(configuration, { driver, replica, port, refusals, exports });
     this.#clients = clients;
     this.#stopList.onStop(() => clients.close());
-    const stopServing = this.shared.localClients.serve({ epoch: epoch.epoch ?? 0, id: self, driver, replica });
+    const stopServing = this.shared.localClients.serve({
+      epoch: epoch.epoch ?? 0,
+      id: self,
+      driver,
+      replica,
+    });
     this.#stopList.onStop(async () => stopServing());
   }
 
@@ -320,8 +325,8 @@ export class EpochRun {
         fastSigner: openFastShares(configuration, backend),
       },
       reply: (reply) => {
- if (!localClients.send(reply)) this.#clients?.send(reply.client, reply);
-},
+        if (!localClients.send(reply)) this.#clients?.send(reply.client, reply);
+      },
       onEpoch: this.#options.onNews,
       report: (peer, reason) => {
         refusals.report(peer, reason);

@@ -10,7 +10,12 @@ import { LocalClients } from "./local-clients.ts";
 const CLUSTER: ClusterDescription = {
   cluster: "a".repeat(32),
   configuration: 0,
-  replicas: [0, 1, 2].map((id) => ({ id, clientHost: "127.0.0.1", clientPort: id + 1, fingerprint: `${id}` })),
+  replicas: [0, 1, 2].map((id) => ({
+    id,
+    clientHost: "127.0.0.1",
+    clientPort: id + 1,
+    fingerprint: `${id}`,
+  })),
   faults: FaultModel.hybrid(3),
   replyScheme: { kind: "plain" },
   pipeline: 8,
@@ -38,7 +43,8 @@ async function bed(isTrusted: boolean) {
   const requests: Request[] = [];
   const replica = { assigns: true, coordinatorOf: () => 0, latestOf: () => 0 };
   const driver = { submit: (request: Request) => requests.push(request), reassign: () => undefined };
-  const next = (): Promise<Request> => vi.waitFor(() => present(requests.shift(), "a request"), { interval: 1 });
+  const next = (): Promise<Request> =>
+    vi.waitFor(() => present(requests.shift(), "a request"), { interval: 1 });
   const execute = ({ client, timestamp }: Request): boolean => {
     const results = [encodeOutcome({ ok: true, result: Uint8Array.of(1) })];
     return local.send({ type: "plain", client, timestamp, seq: 5, entry: 0, results });
@@ -73,7 +79,13 @@ test("a trusted replica's refusal alone does not end a request", async () => {
   const reply = client.submit(OPERATION);
   const request = await next();
   const { timestamp } = request;
-  local.send({ type: "refusal", client: client.id, timestamp, code: RefusalCode.NotAdmitted, coordinator: 0 });
+  local.send({
+    type: "refusal",
+    client: client.id,
+    timestamp,
+    code: RefusalCode.NotAdmitted,
+    coordinator: 0,
+  });
   execute(request);
   expect((await reply).seq).toBe(5);
 });

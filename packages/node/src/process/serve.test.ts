@@ -82,7 +82,9 @@ describe.skipIf(!existsSync(SIGNER))("a cluster of three", () => {
       const reports = await Promise.all(
         [0, 1, 2].map(async (id) => (await (await fetch(url(id, `/batches/${seq}`))).json()) as SlotReport),
       );
-      const batches = reports.map(({ replicas: [only] }) => only?.batches.find((batch) => batch.entry === entry));
+      const batches = reports.map(({ replicas: [only] }) =>
+        only?.batches.find((batch) => batch.entry === entry),
+      );
       expect(batches).not.toContain(undefined);
       expect(batches.some((batch) => batch?.proven !== null)).toBe(true);
       return reports;
@@ -105,12 +107,18 @@ describe.skipIf(!existsSync(SIGNER))("a cluster of three", () => {
 
   test("many puts at once share few requests, and the gateway has no connection to its replica", async () => {
     const puts = await Promise.all(
-      Array.from({ length: 200 }, (_, index) => fetch(url(0, `/kv/many-${index}`), { method: "PUT", body: "x" })),
+      Array.from({ length: 200 }, (_, index) =>
+        fetch(url(0, `/kv/many-${index}`), { method: "PUT", body: "x" }),
+      ),
     );
     expect(new Set(puts.map(({ status }) => status))).toEqual(new Set([201]));
     const places = puts.map(({ headers }) => `${headers.get("destiny-seq")} ${headers.get("destiny-entry")}`);
     expect(new Set(places).size).toBeLessThan(50);
-    await vi.waitFor(async () => expect(await (await fetch(url(0, "/metrics"))).text()).toMatch(/^destiny_client_connections 0$/m), 10_000);
+    await vi.waitFor(
+      async () =>
+        expect(await (await fetch(url(0, "/metrics"))).text()).toMatch(/^destiny_client_connections 0$/m),
+      10_000,
+    );
   });
 
   test("the live report has the replica's own word, and what it knows of its peers", async () => {

@@ -33,7 +33,12 @@ export interface GatewayBackend extends StatusBackend {
    * Settles by the deadline; rejects with a `ClientError` of the client library. The smaller `resultBytesMax`
    * is, the more operations share a request.
    */
-  execute(operation: Uint8Array, deadlineMillis: number, isUrgent?: boolean, resultBytesMax?: number): Promise<GatewayReply>;
+  execute(
+    operation: Uint8Array,
+    deadlineMillis: number,
+    isUrgent?: boolean,
+    resultBytesMax?: number,
+  ): Promise<GatewayReply>;
   /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */
   prove(key: Uint8Array): ProvenEntry | null;
   /** Relays for clients that verify replies themselves. */

@@ -46,9 +46,9 @@ export class HostCheck {
     if (host === this.#lastKnownHost) return;
     const name = normaliseHostName(host.replace(/:\d{1,5}$/, "").replace(/^\[(.*)\]$/, "$1"));
     if (isIP(name) !== 0 || this.#allowedNames.has(name)) {
- this.#lastKnownHost = host;
- return;
-}
+      this.#lastKnownHost = host;
+      return;
+    }
     if (this.#servesProgramsByAnyName && !mayBeBrowser(headers)) return;
     throw new HttpError(
       421,

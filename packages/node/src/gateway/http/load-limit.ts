@@ -71,5 +71,10 @@ function countedBytes({ headers }: Request): number {
 }
 
 function busyError(limit: string): HttpError {
-  return new HttpError(503, "busy", `This address has reached its share of the gateway's limit of ${limit}.`, { "Retry-After": "1" });
+  return new HttpError(
+    503,
+    "busy",
+    `This address has reached its share of the gateway's limit of ${limit}.`,
+    { "Retry-After": "1" },
+  );
 }

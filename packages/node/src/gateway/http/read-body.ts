@@ -27,7 +27,8 @@ export function readBody(request: IncomingMessage, bytesMax: number, what = "A v
 
 /** Node gives each chunk a buffer of its own, so a body of one chunk needs no copy. */
 function joined(chunks: readonly Uint8Array[]): Uint8Array {
-  const { buffer, byteOffset, length } = chunks.length === 1 ? (chunks[0] as Uint8Array) : Buffer.concat(chunks);
+  const { buffer, byteOffset, length } =
+    chunks.length === 1 ? (chunks[0] as Uint8Array) : Buffer.concat(chunks);
   // A plain Uint8Array, because `Buffer.slice` returns a view where a copy is expected.
   return new Uint8Array(buffer, byteOffset, length);
 }
