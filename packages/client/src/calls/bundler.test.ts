@@ -20,6 +20,12 @@ interface Call {
 /** A client whose answers a test gives: every operation's result is the operation. */
 function fakeClient() {
   const calls: Call[] = [];
+  let isOver = false;
+  // An operation that stays unanswered would reject at its deadline, during a later test.
+  onTestFinished(() => {
+    isOver = true;
+    for (const { answer } of calls) answer();
+  });
   const submit = (
     operations: Uint8Array | readonly Uint8Array[],
     options: { deadlineMillis?: number } = {},
@@ -34,6 +40,7 @@ function fakeClient() {
         answer: () => resolve(reply),
         fail: reject,
       });
+      if (isOver) resolve(reply);
     });
   };
   return { calls, submit };

@@ -2,7 +2,6 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { OnEpoch } from "../epochs/on-epoch.ts";
 import type { LinkPoolOptions, LinkSource } from "../links/link-pool.ts";
-import type { OpenLocalLink } from "../links/local-links.ts";
 import type { ProofVerifier } from "../proof-verifier.ts";
 
 /** Options of `openClient`. Times are in milliseconds. */
@@ -49,8 +48,6 @@ export interface ConnectOptions {
   readonly links?: LinkSource;
   /** Options of the connections that the client opens itself. Ignored if `links` is given. */
   readonly pool?: LinkPoolOptions;
-  /** For a client in a replica's process: reaches that replica without a connection. Certified reads still use connections. */
-  readonly openLocalLink?: OpenLocalLink;
   /**
    * Called with the content of a new `client.json` when the client has followed the cluster to a later epoch.
    */

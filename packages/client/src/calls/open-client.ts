@@ -1,6 +1,7 @@
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { LinkPool } from "../links/link-pool.ts";
+import type { OpenLocalLink } from "../links/local-links.ts";
 import { openProofVerifier } from "../proof-verifier.ts";
 import { Client } from "./client.ts";
 import { type ConnectOptions, withDefaults } from "./connect-options.ts";
@@ -11,8 +12,9 @@ const SEED_BYTES = 32;
 /**
  * Connects to a cluster. Rejects with {@link ConnectError} if too few replicas answer in time, with
  * `RangeError` for options out of range, and with `ConfigurationError` if the cluster's keys are invalid.
+ * A client in a replica's process passes `openLocalLink`. Its certified reads still use connections.
  */
-export async function openClient(options: ConnectOptions): Promise<Client> {
+export async function openClient(options: ConnectOptions, openLocalLink?: OpenLocalLink): Promise<Client> {
   const { cluster } = options;
   const begun = runningMillis();
   const full = withDefaults(options);
@@ -29,7 +31,7 @@ export async function openClient(options: ConnectOptions): Promise<Client> {
     cluster,
     pool,
     onEpoch: options.onEpoch,
-    openLocalLink: options.openLocalLink,
+    openLocalLink,
     sharesLinks: options.links !== undefined,
     proofs: opened.proofs,
     release: opened.close,

@@ -477,3 +477,12 @@ test("what no stable checkpoint proves yet is to be asked for later", async () =
   const answer = await fetch(`${url}/proof/a`);
   expect([answer.status, await answer.json()]).toMatchObject([503, { error: { code: "no-checkpoint" } }]);
 });
+
+test("writes say that their results are short, so that hundreds share a request", async () => {
+  const backend: GatewayBackend = new LocalBackend();
+  const execute = vi.spyOn(backend, "execute");
+  const { url } = await open(backend);
+  await fetch(`${url}/kv/a`, { method: "PUT", body: "one" });
+  await fetch(`${url}/kv/a`, { method: "DELETE" });
+  expect(execute.mock.calls.map(([, , , resultBytesMax]) => resultBytesMax)).toEqual([1024, 1024]);
+});

@@ -1,3 +1,4 @@
+import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -26,19 +27,21 @@ const OPERATION = Uint8Array.of(0, 7);
 async function bed(isTrusted: boolean) {
   const local = new LocalClients();
   const dialled = new Set<number>();
-  const client = await openClient({
+  const options: ConnectOptions = {
     cluster: CLUSTER,
     seed: new Uint8Array(32),
     coordinator: 0,
     awaitReplicas: false,
-    openLocalLink: ({ id }, epoch, user) => (id === 0 ? local.open({ epoch, id }, user, isTrusted) : null),
     pool: {
       openSocket: ({ port }) => {
         dialled.add(port - 1);
         return Promise.reject(new Error("unreachable"));
       },
     },
-  });
+  };
+  const client = await openClient(options, ({ id }, epoch, user) =>
+    id === 0 ? local.open({ epoch, id }, user, isTrusted) : null,
+  );
   onTestFinished(() => client.close());
   const requests: Request[] = [];
   const replica = { assigns: true, coordinatorOf: () => 0, latestOf: () => 0 };

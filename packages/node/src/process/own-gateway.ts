@@ -1,5 +1,6 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
+import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
@@ -93,16 +94,16 @@ export class OwnGateway {
     const cluster = describeEpochs(epochs);
     const locate = (address: ReplicaAddress): ReplicaAddress => localAddressOf(address, replica);
     const pool = { epochs: new EpochFollower(cluster), locate, openSocket };
-    const client = await openClient({
+    const options: ConnectOptions = {
       cluster,
       pool,
-      openLocalLink: localLinksOf(this.#parts),
       seed: fromHex(secrets.gatewaySeed),
       coordinator: replica.role === "leaving" ? "assigned" : id,
       // The other replicas may start much later, so the gateway does not wait for them.
       awaitReplicas: false,
       log: (line) => logger.warn(line),
-    });
+    };
+    const client = await openClient(options, localLinksOf(this.#parts));
     this.#clients.add(client);
     const former = this.#submitter?.client;
     // Close the former key's client only after the deadline of a request, because its commands may still be
