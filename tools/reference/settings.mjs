@@ -40,7 +40,7 @@ const VARIABLES = {
 export async function settingsPage() {
   const replica = jsonSchemaOf((await load(SETTINGS)).settingsShape).properties;
   const { parameters } = jsonSchemaOf((await load("node/genesis/shape")).genesisShape).properties;
-  const defaults = (await load("core/parameters")).defaultParameters(3);
+  const defaults = (await load("core/parameters")).newClusterParameters(3);
   return [
     "# Settings",
     "A file holds plain numbers: sizes in bytes, and times in the unit that each section names.",

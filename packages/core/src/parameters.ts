@@ -1,4 +1,4 @@
-import { NEWEST_FEATURE_LEVEL } from "./kernel/features.ts";
+import { hasFeature, NEWEST_FEATURE_LEVEL } from "./kernel/features.ts";
 import type { Micros, SequenceNumber } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
 
@@ -19,6 +19,11 @@ export interface Parameters {
   readonly orderWindow: number;
   /** Checkpoint period, in slots of the global order: `K`. At most half of `orderWindow`. */
   readonly checkpointPeriod: number;
+  /**
+   * A checkpoint comes before the end of the period once batches of this total size have executed since the last checkpoint. A command
+   * counts as at least 512 bytes. If absent, only slots count.
+   */
+  readonly checkpointBytes?: number | undefined;
   /** The maximum number of entries in one value of the O-instance (`B_O` of dqbft.md). */
   readonly orderEntriesMax: number;
   /**
@@ -136,7 +141,31 @@ const WINDOW_MIN = 16;
 const WINDOW_MAX = 256;
 const BATCH_BYTES = 524_288;
 
-/** Defaults for a cluster of `n` on a local network; `overrides` win. */
+/** Larger clusters keep the short checkpoint period, because a view change signs every slot since the last stable checkpoint again. */
+const LONG_PERIOD_REPLICAS_MAX = 7;
+/** The default of `checkpointBytes`, 32 MiB, is what the short checkpoint period holds if each slot is one full batch. */
+const CHECKPOINT_BYTES = 33_554_432;
+
+/**
+ * The parameters of a new cluster of `n` real replicas; `chosen` win. A small cluster gets the longest checkpoint period that trusted
+ * subsystems allow, and earlier checkpoints under load, unless `chosen` has a window or a period.
+ */
+export function newClusterParameters(n: number, chosen: Partial<Parameters> = {}): Parameters {
+  const parameters = { ...defaultParameters(n), ...chosen };
+  const hasOwnSizes =
+    (chosen.checkpointPeriod ?? chosen.orderWindow ?? chosen.disseminationWindow) !== undefined;
+  if (hasOwnSizes || n > LONG_PERIOD_REPLICAS_MAX || !hasFeature(parameters, "checkpointsByWork"))
+    return parameters;
+  return {
+    ...parameters,
+    disseminationWindow: 2 * parameters.disseminationWindow,
+    orderWindow: REISSUED_MAX,
+    checkpointPeriod: REISSUED_MAX / 2,
+    checkpointBytes: chosen.checkpointBytes ?? CHECKPOINT_BYTES,
+  };
+}
+
+/** Defaults for a cluster of `n` on a local network, as simulations use them; `overrides` win. */
 export function defaultParameters(n: number, overrides: Partial<Parameters> = {}): Parameters {
   const affordable = Math.floor(WINDOW_BYTES_MAX / (n * BATCH_BYTES));
   const parameters: Parameters = {

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { DEFAULT_RETENTION, defaultParameters } from "@destiny/core/parameters";
+import { DEFAULT_RETENTION, newClusterParameters } from "@destiny/core/parameters";
 import { encodeJson } from "@destiny/core/service/canonical-json";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
@@ -174,7 +174,7 @@ function stateLines({ start }: Genesis, { head, from, cluster }: NamedExport): s
 function unusualParameters(genesis: Genesis): Record<string, unknown> {
   const usual: Record<string, unknown> = {
     ...DEFAULT_RETENTION,
-    ...defaultParameters(genesis.replicas.length),
+    ...newClusterParameters(genesis.replicas.length),
     replies: "proven",
   };
   const found: Record<string, unknown> = {

@@ -41,6 +41,8 @@ const FIRST_LEVEL = {
   checkedOptions: 4,
   /** An upgrade of the service names the digest of its program. Earlier versions cannot read such a description. */
   programDigests: 4,
+  /** New clusters get the parameter `checkpointBytes` and a longer checkpoint period. Earlier versions refuse that parameter. */
+  checkpointsByWork: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

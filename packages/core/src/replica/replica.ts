@@ -23,6 +23,7 @@ import { Milestones } from "../wire/milestones.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
 import { BatchSource } from "./batch-source.ts";
+import { CheckpointWork } from "./checkpoint-work.ts";
 import { Checkpointer, type CheckpointerOptions, type RestoredCheckpoint } from "./checkpointer.ts";
 import { createProofs } from "./create-proofs.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
@@ -41,7 +42,14 @@ import type { ReplicaOptions } from "./replica-options.ts";
 import type { ReplicaStatus } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
-import { HELP_TIMER, READ_TIMER, STATUS_TIMER, TAKING_TIMER, TIME_TIMER, TRANSFER_TIMER } from "./root-timers.ts";
+import {
+  HELP_TIMER,
+  READ_TIMER,
+  STATUS_TIMER,
+  TAKING_TIMER,
+  TIME_TIMER,
+  TRANSFER_TIMER,
+} from "./root-timers.ts";
 import { Silence } from "./silence.ts";
 import { StatusExchange } from "./status-exchange.ts";
 import { ClockReader } from "./time/clock-reader.ts";
@@ -73,6 +81,7 @@ export class Replica {
   readonly #clock: ClockReader;
   readonly #proofs: ExecutionProofs;
   readonly #checkpointer: Checkpointer;
+  readonly #work: CheckpointWork;
   readonly #handler: RequestHandler;
   readonly #status: StatusExchange;
   readonly #batches: BatchSource;
@@ -109,6 +118,7 @@ export class Replica {
     this.#proofs = proofs;
     const checkpointer = this.#createCheckpointer({ ...common, unheard: silence.unheard }, given.outbox);
     this.#checkpointer = checkpointer;
+    this.#work = new CheckpointWork(parameters.checkpointBytes);
     const handler: RequestHandler = new RequestHandler({
       ...{ self, orderer, parameters, clients, executor, time, epoch, port: this.#port, proofs },
       reply: (reply) => this.#pushEffect({ type: "reply", reply }),
@@ -327,9 +337,10 @@ export class Replica {
       outrun: (anchor) => this.#checkpointer.onOutrun(anchor),
       checkpoint: (seq, part) => {
         this.#epoch.onCheckpoint();
+        this.#work.reset();
         this.#checkpointer.take(seq, part);
       },
-      isCheckpointDue: () => this.#epoch.isCheckpointDue,
+      isCheckpointDue: () => this.#epoch.isCheckpointDue || this.#work.isCheckpointDue,
       get behind() {
         return isBehind();
       },
@@ -345,7 +356,10 @@ export class Replica {
     if (this.#epoch.hasEnded) return;
     this.#pump.onExecuted();
     const delivery = fromGenesis(ordered, this.#epoch);
-    const execution = this.#state.executor.execute(delivery);
+    const { executor } = this.#state;
+    const { commands } = executor;
+    const execution = executor.execute(delivery);
+    this.#work.add(delivery.value.bytes.length, executor.commands - commands);
     this.#history?.onExecuted(ordered, execution?.root ?? null);
     if (execution !== null) {
       const waiting = this.#handler.onExecuted(execution.answered);
@@ -363,6 +377,7 @@ export class Replica {
    */
   #onInstalled(seq: SequenceNumber): void {
     this.#transferCount += 1;
+    this.#work.reset();
     this.#proofs.retire(seq);
     this.#proofs.startFrom(seq);
     this.#handler.onInstalled();

@@ -182,7 +182,7 @@ const WRONG: readonly [string, (copy: Mutable) => void, RegExp][] = [
   ["a negative window", (g) => (g.parameters.orderWindow = -1), /"parameters\.orderWindow"/],
   [
     "a period above half the window",
-    (g) => (g.parameters.checkpointPeriod = 200),
+    (g) => (g.parameters.checkpointPeriod = 300),
     /1 <= K <= W_O\/2.*change checkp/,
   ],
   ["batches above the limit", (g) => (g.parameters.batchBytes = 2_000_000), /"parameters\.batchBytes"/],

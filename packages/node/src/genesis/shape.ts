@@ -51,6 +51,7 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
   disseminationWindow: whole(2, WINDOW_SLOTS_MAX),
   orderWindow: whole(2, WINDOW_SLOTS_MAX),
   checkpointPeriod: whole(1, WINDOW_SLOTS_MAX),
+  checkpointBytes: whole(1, 2 ** 40).optional(),
   orderEntriesMax: whole(1, LIMITS.evidenceMax),
   referencesPerInstanceMax: whole(1, LIMITS.evidenceMax),
   assignmentsMax: whole(0, LIMITS.evidenceMax),

@@ -513,3 +513,22 @@ test("a small lag is made good from the logs", () => {
   scene.expectRejoined();
   expect(scene.cluster.count(MessageKind.FetchNodes)).toBe(0);
 });
+
+test.each(TESTED_PROTOCOLS)(
+  "$name: work makes checkpoints due early, after the same slots at a replica that has fetched the state",
+  ({ name }) => {
+    const sizes = { checkpointPeriod: 256, orderWindow: 512, disseminationWindow: 512 };
+    const scene = new Scene(name, 4, { ...sizes, checkpointBytes: 7 * COMMAND_BYTES }).outrun();
+    scene.comeBack();
+    scene.cluster.run(10 * SECOND);
+    scene.load(2 * SECOND);
+    scene.expectRejoined();
+
+    const signed = scene.cluster.sent.flatMap(({ message }) =>
+      message instanceof CheckpointSig ? [message.seq] : [],
+    );
+    // Ninety commands, one in each batch, and a checkpoint after every seventh.
+    expect(new Set(signed).size).toBe(12);
+    expect(scene.cluster.replica(scene.late).status().transfers).toBeGreaterThan(0);
+  },
+);

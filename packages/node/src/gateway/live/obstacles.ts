@@ -13,8 +13,8 @@ const UNCONFIRMED_SECONDS = 3;
  * view change takes.
  */
 const STALLED_SECONDS = 10;
-/** Assumed for replicas before version 0.3.0, whose status does not contain the period. */
-const DEFAULT_CHECKPOINT_PERIOD = 64;
+/** A replica that is this many slots behind is catching up, however long the checkpoint period is. */
+const LAG_SLOTS_MAX = 64;
 
 /** One reason why a replica does not serve commands. */
 export interface Obstacle {
@@ -95,17 +95,14 @@ function stallObstacle({ progress }: StatusReport): Obstacle | null {
 }
 
 /**
- * The obstacle that the replica is behind. Less than a checkpoint period is normal, because peers report
+ * The obstacle that the replica is behind. A small lag is normal, because peers report
  * slots that are still on their way here.
  */
-function lagObstacle({
-  lag: slots,
-  checkpointPeriod = DEFAULT_CHECKPOINT_PERIOD,
-}: StatusReport): Obstacle | null {
+function lagObstacle({ lag: slots, checkpointPeriod = LAG_SLOTS_MAX }: StatusReport): Obstacle | null {
   if (slots === null) {
     const reason = "it hears too few peers to know how far they are";
     return { kind: "few-peers", state: "hears too few peers", reason };
   }
-  if (slots < checkpointPeriod) return null;
+  if (slots < Math.min(checkpointPeriod, LAG_SLOTS_MAX)) return null;
   return { kind: "lag", state: `catching up, ${slots} slots behind`, reason: `it is ${slots} slots behind` };
 }

@@ -1,5 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { defaultParameters } from "@destiny/core/parameters";
+import { defaultParameters, newClusterParameters } from "@destiny/core/parameters";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
 import { decodeDescription, encodeDescription } from "../../genesis/description.ts";
@@ -36,9 +36,13 @@ test("remove moves the last member into the gap, and add never gives a number ag
 
 test("the default window follows the number of members, and a chosen one stays", async () => {
   const intent = { type: "remove", member: 4 } as const;
-  const [usual, smaller] = [4, 5].map((n) => defaultParameters(n).disseminationWindow);
+  const [usual, smaller] = [4, 5].map((n) => newClusterParameters(n).disseminationWindow);
   expect(usual).not.toBe(smaller);
   expect(draftNext(five, intent).parameters.disseminationWindow).toBe(usual);
+  const older = await makeSurvey({ replicas: 5, parameters: { featureLevel: 3 } });
+  expect(draftNext(older, intent).parameters.disseminationWindow).toBe(
+    defaultParameters(4).disseminationWindow,
+  );
   const chosen = await makeSurvey({ replicas: 5, parameters: { disseminationWindow: 32 } });
   expect(draftNext(chosen, intent).parameters.disseminationWindow).toBe(32);
 });

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { ReadmittedSigner } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import { defaultParameters } from "@destiny/core/parameters";
+import { defaultParameters, newClusterParameters } from "@destiny/core/parameters";
 import { toHex } from "@destiny/core/wire/hex";
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
@@ -154,12 +154,13 @@ export function unusedNumber(epochs: readonly Genesis[]): number {
  */
 function parametersFor(genesis: Genesis, n: number): Genesis["parameters"] {
   const parameters = parametersOf(genesis);
-  const usual = defaultParameters(genesis.replicas.length);
+  const defaultsOf = parameters.checkpointBytes === undefined ? defaultParameters : newClusterParameters;
+  const usual = defaultsOf(genesis.replicas.length);
   const isUsual =
     parameters.disseminationWindow === usual.disseminationWindow &&
     parameters.referencesPerInstanceMax <= usual.referencesPerInstanceMax;
   if (!isUsual) return parameters;
-  return { ...parameters, disseminationWindow: defaultParameters(n).disseminationWindow };
+  return { ...parameters, disseminationWindow: defaultsOf(n).disseminationWindow };
 }
 
 function checkSize(next: Genesis): Genesis {

@@ -3,7 +3,7 @@ import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { hasFeature } from "@destiny/core/kernel/features";
-import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import { newClusterParameters, type Parameters } from "@destiny/core/parameters";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -187,7 +187,7 @@ async function dealKeysAndAddresses(
  * `ConfigurationError` if these do not go together.
  */
 export function newParameters(protocol: string, n: number, chosen?: Partial<Parameters>): Parameters {
-  const parameters = withReplies({ ...defaultParameters(n), ...chosen });
+  const parameters = withReplies(newClusterParameters(n, chosen));
   faultsOf(protocol, n, parameters.slowReplicas);
   checkParametersFit(parameters);
   return parameters;

@@ -1,0 +1,31 @@
+/** A command counts as at least this many bytes, because small commands take about as long to execute as commands of this size. */
+const COMMAND_BYTES_MIN = 512;
+
+/**
+ * Measures the work that has executed since the last checkpoint, so that a busy cluster takes the next checkpoint before the period
+ * ends. This bounds the batches that replicas hold in memory and execute again after a restart. Every replica executes the same entries
+ * and resumes only from checkpoints, so all replicas find a checkpoint due after the same slot.
+ */
+export class CheckpointWork {
+  readonly #bytesMax: number;
+  #bytes = 0;
+
+  /** Without `bytesMax`, no amount of work makes a checkpoint due. */
+  constructor(bytesMax: number = Number.POSITIVE_INFINITY) {
+    this.#bytesMax = bytesMax;
+  }
+
+  get isCheckpointDue(): boolean {
+    return this.#bytes >= this.#bytesMax;
+  }
+
+  /** Counts an executed entry: the size of its batch, and the number of commands that it ran. */
+  add(batchBytes: number, commands: number): void {
+    this.#bytes += Math.max(batchBytes, commands * COMMAND_BYTES_MIN);
+  }
+
+  /** Called when this replica takes a checkpoint, or installs the state of one. */
+  reset(): void {
+    this.#bytes = 0;
+  }
+}
