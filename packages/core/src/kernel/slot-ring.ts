@@ -21,6 +21,7 @@ export function proposalWindowOf(window: number): number {
  */
 export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
   readonly window: number;
+  readonly #proposalWindow: number;
   readonly #makeSlot: (seq: SequenceNumber) => Slot;
   #slots: (Slot | undefined)[] = new Array<Slot | undefined>(FIRST_CAPACITY);
   #low: SequenceNumber = 0;
@@ -28,6 +29,7 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
   constructor(window: number, make: (seq: SequenceNumber) => Slot) {
     invariant(window >= 1, "a window must have at least one slot");
     this.window = window;
+    this.#proposalWindow = proposalWindowOf(window);
     this.#makeSlot = make;
   }
 
@@ -43,7 +45,7 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
 
   /** Whether a primary may propose in this slot. */
   mayPropose(seq: SequenceNumber): boolean {
-    return seq > this.#low && seq <= this.#low + proposalWindowOf(this.window);
+    return seq > this.#low && seq <= this.#low + this.#proposalWindow;
   }
 
   contains(seq: SequenceNumber): boolean {
@@ -58,11 +60,12 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
 
   /** Returns the slot, and creates it if necessary. `seq` must lie between the watermarks. */
   obtain(seq: SequenceNumber): Slot {
+    const existing = this.find(seq);
+    if (existing !== undefined) return existing;
     invariant(this.contains(seq), "the slot must lie between the watermarks");
     while (seq - this.#low > this.#slots.length) this.#grow();
     const index = seq & (this.#slots.length - 1);
     const found = this.#slots[index];
-    if (found !== undefined && found.seq === seq) return found;
     invariant(found === undefined || found.seq <= this.#low, "two live slots never share a place");
     const slot = this.#makeSlot(seq);
     this.#slots[index] = slot;

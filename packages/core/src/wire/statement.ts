@@ -1,4 +1,11 @@
-import type { Digest, InstanceId, ReplicaId, SequenceNumber, View } from "../kernel/ids.ts";
+import {
+  DIGEST_BYTES,
+  type Digest,
+  type InstanceId,
+  type ReplicaId,
+  type SequenceNumber,
+  type View,
+} from "../kernel/ids.ts";
 import { Writer } from "./writer.ts";
 
 /** Version of everything that is signed and sent. */
@@ -89,12 +96,19 @@ export function compareCounterValues(a: CounterValue, b: CounterValue): number {
   return a.view - b.view || a.seq - b.seq;
 }
 
-function writePreamble(preamble: Preamble, purpose: Purpose): Writer {
-  return Writer.pooled(purpose === Purpose.Identity ? 160 : 104)
-    .u8(PROTOCOL_VERSION)
-    .u8(purpose)
-    .digest(preamble.cluster)
-    .u32(preamble.configuration);
+/** For each purpose, the first bytes of the last statement. They change only with the epoch. */
+const PREFIXES: (Preamble & { readonly bytes: Uint8Array })[] = [];
+
+/** Begins a statement. `bodyBytes` is the size of the rest, which the frequent statements state exactly. */
+function writePreamble(preamble: Preamble, purpose: Purpose, bodyBytes = 2 * DIGEST_BYTES): Writer {
+  const { cluster, configuration } = preamble;
+  let prefix = PREFIXES[purpose];
+  if (prefix?.cluster !== cluster || prefix.configuration !== configuration) {
+    const out = new Writer(64).u8(PROTOCOL_VERSION).u8(purpose).digest(cluster).u32(preamble.configuration);
+    prefix = { cluster, configuration, bytes: out.finish() };
+    PREFIXES[purpose] = prefix;
+  }
+  return Writer.pooled(prefix.bytes.length + bodyBytes).raw(prefix.bytes);
 }
 
 /**
@@ -106,7 +120,7 @@ export function independentStatement(
   at: { readonly instance: InstanceId; readonly counter: Counter; readonly value: CounterValue },
   message: Digest,
 ): Uint8Array {
-  return writePreamble(preamble, Purpose.Independent)
+  return writePreamble(preamble, Purpose.Independent, 15 + DIGEST_BYTES)
     .u16(at.instance)
     .u8(at.counter)
     .u48(at.value.view)
@@ -139,7 +153,10 @@ export function continuingStatement(
 
 /** The statement of a trusted MAC, which authenticates a message without using a counter. */
 export function trustedMacStatement(preamble: Preamble, instance: InstanceId, message: Digest): Uint8Array {
-  return writePreamble(preamble, Purpose.TrustedMac).u16(instance).digest(message).finish();
+  return writePreamble(preamble, Purpose.TrustedMac, 2 + DIGEST_BYTES)
+    .u16(instance)
+    .digest(message)
+    .finish();
 }
 
 /** The statement of a vote that is not bound to a counter. */
@@ -161,7 +178,7 @@ export function identityStatement(
   signer: { readonly replica: ReplicaId; readonly bootEpoch: number },
   statement: Uint8Array,
 ): Uint8Array {
-  return writePreamble(preamble, Purpose.Identity)
+  return writePreamble(preamble, Purpose.Identity, 12 + statement.length)
     .u16(signer.replica)
     .u48(signer.bootEpoch)
     .bytes(statement)
@@ -176,7 +193,11 @@ export function executionStatement(
   at: { readonly seq: SequenceNumber; readonly entry: number },
   resultRoot: Digest,
 ): Uint8Array {
-  return writePreamble(preamble, Purpose.Execution).u48(at.seq).u16(at.entry).digest(resultRoot).finish();
+  return writePreamble(preamble, Purpose.Execution, 8 + DIGEST_BYTES)
+    .u48(at.seq)
+    .u16(at.entry)
+    .digest(resultRoot)
+    .finish();
 }
 
 /** The statement of a checkpoint share: the digest of the replicated state after slot `seq`. */
@@ -186,7 +207,7 @@ export function checkpointStatement(preamble: Preamble, seq: SequenceNumber, roo
 
 /** The statement that a client signs: its request's digest, which covers client, timestamp and operations. */
 export function requestStatement(preamble: Preamble, request: Digest): Uint8Array {
-  return writePreamble(preamble, Purpose.Request).digest(request).finish();
+  return writePreamble(preamble, Purpose.Request, DIGEST_BYTES).digest(request).finish();
 }
 
 /** The statement that a client signs to ask for another coordinator (DQBFT 3.2.6). */

@@ -42,7 +42,9 @@ export class SharePhase implements Phase<Slot> {
   }
 
   certified(draft: Proposal, { share, certificate }: Pick<Certified, "share" | "certificate">): Proposal {
-    return new Proposal({ ...draft, share, certificate });
+    const proposal = new Proposal({ ...draft, share, certificate });
+    proposal.claim = draft.claim;
+    return proposal;
   }
 
   /**

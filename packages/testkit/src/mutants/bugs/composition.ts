@@ -47,7 +47,7 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "blames the O-primary for evidence that somebody damaged on the way",
     source: "dqbft.md 14, FAULT on relayed evidence (H29)",
     file: LINEAR_ORDERING,
-    find: "const relayed = from !== this.#primary && slot.commit === null && !this.#isPrimary;",
+    find: "const relayed = from !== this.position.basePrimary && slot.commit === null && !this.#isPrimary;",
     replace: "const relayed = false;",
     test: [EVIDENCE, "H29, adversary (n6): a relay"],
   },

@@ -20,7 +20,7 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: ORDERING,
     find: "Math.max(this.#lastProposedSlot, this.position.stable) + 1",
     replace: "this.#lastProposedSlot + 1",
-    more: [{ file: ORDERING, find: "&& this.voting.next === this.nextSlot" }],
+    more: [{ file: ORDERING, find: "&& this.voting.next === seq" }],
     test: [STORED_PLANS, "proposal-below-checkpoint"],
   },
   "once-found-damaged-key-tables": {

@@ -14,8 +14,9 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     title: "a new identity may vote as soon as it is admitted: it hides what the old one signed",
     source: "hybster.md 14, re-admission at once",
     file: `${TRUSTED}/view-position.ts`,
-    find: "return configurationOf(this.baseView, faults.n) >= members.ownSince;",
-    replace: "return faults.n > 0 && members.configuration >= members.ownSince;",
+    find: "return this.#baseConfiguration >= this.address.members.ownSince;",
+    replace:
+      "return this.#baseConfiguration >= 0 && this.address.members.configuration >= this.address.members.ownSince;",
     test: [RULES, "a subsystem may not vote before"],
   },
   "readmission-base-before": {
@@ -54,9 +55,9 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     title: "certificates do not name the configuration",
     source: "hybster.md 14, re-admission without g in certificates",
     file: "packages/core/src/wire/statement.ts",
-    find: "return writePreamble(preamble, Purpose.Independent)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view)",
+    find: "return writePreamble(preamble, Purpose.Independent, 15 + DIGEST_BYTES)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view)",
     replace:
-      "return writePreamble(preamble, Purpose.Independent)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view % 4_294_967_295)",
+      "return writePreamble(preamble, Purpose.Independent, 15 + DIGEST_BYTES)\n    .u16(at.instance)\n    .u8(at.counter)\n    .u48(at.value.view % 4_294_967_295)",
     test: [RULES, "certificates name the configuration"],
   },
   "readmission-any-table": {

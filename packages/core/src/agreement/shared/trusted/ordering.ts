@@ -234,7 +234,10 @@ export class Ordering<Slot extends TrustedSlot> {
   #publishProposal(slot: Slot, draft: Proposal, result: Certified): void {
     const fresh = draft.certificate.length === 0;
     const evidence = this.context.superior.evidence?.(draft) ?? draft.evidence;
-    const proposal = this.phase.certified(new Proposal({ ...draft, evidence }), result);
+    const proposal = this.phase.certified(
+      evidence === draft.evidence ? draft : new Proposal({ ...draft, evidence }),
+      result,
+    );
     slot.proposal = proposal;
     this.context.port.note(slot.seq, proposal);
     if (!slot.decided) this.context.port.broadcast(proposal);

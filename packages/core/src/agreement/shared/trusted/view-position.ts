@@ -1,4 +1,4 @@
-import { configurationOf } from "../../../kernel/configurations.ts";
+import { type Configuration, configurationOf } from "../../../kernel/configurations.ts";
 import type { ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
 import { FIRST_STANDING, type InstanceAddress, primaryOf, type Standing } from "../../agreement.ts";
@@ -16,6 +16,7 @@ export class ViewPosition {
   /** The view of the base, and (`basePrimary`) that view's primary. */
   baseView: View = 0;
   basePrimary: ReplicaId;
+  #baseConfiguration: Configuration = 0;
   /**
    * The last view that this replica entered. It can be older than the base, because a replica that is already
    * changing to a later view accepts a NewView without entering that view.
@@ -41,6 +42,7 @@ export class ViewPosition {
   rebase(base: Base): void {
     this.base = base;
     this.baseView = base.standing.view;
+    this.#baseConfiguration = configurationOf(this.baseView, this.address.faults.n);
     this.basePrimary = this.primary(this.baseView);
   }
 
@@ -49,8 +51,7 @@ export class ViewPosition {
    * base's configuration or an earlier one (hybster.md 10.1). An identity that is not admitted never votes.
    */
   get counts(): boolean {
-    const { members, faults } = this.address;
-    return configurationOf(this.baseView, faults.n) >= members.ownSince;
+    return this.#baseConfiguration >= this.address.members.ownSince;
   }
 
   /** Whether this replica must not sign anything in the base view. */
