@@ -1,4 +1,3 @@
-import { movesByResult, movesByVote } from "../../agreement/agreement.ts";
 import type { Job, JobResult, Watermark } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
@@ -159,8 +158,10 @@ class Dqbft implements Orderer {
     }
     const { instances } = this.#state;
     const agreement = instances.of(instance);
-    if (!(message instanceof Vote)) agreement.receive(from, message);
-    else if (!movesByVote(agreement, from, message) && !instances.hasNotices) return false;
+    const { known } = agreement;
+    agreement.receive(from, message);
+    // An instance gives notice of decisions and views. Otherwise a vote can only show that a further slot exists.
+    if (message instanceof Vote && !instances.hasNotices && agreement.known === known) return false;
     this.#router.settle(instance);
     return true;
   }
@@ -181,10 +182,9 @@ class Dqbft implements Orderer {
       return true;
     }
     const agreement = this.#state.instances.of(job.instance);
-    const moved = movesByResult(agreement, job.ticket, result) || this.#state.instances.hasNotices;
+    agreement.complete(job.ticket, result);
     // A primary may propose again once its signature is ready. A backup's signature is only one more vote.
-    const leads = agreement.primary === this.#context.self;
-    if (!leads && !moved) return false;
+    if (!this.#state.instances.hasNotices && agreement.primary !== this.#context.self) return false;
     this.#router.settle(job.instance);
     return true;
   }

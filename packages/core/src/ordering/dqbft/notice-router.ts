@@ -55,7 +55,7 @@ export class NoticeRouter {
    */
   settle(touched: InstanceId | null): void {
     for (;;) {
-      for (const notice of this.#state.instances.takeNotices()) this.#onNotice(notice);
+      for (const notice of this.#state.instances.takeNotices()) this.#onNotice(notice, touched);
       const blocked = this.#sequencer.run();
       const moved = this.#reconfigure();
       if (blocked !== null) this.#pullUpTo(blocked.instance, blocked.seq);
@@ -66,12 +66,11 @@ export class NoticeRouter {
     }
     for (const instance of this.#state.log.takeMoved())
       this.#failures.detector.updateOrderStopwatches(instance);
-    if (touched !== null) this.#reviewInstance(touched);
+    if (touched !== null) this.#failures.detector.updateStopwatches(touched);
   }
 
-  #reviewInstance(instance: InstanceId): void {
+  #noteProgress(instance: InstanceId): void {
     this.#state.progress.note(instance, this.#state.instances.of(instance));
-    this.#failures.detector.updateStopwatches(instance);
   }
 
   /**
@@ -89,7 +88,10 @@ export class NoticeRouter {
   /** Like {@link settle}, after an event that may have affected every instance. */
   settleAll(): void {
     this.settle(null);
-    for (let instance = 0; instance <= this.#n; instance += 1) this.#reviewInstance(instance);
+    for (let instance = 0; instance <= this.#n; instance += 1) {
+      this.#noteProgress(instance);
+      this.#failures.detector.updateStopwatches(instance);
+    }
   }
 
   /** Raises an instance's low watermark to `low`, and discards the records of the slots up to `low`. */
@@ -107,12 +109,12 @@ export class NoticeRouter {
     this.#failures.gapFilling.onAnchor(anchor);
   }
 
-  #onNotice(notice: Notice): void {
+  #onNotice(notice: Notice, touched: InstanceId | null): void {
     switch (notice.type) {
       case "disseminating":
         return this.#onDisseminating(notice.instance, notice.proposal);
       case "disseminated":
-        return this.#onDisseminated(notice.instance, notice.seq, notice.value);
+        return this.#onDisseminated(notice.instance, notice.seq, notice.value, touched);
       case "judged":
         return this.#failures.evidenceReview.onJudged(notice.evidence);
       case "ordering":
@@ -153,7 +155,7 @@ export class NoticeRouter {
     return seq > this.#state.log.owed(instance) && !agreement.hasDecided(seq);
   }
 
-  #onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
+  #onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value, touched: InstanceId | null): void {
     this.#context.observer?.onStage("disseminated", instance, seq);
     this.#failures.lagDetector.onDecided(instance, seq);
     this.#failures.slowCoordinators?.onProgress(instance);
@@ -164,12 +166,14 @@ export class NoticeRouter {
       const overwritten = this.#state.submissions.decided(seq, value);
       if (overwritten !== null) this.#context.superior.dropped(overwritten);
     }
-    this.#failures.detector.updateStopwatches(instance);
+    this.#noteProgress(instance);
+    if (instance !== touched) this.#failures.detector.updateStopwatches(instance);
   }
 
   #onOrdered(seq: SequenceNumber, list: OrderList): void {
     const { observer } = this.#context;
     this.#state.log.decide(seq, list);
+    this.#noteProgress(this.#state.instances.orderInstance);
     this.#failures.gapFilling.onOrdered();
     this.#failures.orderPace.onOrdered(this.#state.log);
     this.#sequencer.onOrdered(seq, list);
@@ -195,6 +199,7 @@ export class NoticeRouter {
   #onEntered(instance: InstanceId, standing: Standing): void {
     if (instance === this.#state.instances.orderInstance) this.#onOrderEntered();
     else this.#onDisseminatorMoved(instance);
+    this.#noteProgress(instance);
     this.#failures.evidenceReview.onEntered(instance);
     this.#failures.detector.onEntered(instance);
     const { self, superior } = this.#context;

@@ -66,11 +66,13 @@ export class OrderPrimary {
   propose(): OrderList | null {
     const { context, instances, log } = this.#options;
     const { order } = instances;
+    if (!order.mayPropose) return null;
+    const lastProposed = order.nextSlot - 1;
     // Wait until the proposals that a new view repeats are accepted, because `log.next` depends on them
     // (dqbft.md 6).
-    if (!order.mayPropose || log.accepted < order.nextSlot - 1) return null;
+    if (log.accepted < lastProposed) return null;
     const available = this.#queue.available();
-    const idle = order.decided >= order.nextSlot - 1;
+    const idle = order.decided >= lastProposed;
     const full = available >= context.parameters.orderEntriesMax;
     if (!this.#pacer.ready({ count: available, full, idle })) return null;
     this.#pacer.proposed(available);
