@@ -49,6 +49,8 @@ export interface SlotClaim {
   readonly value: CounterValue;
   /** The message to certify. The trusted subsystem computes its digest itself. */
   readonly message: Uint8Array;
+  /** In a request to certify: only the share is needed, so the individual certificate of the result may be empty. */
+  readonly shareOnly?: boolean;
 }
 
 /**

@@ -56,6 +56,13 @@ export interface TrustedSubsystem {
    */
   certify(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]>;
   /**
+   * Like {@link certify} for one request, without a promise: `answer` is called as soon as the counter's entry is
+   * durable, possibly at once. Only a subsystem that signs on the caller's thread has this method.
+   */
+  readonly certifyThen?:
+    | ((request: CertifyRequest, answer: (outcome: CertifyOutcome) => void) => void)
+    | undefined;
+  /**
    * Enters a later epoch with all counters at their start, and resolves once that is durable. A repetition of the current binding changes
    * nothing. Rejects with `ConfigurationError` for any other binding. Every later request counts for the new epoch, so the host must first
    * stop whatever asks for the old one.

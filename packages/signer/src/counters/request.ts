@@ -28,6 +28,8 @@ export interface CertifyRequest {
   readonly value: CounterValue;
   /** The full message, at most {@link MESSAGE_BYTES_MAX} bytes. The trusted subsystem computes the hash. */
   readonly message: Uint8Array;
+  /** Saves the signature of the individual certificate. A signer in another process is not told, and makes both. */
+  readonly shareOnly?: boolean;
 }
 
 /** Why a trusted subsystem did not sign. Every refusal is caused by the host, and a retry cannot succeed. */
@@ -51,7 +53,7 @@ export type CertifyOutcome =
       readonly ok: true;
       /** Independent certificates and votes only: the share that combines with those of other replicas. */
       readonly share?: Uint8Array;
-      /** Ed25519, over `identityStatement`. */
+      /** Ed25519, over `identityStatement`. May be empty if only the share was asked for. */
       readonly certificate: Uint8Array;
       /** Continuing certificates only: the value before. */
       readonly old?: CounterValue;
@@ -94,8 +96,10 @@ export function requestOfClaim(claim: TrustedClaim): CertifyRequest {
   const { instance, message } = claim;
   const none = { view: 0, seq: 0 };
   switch (claim.type) {
-    case "slot":
-      return { kind: "independent", instance, counter: Counter.Order, value: claim.value, message };
+    case "slot": {
+      const { value, shareOnly = false } = claim;
+      return { kind: "independent", instance, counter: Counter.Order, value, message, shareOnly };
+    }
     case "unique":
       return { kind: "unique", instance, counter: Counter.Order, value: claim.value, message };
     case "succession":

@@ -69,6 +69,16 @@ test("shares of all signers are over the same bytes, individual certificates are
   expect(outcomes[0]?.certificate).not.toEqual(outcomes[1]?.certificate);
 });
 
+test("a request for the share alone gets no individual certificate, and uses up the value all the same", () => {
+  const trusted = signer();
+  const request = ask("independent", [0, 5], "a");
+  const { share, certificate } = granted(trusted.certify({ ...request, shareOnly: true }));
+
+  expect(certificate).toHaveLength(0);
+  expect(share).toEqual(granted(signer().certify(request)).share);
+  expect(trusted.certify(ask("independent", [0, 5], "b"))).toEqual({ ok: false, refusal: "valueUsed" });
+});
+
 test("an independent certificate is no continuing one, and a trusted MAC has neither share nor counter", () => {
   const independent = granted(signer().certify(ask("independent", [1, 0], "m")));
   const continuing = granted(signer().certify(ask("continuing", [1, 0], "m")));

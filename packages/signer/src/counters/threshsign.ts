@@ -25,6 +25,7 @@ import {
 
 /** How many certified values per counter can be re-issued, unless told otherwise. */
 export const HISTORY_SIZE = 512;
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** The identity, the range of instances and the two keys of a trusted subsystem. */
 export interface ThreshSignOptions {
@@ -50,8 +51,8 @@ export type Step =
       readonly moved?: CounterEntry | undefined;
       /** The statement to sign with the share key; independent certificates and votes only. */
       readonly share?: Uint8Array | undefined;
-      /** The statement to sign with the identity key. */
-      readonly identity: Uint8Array;
+      /** The statement to sign with the identity key; absent if only the share was asked for. */
+      readonly identity?: Uint8Array;
       readonly old?: CounterValue;
     };
 
@@ -201,10 +202,11 @@ export class ThreshSign {
     return this.#signable(request, asked, asked);
   }
 
-  #signable({ kind }: CertifyRequest, entry: CounterEntry, moved: CounterEntry | undefined): Step {
+  #signable({ kind, shareOnly }: CertifyRequest, entry: CounterEntry, moved: CounterEntry | undefined): Step {
     if (entry.kind === "independent") {
       const statement = independentStatement(this.#preamble, entry, entry.message);
       const share = kind === "unique" ? undefined : statement;
+      if (shareOnly === true && share !== undefined) return { ok: true, moved, share };
       return { ok: true, moved, share, identity: this.#identify(statement) };
     }
     const statement = continuingStatement(this.#preamble, entry, entry.message);
@@ -217,7 +219,7 @@ export class ThreshSign {
 
   #finish(step: Step, share: Uint8Array | undefined): CertifyOutcome {
     if (!step.ok) return step;
-    const certificate = this.#options.identity.sign(step.identity);
+    const certificate = step.identity === undefined ? NO_BYTES : this.#options.identity.sign(step.identity);
     if (share !== undefined) return { ok: true, certificate, share };
     return step.old === undefined ? { ok: true, certificate } : { ok: true, certificate, old: step.old };
   }

@@ -45,6 +45,10 @@ export class TurnTask {
     this.#work = work;
   }
 
+  get isScheduled(): boolean {
+    return this.#isScheduled;
+  }
+
   schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;

@@ -37,8 +37,12 @@ export class SharePhase implements Phase<Slot> {
     return new Slot(seq);
   }
 
+  /** Only the primary needs the individual certificate, which authenticates its Prepare. */
   claim(proposal: Proposal): SlotClaim {
-    return claimOf(this.#context.instance, proposal);
+    const claim = claimOf(this.#context.instance, proposal);
+    return this.#position.primary(proposal.view) === this.#context.self
+      ? claim
+      : { ...claim, shareOnly: true };
   }
 
   certified(draft: Proposal, { share, certificate }: Pick<Certified, "share" | "certificate">): Proposal {

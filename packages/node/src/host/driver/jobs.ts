@@ -13,7 +13,7 @@ import type { CertificateScheme, Combined, Share, ShareSigner } from "@destiny/c
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
-import { type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
+import { type CertifyOutcome, type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import type { KeyTables } from "./key-tables.ts";
 
@@ -49,8 +49,8 @@ interface HostShare {
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
- * Carries out the core's jobs. The host's own Ed25519 signatures and lists of signatures are made at once. Jobs for
- * BLS and for the trusted subsystem that are asked for in one tick go out together.
+ * Carries out the core's jobs. Ed25519 signatures of this process, and lists of signatures, are made at once. Jobs
+ * for BLS and for a signer in another process that are asked for in one tick go out together.
  */
 export class JobRunner {
   readonly #options: JobRunnerOptions;
@@ -73,12 +73,10 @@ export class JobRunner {
   certify({ job, claim }: Effect & { type: "certify" }): void {
     this.#runningCount += 1;
     if (claim.type === "request") return this.#signRequest(job, claim);
-    if (isTrusted(claim)) this.#trustedRequests.push({ job, request: requestOfClaim(claim) });
-    else {
-      const share = { job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) };
-      if (this.#schemeFor(claim).kind === "list") return this.#certifyShareAtOnce(share);
-      this.#hostShares.push(share);
-    }
+    if (isTrusted(claim)) return this.#askSubsystem(job, requestOfClaim(claim));
+    const share = { job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) };
+    if (this.#schemeFor(claim).kind === "list") return this.#certifyShareAtOnce(share);
+    this.#hostShares.push(share);
     this.#schedule();
   }
 
@@ -102,6 +100,19 @@ export class JobRunner {
     const scheme = schemeOf(claim);
     if (scheme === "tau") return this.#options.keys.tauOf(claim);
     return present(this.#options[scheme], "a scheme that the protocol asks for");
+  }
+
+  #askSubsystem(job: Job, request: CertifyRequest): void {
+    const { subsystem, recorder } = this.#options;
+    if (subsystem.certifyThen === undefined) {
+      this.#trustedRequests.push({ job, request });
+      return this.#schedule();
+    }
+    const start = performance.now();
+    subsystem.certifyThen(request, (outcome) => {
+      recorder.certified(1, (performance.now() - start) / 1_000);
+      this.#completeTrusted(job, outcome);
+    });
   }
 
   /** Signs a request with the host key. */
@@ -132,15 +143,15 @@ export class JobRunner {
     const start = performance.now();
     const outcomes = await this.#options.subsystem.certify(slots.map(({ request }) => request));
     this.#options.recorder.certified(slots.length, (performance.now() - start) / 1_000);
-    for (const [index, { job }] of slots.entries()) {
-      const outcome = outcomes[index];
-      if (outcome?.ok === true) {
-        const { share = NO_BYTES, certificate, old } = outcome;
-        if (outcome.share !== undefined) this.#ownShares.add(outcome.share);
-        const result = { type: "certified", share, certificate } as const;
-        this.#complete(job, old === undefined ? result : { ...result, old });
-      } else this.#complete(job, { type: "refused" });
-    }
+    for (const [index, { job }] of slots.entries()) this.#completeTrusted(job, outcomes[index]);
+  }
+
+  #completeTrusted(job: Job, outcome: CertifyOutcome | undefined): void {
+    if (outcome?.ok !== true) return this.#complete(job, { type: "refused" });
+    const { share = NO_BYTES, certificate, old } = outcome;
+    if (outcome.share !== undefined) this.#ownShares.add(outcome.share);
+    const result = { type: "certified", share, certificate } as const;
+    this.#complete(job, old === undefined ? result : { ...result, old });
   }
 
   async #certifyShares(signer: ShareSigner, shares: readonly HostShare[]): Promise<void> {

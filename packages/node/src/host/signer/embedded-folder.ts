@@ -47,7 +47,7 @@ interface EmbeddedState extends LogMark {
 }
 
 /** The content of {@link GUARD_OF_LOG_FILE}: how far the log has come, and the newest entry of each counter. */
-interface Guard extends LogMark {
+export interface Guard extends LogMark {
   readonly entries: readonly Uint8Array[];
 }
 

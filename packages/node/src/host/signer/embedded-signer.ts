@@ -3,11 +3,12 @@ import { attest } from "@destiny/signer/attestation";
 import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { type Binding, refusalOf, withBinding } from "@destiny/signer/counters/binding";
 import { isCounterKind, LoggedCounters } from "@destiny/signer/counters/logged-counters";
+import type { CertifyOutcome, CertifyRequest } from "@destiny/signer/counters/request";
 import type { SignerCryptography } from "@destiny/signer/cryptography";
 import { openKeys } from "@destiny/signer/signer";
 import { StoreFailure } from "../../store/file/disk-health.ts";
 import type { Store } from "../../store/store.ts";
-import type { EmbeddedFolder } from "./embedded-folder.ts";
+import type { EmbeddedFolder, Guard } from "./embedded-folder.ts";
 
 export interface EmbeddedSignerOptions {
   readonly folder: EmbeddedFolder;
@@ -26,7 +27,7 @@ export interface EmbeddedSignerOptions {
  * or `DamagedRecordError`.
  */
 export async function openEmbeddedSigner(options: EmbeddedSignerOptions): Promise<TrustedSubsystem> {
-  const { folder, store, cryptography, failed } = options;
+  const { folder, store, cryptography } = options;
   const { machine, identity, born } = openKeys(folder.key, "T0", cryptography);
   const counters = new LoggedCounters(machine, born.bootEpoch, store);
   const guard = () => ({ run: store.run, position: store.durablePosition, entries: counters.newest });
@@ -37,17 +38,11 @@ export async function openEmbeddedSigner(options: EmbeddedSignerOptions): Promis
   if (counters.newest.length === 0) moveCountersIntoLog(counters, options);
   await store.whenDurable(store.barrier());
   folder.save(guard(), binding);
-  let isBroken = false;
-  store.onDurable(() => {
-    try {
-      folder.note(guard());
-    } catch (cause) {
-      isBroken = true;
-      failed(
-        new StoreFailure(`${folder.directory} cannot be written: ${(cause as Error).message}`, { cause }),
-      );
-    }
-  });
+  const answers = new Answers(options, guard);
+  const certifyThen = (request: CertifyRequest, answer: (outcome: CertifyOutcome) => void): void => {
+    const outcome = machine.sign(counters.step(request));
+    answers.whenDurable(() => answer(outcome));
+  };
   let previous: Promise<unknown> | undefined;
   return {
     tier: "T0",
@@ -63,9 +58,11 @@ export async function openEmbeddedSigner(options: EmbeddedSignerOptions): Promis
         () => undefined,
       );
       const [outcomes] = await answer;
-      if (isBroken) throw new StoreFailure(`${folder.directory} cannot be written`);
+      if (answers.isBroken) throw new StoreFailure(`${folder.directory} cannot be written`);
       return outcomes;
     },
+    // BLS shares take too long to be made on the event loop.
+    certifyThen: folder.key.scheme === "list" ? certifyThen : undefined,
     async advance(next: Binding) {
       const outcome = counters.advance(next);
       if (outcome === "refused") throw refusalOf(next, withBinding(born, machine.binding));
@@ -78,6 +75,40 @@ export async function openEmbeddedSigner(options: EmbeddedSignerOptions): Promis
     attest: async (nonce) => attest(withBinding(born, machine.binding), nonce, identity),
     close: async () => undefined,
   };
+}
+
+/** Holds the signer's answers, in order, until their counters are in the durable log and in the folder's guard. */
+class Answers {
+  /** Whether the guard could not be written. No answer may leave any more. */
+  isBroken = false;
+  readonly #store: Store;
+  readonly #held: { readonly position: number; readonly answer: () => void }[] = [];
+
+  constructor({ store, folder, failed }: EmbeddedSignerOptions, guard: () => Guard) {
+    this.#store = store;
+    store.onDurable((position) => {
+      try {
+        folder.note(guard());
+      } catch (cause) {
+        this.isBroken = true;
+        failed(
+          new StoreFailure(`${folder.directory} cannot be written: ${(cause as Error).message}`, { cause }),
+        );
+      }
+      this.#release(position);
+    });
+  }
+
+  /** Calls `answer` once all urgent records that the log has now are durable. */
+  whenDurable(answer: () => void): void {
+    this.#held.push({ position: this.#store.urgentPosition, answer });
+    if (this.#held.length === 1) this.#release(this.#store.durablePosition);
+  }
+
+  #release(durable: number): void {
+    while (!this.isBroken && (this.#held[0]?.position ?? Number.POSITIVE_INFINITY) <= durable)
+      this.#held.shift()?.answer();
+  }
 }
 
 /** For a log without entries of this signer: the counters are in a journal, or the log is new, or no counter has moved. */

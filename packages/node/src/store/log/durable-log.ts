@@ -1,4 +1,5 @@
 import { SEGMENT_BYTES, WriteAheadLog } from "@destiny/core/log/write-ahead-log";
+import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { DiskHealth } from "../file/disk-health.ts";
 import { logPath } from "../file/layout.ts";
 import { withAdvice } from "../file/opening-errors.ts";
@@ -37,7 +38,7 @@ export class DurableLog {
   #wantedPosition = 0;
   #reportedPosition: number;
   #groups = 0;
-  #isScheduled = false;
+  readonly #flushing = new TurnTask(Phase.Log, () => this.#flush());
   #lazyTimer: NodeJS.Timeout | null = null;
 
   /**
@@ -65,11 +66,10 @@ export class DurableLog {
 
   /** Arranges the flush of the waiting records. Must follow every append. */
   schedule(): void {
-    if (this.#isScheduled) return;
+    if (this.#flushing.isScheduled) return;
     const { urgentPosition, durablePosition, pendingBytes } = this.log;
     if (Math.max(urgentPosition, this.#wantedPosition) > durablePosition || pendingBytes >= LAZY_BYTES_MAX) {
-      this.#isScheduled = true;
-      setImmediate(this.#flush);
+      this.#flushing.schedule();
     } else if (this.#lazyTimer === null && this.log.barrier() > durablePosition) {
       const position = this.log.barrier();
       this.#lazyTimer = setTimeout(() => {
@@ -112,14 +112,13 @@ export class DurableLog {
     this.#files.close();
   }
 
-  readonly #flush = (): void => {
-    this.#isScheduled = false;
+  #flush(): void {
     try {
       if (this.#health.failure === null) this.log.flush();
     } catch (error) {
       this.#health.fail(error);
     }
-  };
+  }
 
   #onDurable(): void {
     const position = this.log.durablePosition;
