@@ -35,6 +35,8 @@ export type Effect =
   | { readonly type: "certify"; readonly job: Job; readonly claim: Claim }
   | { readonly type: "combine"; readonly job: Job; readonly claim: Claim; readonly shares: readonly Share[] }
   | { readonly type: "reply"; readonly reply: Reply }
+  /** Hands over the answer to a query of this replica's state. Like a reply, it waits until earlier records are durable. */
+  | { readonly type: "answer"; readonly deliver: () => void }
   | { readonly type: "serve-history"; readonly request: HistoryRequest }
   | { readonly type: "serve-state"; readonly request: StateRequest }
   | { readonly type: "save-checkpoint"; readonly checkpoint: SavedCheckpoint }

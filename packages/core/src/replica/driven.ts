@@ -1,3 +1,4 @@
+import type { QuerySource } from "./reads/state-queries.ts";
 import type { Replica } from "./replica.ts";
 
 /** The methods of a replica that a driver calls. Tests substitute other implementations. */
@@ -14,4 +15,18 @@ export type Driven = Pick<
   | "start"
   | "announce"
 > &
-  Partial<Pick<Replica, "admits" | "reads" | "sayReady">>;
+  Partial<Pick<Replica, "admits" | "reads" | "queries" | "sayReady">>;
+
+/** A replica's queries of its state, with each change passed through the driver's `step`; null if it answers none. */
+export function drivenQueries(
+  { queries }: Pick<Driven, "queries">,
+  step: (event: () => void) => void,
+): QuerySource | null {
+  if (queries === undefined) return null;
+  return {
+    admits: (caller) => queries.admits(caller),
+    hasReached: (position) => queries.hasReached(position),
+    open: (query) => step(() => queries.open(query)),
+    cancel: (query) => step(() => queries.cancel(query)),
+  };
+}

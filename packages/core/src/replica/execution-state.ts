@@ -54,6 +54,7 @@ export interface ExecutionState extends StateParts {
   readonly members: EpochState;
   readonly roster: Membership;
   readonly time: AgreedTime;
+  readonly events: EventLog;
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state. */
   readonly sources: readonly ReadSource[];
@@ -92,10 +93,10 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time.forgetAgreedTime();
   };
   const parts = { clients, members: epoch, service: service.state, direct: [events, time] };
-  return { ...parts, roster: members, time, executor, sources, enterEpoch };
+  return { ...parts, roster: members, time, events, executor, sources, enterEpoch };
 }
 
-/** The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */
-function isKeyValue({ id }: Service): boolean {
+/** Whether a service is the store. The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */
+export function isKeyValue({ id }: Service): boolean {
   return id?.name === KEY_VALUE.name && id.version === KEY_VALUE.version;
 }

@@ -6,6 +6,7 @@ import type { Epochs } from "./epochs/epochs.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import type { HistoryObserver } from "./history-observer.ts";
 import type { CertifiedReads } from "./reads/certified-reads.ts";
+import type { StateQueries } from "./reads/state-queries.ts";
 import { HELP_TIMER } from "./root-timers.ts";
 import type { ClockReader } from "./time/clock-reader.ts";
 
@@ -21,6 +22,7 @@ export interface PumpOptions {
   readonly clock: ClockReader;
   readonly epochs: Epochs;
   readonly reads: CertifiedReads;
+  readonly queries: StateQueries;
   readonly history: HistoryObserver | undefined;
 }
 
@@ -52,7 +54,7 @@ export class Pump {
 
   /** Runs after an event that may concern any part. */
   run(): void {
-    const { orderer, batches, checkpointer, proofs, clock, epochs, reads, history } = this.#parts;
+    const { orderer, batches, checkpointer, proofs, clock, epochs, reads, queries, history } = this.#parts;
     this.#hasExecuted = false;
     checkpointer.settle();
     orderer.propose(batches);
@@ -61,6 +63,7 @@ export class Pump {
     this.#finishedSlot = orderer.executed;
     history?.onFinished(this.#finishedSlot);
     reads.proceed();
+    queries.proceed();
     if (this.#isHelpTimerSet || !(proofs.waiting || checkpointer.waiting)) return;
     this.#isHelpTimerSet = true;
     this.#parts.port.setTimer(HELP_TIMER, this.#parts.helpDelay);

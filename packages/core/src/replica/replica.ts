@@ -38,6 +38,7 @@ import { MemoryCheck } from "./memory-check.ts";
 import { Pump } from "./pump.ts";
 import { Readmission } from "./readmission.ts";
 import { CertifiedReads } from "./reads/certified-reads.ts";
+import { StateQueries } from "./reads/state-queries.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import type { ReplicaStatus } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
@@ -66,6 +67,8 @@ type CommonOptionName = "self" | "faults" | "hash" | "port" | "jobs" | "unheard"
 export class Replica {
   /** Serves the certified reads of clients. */
   readonly reads: CertifiedReads;
+  /** Answers the queries of this machine's gateway from the state. */
+  readonly queries: StateQueries;
   readonly #options: ReplicaOptions;
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
@@ -141,6 +144,7 @@ export class Replica {
       tell: (news) => this.#pushEffect({ type: "epoch", news }),
     });
     this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
+    this.queries = new StateQueries({ ...options, state, orderer, checkpointer });
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads };
     this.#pump = this.#createPump();
   }
@@ -311,6 +315,7 @@ export class Replica {
       clock: this.#clock,
       epochs: this.#epochs,
       reads: this.reads,
+      queries: this.queries,
       history: this.#history,
     });
   }
@@ -368,6 +373,7 @@ export class Replica {
       if (needsPlainReplies !== undefined) this.#handler.answerPlainly(execution.answered, needsPlainReplies);
     }
     this.reads.onExecuted();
+    this.queries.onExecuted(delivery);
     if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));
   }
 

@@ -3,11 +3,13 @@ import { encodeJson, PlainDataError } from "@destiny/core/service/canonical-json
 import { OperationKind } from "@destiny/core/service/operation";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { RouteContext } from "./backend/backend.ts";
+import { READ_PARAMETERS, refuseConsistency, withConsistency } from "./backend/consistency.ts";
 import { executeOutcome } from "./backend/execute.ts";
 import type { ServiceFacts } from "./backend/service-facts.ts";
 import { type Answer, JSON_TYPE, methodNotAllowedError } from "./http/answer.ts";
 import { HttpError, httpErrorOfOutcome } from "./http/http-error.ts";
 import { readJsonBody } from "./http/read-json.ts";
+import { queryOf } from "./http/target.ts";
 
 const NEWLINE = Uint8Array.of(0x0a);
 
@@ -21,10 +23,12 @@ export async function callRoute(
   const service = context.backend.service();
   const called = service.functions.find((each) => each.name === name);
   if (called === undefined) throw new HttpError(404, "no-such-call", describeCalls(service));
+  const query = queryOf(request, READ_PARAMETERS);
+  if (called.kind === "command") refuseConsistency(query, `The command ${name}`);
   const call = encodeCall(name, await readJsonBody(request));
 
   const kind = called.kind === "command" ? OperationKind.Command : OperationKind.Query;
-  const { outcome, headers: place } = await executeOutcome(kind, call, context);
+  const { outcome, headers: place } = await executeOutcome(kind, call, withConsistency(context, query));
   const headers = { ...place, "Destiny-Caller": service.caller };
   if (outcome.ok) {
     return {

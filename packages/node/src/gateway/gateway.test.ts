@@ -16,6 +16,7 @@ import { factsOnDemand } from "../process/facts-on-demand.ts";
 import type { GatewayBackend, GatewayReply } from "./backend/backend.ts";
 import { ClientRelays } from "./backend/client-relays.ts";
 import { EventStreams } from "./backend/event-streams.ts";
+import { GatewayReads } from "./backend/gateway-reads.ts";
 import { type GatewayLimits, type GatewayOptions, HttpGateway } from "./http-gateway.ts";
 import type { SlotReport } from "./live/live-report.ts";
 import { route, statusRoute } from "./routes.ts";
@@ -40,6 +41,12 @@ class LocalBackend implements GatewayBackend {
   readonly store = new KeyValue();
   readonly relays = new ClientRelays(CLUSTER);
   readonly streams = new EventStreams({ unexpected: () => undefined });
+  /** Without a replica, every query goes to `execute`. */
+  readonly reads = new GatewayReads({
+    ...{ caller: CLUSTER.cluster, cluster: CLUSTER.cluster, deadlineMillis: 1_000, waitingMax: 1 },
+    source: () => null,
+    execute: (operation) => this.execute(operation),
+  });
   seq = 0;
   reasons: readonly string[] = [];
 

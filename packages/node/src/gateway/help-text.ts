@@ -25,17 +25,17 @@ const FURTHER_STORE_ROUTES_HELP = `  GET    /kv/KEY?revisions                   
 `;
 const ERRORS_HELP = `Answers carry Destiny-Seq, the command's place in the common order. An error is JSON: {"error":{"code":...,"message":...}}.
 504 with the code "unknown-outcome" means that the command may have executed: look before you repeat it.
+A read with ?consistency=local needs no quorum and may be stale; with &token=, a write's Destiny-Token, it sees that write.
 `;
 
 /** The response text of `GET /`. */
 export function helpText(service: ServiceFacts): string {
   const what = service.kind === "store" ? "a replicated key-value store" : formatServiceName(service);
-  return `Destiny: ${what}. This is one replica's gateway; all replicas give the same answers.
-GET /openapi.json describes the routes for data as OpenAPI 3.1.
+  return `Destiny: ${what}. This is one replica's gateway. GET /openapi.json describes its routes for data.
 
 ${service.kind === "store" ? storeRoutesHelp(service) : serviceRoutesHelp(service)}
-The gateway verifies every answer, but you trust this one replica to pass it on. Use the client library to verify
-answers yourself. The gateway asks nobody who they are: whoever reaches this port may do all that the gateway may.
+You trust this one replica: it answers reads from its own state. The client library verifies answers itself.
+The gateway asks nobody who they are: whoever reaches this port may do all that the gateway may.
 The caller of every command sent here is the gateway's own key, not yours: ${service.caller}
 `;
 }

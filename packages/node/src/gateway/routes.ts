@@ -79,8 +79,8 @@ async function otherRoute(request: IncomingMessage, path: string, context: Route
   const { backend } = context;
   if (path === EVENTS_PATH && backend.service().kind !== "store") return eventsRoute(request, context);
   if (path === EPOCHS_PATH && backend.epochs !== undefined) return epochsRoute(request, backend.epochs);
-  refuseQuery(request);
   if (path.startsWith(CALL_PREFIX)) return callRoute(request, keyOf(path, CALL_PREFIX), context);
+  refuseQuery(request);
   if (path.startsWith(PROOF_PREFIX))
     return answerIfRead(request, provenEntry(keyOf(path, PROOF_PREFIX), backend));
   if (path === RELAY_PATH || path.startsWith(`${RELAY_PATH}/`)) return relayRoute(request, path, context);

@@ -59,6 +59,22 @@ async function open(options: BedOptions = {}, service = counter.create()): Promi
 
 const add = (amount: unknown) => bed.ask("POST /call/add", JSON.stringify({ amount }));
 
+test("a query can be a local read, and a command cannot", async () => {
+  await open();
+  const outcome = { ok: true, result: Uint8Array.of(0x37) } as const;
+  const answer = { outcome, seq: 1, entry: 0 };
+  bed.source = {
+    admits: () => true,
+    hasReached: () => true,
+    open: (query) => query.reply(answer),
+    cancel() {},
+  };
+  expect(await bed.ask("POST /call/sum?consistency=local")).toEqual({ status: 200, body: 7 });
+  expect(await bed.ask("POST /call/add?consistency=local", '{"amount":1}')).toMatchObject({
+    code: "bad-query",
+  });
+});
+
 afterEach(async () => {
   await bed.close();
   expect(bed.unexpected).toEqual([]);

@@ -4,6 +4,7 @@ import type { EpochNews } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
 import { holdsState } from "@destiny/core/replica/epochs/learner";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { Replica } from "@destiny/core/replica/replica";
 import { encodeHandover } from "@destiny/core/wire/handover";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -137,6 +138,11 @@ export class RunningNode implements RunningReplica {
 
   get role(): Role {
     return this.#run.role;
+  }
+
+  get queries(): QuerySource | null {
+    const { queries, isStopped } = this.#run.driver;
+    return isStopped ? null : queries;
   }
 
   get ports(): { mesh: number; client: number } {

@@ -1,5 +1,6 @@
 import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { LocalClients } from "./local-clients.ts";
@@ -38,6 +39,8 @@ export interface RunningReplica {
    * Proves the service's value under a key at the newest stable checkpoint; null if no proof is available.
    */
   prove(key: Uint8Array): ProvenEntry | null;
+  /** Answers queries from the state; null unless a member's `Replica` runs. */
+  readonly queries: QuerySource | null;
   /**
    * Leaves the protocol, flushes the store and ends the trusted signer. Repeated calls have no further
    * effect.

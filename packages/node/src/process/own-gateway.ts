@@ -13,6 +13,7 @@ import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts
 import { ClientRelays } from "../gateway/backend/client-relays.ts";
 import { EventStreams } from "../gateway/backend/event-streams.ts";
 import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
+import { GatewayReads } from "../gateway/backend/gateway-reads.ts";
 import { provableKey } from "../gateway/backend/proof-access.ts";
 import { HttpGateway } from "../gateway/http-gateway.ts";
 import type { LiveView } from "../gateway/live/live-view.ts";
@@ -136,7 +137,15 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
   const { limits, genesis } = replica.configuration;
   const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4, isUnordered: true });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
-  return {
+  const reads = new GatewayReads({
+    ...{ caller: client.id, cluster: client.cluster.cluster, deadlineMillis: limits.httpDeadlineMillis },
+    // Half of the requests remain for other work while local reads wait for the replica.
+    waitingMax: Math.ceil(limits.httpCommandsMax / 2),
+    source: () => replica.queries,
+    execute: (operation, millis, resultBytesMax) => backend.execute(operation, millis, false, resultBytesMax),
+  });
+  const backend: GatewayBackend = {
+    reads,
     execute: async (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) => {
       const received = wallClock();
       const { reply, position } = await bundler.execute(operation, {
@@ -164,6 +173,7 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
     slot: (seq) => live.slot(replica.configuration.member, seq),
     metrics: () => own.metrics(),
   };
+  return backend;
 }
 
 /**

@@ -91,6 +91,8 @@ export class Performer {
         return this.#askAt(this.#at, effect);
       case "reply":
         return this.#options.reply(this.#options.self, effect.reply, this.#at);
+      case "answer":
+        return effect.deliver();
       case "serve-history":
         return this.#serveHistory(effect.request);
       case "serve-state":

@@ -2,11 +2,13 @@ import { EventEmitter, once } from "node:events";
 import { CursorTooOldError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { ALL_EVENTS, passes } from "@destiny/core/replica/events/event-questions";
+import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { GatewayBackend } from "@destiny/node/gateway/backend/backend";
 import { EventStreams, type StreamOptions } from "@destiny/node/gateway/backend/event-streams";
+import { GatewayReads } from "@destiny/node/gateway/backend/gateway-reads";
 import { HttpGateway } from "@destiny/node/gateway/http-gateway";
 import { route } from "@destiny/node/gateway/routes";
 import { takesEntityTags } from "@destiny/node/gateway/store/store-routes";
@@ -34,6 +36,8 @@ export class GatewayBed {
   /** How many events the routes have taken from their streams. */
   taken = 0;
   readonly unexpected: unknown[] = [];
+  /** The replica whose state answers queries. Without one, every linearizable query is executed like a command. */
+  source: QuerySource | null = null;
   readonly #local: LocalService;
   readonly #executed = new EventEmitter().setMaxListeners(0);
   #gateway: HttpGateway | undefined;
@@ -84,12 +88,17 @@ export class GatewayBed {
 
   #backend({ featureLevel = 3, deadlineMillis: _, ...streams }: BedOptions): GatewayBackend {
     const local = this.#local;
-    const parts: Pick<GatewayBackend, "execute" | "service" | "events" | "streams"> = {
+    const parts: Pick<GatewayBackend, "execute" | "reads" | "service" | "events" | "streams"> = {
       execute: async (operation) => {
         const outcome = local.execute(operation, GatewayBed.KEY);
         this.#executed.emit("executed");
         return { outcome, seq: 1, entry: 0 };
       },
+      reads: new GatewayReads({
+        ...{ caller: GatewayBed.KEY, cluster: "c".repeat(32), deadlineMillis: 30_000, waitingMax: 2 },
+        source: () => this.source,
+        execute: (operation, deadlineMillis) => parts.execute(operation, deadlineMillis),
+      }),
       service: factsOnDemand(local.service, GatewayBed.KEY, { featureLevel }),
       events: {
         cluster: "c".repeat(32),

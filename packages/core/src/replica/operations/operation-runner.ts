@@ -1,4 +1,5 @@
 import { hasFeature } from "../../kernel/features.ts";
+import type { Digest } from "../../kernel/ids.ts";
 import { OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
@@ -61,6 +62,16 @@ export class OperationRunner {
     this.#invocation?.begin(occasion, index);
     const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
     return isForReceipt ? this.#callForReceipt(operation.subarray(1), occasion) : this.#call(operation);
+  }
+
+  /** Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed. */
+  runUnordered(operation: Uint8Array, caller: Digest): Outcome | null {
+    if (operation[0] !== OperationKind.Query) return MALFORMED;
+    this.#invocation?.begin({ caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null }, 0);
+    const outcome = this.#call(operation);
+    if (this.#invocation?.needsTime === true) return null;
+    // The result is copied, because a service may use its buffer again before the answer has left.
+    return outcome?.ok === true ? { ok: true, result: new Uint8Array(outcome.result) } : outcome;
   }
 
   /**

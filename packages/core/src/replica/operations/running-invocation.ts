@@ -48,8 +48,8 @@ export const NO_TIME = "this cluster has no agreed time";
 /** The circumstances of an operation: its caller, its position in the order, and the agreed time. */
 export interface Occasion {
   readonly caller: Digest;
-  /** The digest of the request, or a digest that only this scheduled command has. */
-  readonly origin: Digest;
+  /** The digest of the request, or a digest that only this scheduled command has. Null for a query outside the order. */
+  readonly origin: Digest | null;
   readonly isScheduled: boolean;
   readonly seq: SequenceNumber;
   readonly entry: number;
@@ -104,7 +104,7 @@ export class RunningInvocation implements Invocation {
     return this.#options.events?.restoreMark ?? 0;
   }
 
-  /** Whether `now` has thrown {@link TimeNeeded} in this operation. */
+  /** Whether `now` or `id` has thrown {@link TimeNeeded} in this operation. */
   get needsTime(): boolean {
     return this.#needsTime;
   }
@@ -136,7 +136,8 @@ export class RunningInvocation implements Invocation {
   }
 
   id(): Digest {
-    const out = new Writer(64).raw(ID_PREFIX).digest(this.#occasion.origin).u32(this.#operationIndex);
+    const origin = this.#occasion.origin ?? this.#postpone();
+    const out = new Writer(64).raw(ID_PREFIX).digest(origin).u32(this.#operationIndex);
     return this.#options.hash(out.finish());
   }
 
@@ -149,6 +150,11 @@ export class RunningInvocation implements Invocation {
     const { time, serviceTime } = this.#occasion;
     if (typeof time === "number") return serviceTime ?? time;
     if (time !== null) throw new Error(time);
+    return this.#postpone();
+  }
+
+  /** Interrupts the operation, which must run again when the order has given it what it lacks. */
+  #postpone(): never {
     this.#needsTime = true;
     throw TIME_NEEDED;
   }

@@ -1,11 +1,13 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
+import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { StatusReport } from "../../observability/status-report.ts";
 import type { SlotReport } from "../live/live-report.ts";
 import type { ClientRelays } from "./client-relays.ts";
 import type { EventStreams } from "./event-streams.ts";
 import type { GatewayEvents } from "./gateway-events.ts";
+import type { GatewayReads } from "./gateway-reads.ts";
 import type { ServiceFacts } from "./service-facts.ts";
 
 /** The outcome of one operation, and its position in the global order. */
@@ -39,6 +41,8 @@ export interface GatewayBackend extends StatusBackend {
     isUrgent?: boolean,
     resultBytesMax?: number,
   ): Promise<GatewayReply>;
+  /** Answers queries from the replica's state. */
+  readonly reads: GatewayReads;
   /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */
   prove(key: Uint8Array): ProvenEntry | null;
   /** Relays for clients that verify replies themselves. */
@@ -61,6 +65,8 @@ export interface RouteContext {
   readonly isUrgent?: boolean;
   /** Maximum size of the operation's result, if that is known to be small. */
   readonly resultBytesMax?: number;
+  /** Present for a local read: the position that the replica must have executed. */
+  readonly localAfter?: OrderPosition;
   readonly backend: GatewayBackend;
   readonly deadlineMillis: number;
 }

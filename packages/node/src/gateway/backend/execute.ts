@@ -1,4 +1,4 @@
-import { encodeOperation, type OperationKind } from "@destiny/core/service/operation";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Outcome } from "@destiny/core/wire/reply";
 import { HttpError, httpErrorOfOutcome } from "../http/http-error.ts";
 import type { RouteContext } from "./backend.ts";
@@ -10,21 +10,25 @@ interface Executed {
 }
 
 /**
- * Submits one operation under the gateway's key, and returns its outcome. Rejects like
- * `GatewayBackend.execute`.
+ * Submits a command or answers a query under the gateway's key, and returns the outcome. Rejects like
+ * `GatewayBackend.execute` and `GatewayReads.read`.
  */
 export async function executeOutcome(
   kind: OperationKind,
   body: Uint8Array,
-  { backend, deadlineMillis, isUrgent, resultBytesMax }: RouteContext,
+  { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter }: RouteContext,
 ): Promise<Executed> {
-  const { outcome, seq, entry } = await backend.execute(
-    encodeOperation(kind, body),
-    deadlineMillis,
-    isUrgent,
-    resultBytesMax,
-  );
-  return { outcome, headers: { "Destiny-Seq": String(seq), "Destiny-Entry": String(entry) } };
+  const { reads } = backend;
+  const operation = encodeOperation(kind, body);
+  const reply = await (kind === OperationKind.Query
+    ? reads.read(operation, deadlineMillis, localAfter ?? null)
+    : reads.alsoAsBarrier(backend.execute(operation, deadlineMillis, isUrgent, resultBytesMax)));
+  const headers = {
+    "Destiny-Seq": String(reply.seq),
+    "Destiny-Entry": String(reply.entry),
+    "Destiny-Token": reads.tokens.format(reply),
+  };
+  return { outcome: reply.outcome, headers };
 }
 
 /** As {@link executeOutcome}, and rejects with an {@link HttpError} if the operation has failed. */

@@ -28,7 +28,8 @@ export class CrossOrigin {
     return {
       ...depends,
       "Access-Control-Allow-Origin": origin,
-      "Access-Control-Expose-Headers": "Destiny-Seq, Destiny-Entry, Destiny-Relay, Destiny-Caller, ETag",
+      "Access-Control-Expose-Headers":
+        "Destiny-Seq, Destiny-Entry, Destiny-Token, Destiny-Relay, Destiny-Caller, ETag",
     };
   }
 

@@ -18,6 +18,8 @@ export type GatewayErrorCode =
   | "bad-argument"
   /** `after` or `Last-Event-ID` is not a cursor of this cluster. */
   | "bad-cursor"
+  /** `token` is not a `Destiny-Token` of this cluster. A token from before a restore is refused too. */
+  | "bad-token"
   /** The key is empty, or is not percent-encoded UTF-8. Write `%` as `%25`. */
   | "bad-key"
   /**
@@ -106,6 +108,13 @@ export type GatewayErrorCode =
   | "stopping"
   /** The replica has no stable checkpoint from which to prove a value. Ask later, or ask another replica. */
   | "no-checkpoint"
+  /**
+   * The replica answers no local read, because it is no member, is fetching the state, or is changing its
+   * epoch. Ask another replica.
+   */
+  | "not-serving"
+  /** The replica could not show the write that `token` names before the deadline. Ask another replica. */
+  | "not-visible"
   /**
    * No verified reply came in time, and the command may have executed. Read the key before you repeat the
    * command.

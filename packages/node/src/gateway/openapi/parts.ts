@@ -41,8 +41,36 @@ export function parameter(
   return { name, in: place, description, schema, ...(place === "path" && { required: true }) };
 }
 
+/** The parameters of an operation that only reads. */
+export const READ_PARAMETERS: readonly Part[] = [
+  parameter(
+    "query",
+    "consistency",
+    { enum: ["linearizable", "local"], default: "linearizable" },
+    "A linearizable read sees every write that was answered before. A local read needs no quorum, and may be out of date.",
+  ),
+  parameter(
+    "query",
+    "token",
+    STRING_SCHEMA,
+    "A Destiny-Token. A local read waits until that write is visible.",
+  ),
+];
+
+const TOKEN_HEADER = { description: "For the parameter token of a later local read.", schema: STRING_SCHEMA };
+
+/** An operation whose successful responses have the header `Destiny-Token`. */
+export function dataOperation(operationId: string, summary: string, responses: Part, more: Part = {}): Part {
+  const withTokens = Object.entries(responses).map(([status, response]) => {
+    if (!status.startsWith("2")) return [status, response];
+    const { headers, ...rest } = response as { readonly headers?: Part };
+    return [status, { ...rest, headers: { ...headers, "Destiny-Token": TOKEN_HEADER } }];
+  });
+  return operation(operationId, summary, Object.fromEntries(withTokens), more);
+}
+
 /** An operation, with the response for all errors that `responses` does not name. */
-export function operation(operationId: string, summary: string, responses: Part, more: Part = {}): Part {
+function operation(operationId: string, summary: string, responses: Part, more: Part = {}): Part {
   const others = errorResponse(
     "An error. After 504 with the code unknown-outcome, a command may have executed.",
   );

@@ -1,13 +1,14 @@
 import type { FunctionDescription, JsonSchema } from "@destiny/core/service/service-description";
 import type { ServiceFacts } from "../backend/service-facts.ts";
 import {
+  dataOperation,
   errorResponse,
   jsonBody,
   objectOf,
-  operation,
   type Part,
   type PathsAndSchemas,
   parameter,
+  READ_PARAMETERS,
   STRING_SCHEMA,
   schemaRef,
   streamOperation,
@@ -55,7 +56,10 @@ function callOperation({ name, kind, needsArgument }: FunctionDescription, schem
     422: errorResponse(`The ${kind} threw an error, whose text is the message. Nothing has changed.`),
   };
   const requestBody = { ...jsonBody("The argument.", schema), required: needsArgument === true };
-  return operation(name, `The ${kind} ${name}`, responses, { requestBody });
+  return dataOperation(name, `The ${kind} ${name}`, responses, {
+    requestBody,
+    ...(kind === "query" && { parameters: READ_PARAMETERS }),
+  });
 }
 
 /**

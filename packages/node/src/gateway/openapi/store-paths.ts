@@ -3,13 +3,14 @@ import { transactionJsonSchema } from "../store/transaction-schema.ts";
 import {
   BOOLEAN_SCHEMA,
   COUNT_SCHEMA,
+  dataOperation,
   errorResponse,
   jsonBody,
   objectOf,
-  operation,
   type Part,
   type PathsAndSchemas,
   parameter,
+  READ_PARAMETERS,
   STRING_SCHEMA,
   schemaRef,
   streamOperation,
@@ -94,19 +95,19 @@ function keyPath(hasApplications: boolean): Part {
       parameter("path", "key", STRING_SCHEMA, "Up to 1,024 bytes of UTF-8."),
       ...(ifNew(tags) ?? []),
     ],
-    get: operation(
+    get: dataOperation(
       "get",
       "Read a value",
       { ...got, 404: absent, 412: unmet },
-      { parameters: ifNew([revisions]) },
+      { parameters: [...(ifNew([revisions]) ?? []), ...READ_PARAMETERS] },
     ),
-    put: operation(
+    put: dataOperation(
       "put",
       "Set a value",
       { ...put, 412: unmet },
       { parameters: ifNew([lease]), requestBody: { content: BYTES_CONTENT } },
     ),
-    delete: operation("delete", "Remove a key", {
+    delete: dataOperation("delete", "Remove a key", {
       204: { description: "Removed." },
       404: absent,
       412: unmet,
@@ -119,6 +120,7 @@ function rangePath(): Part {
     parameter("query", "after", STRING_SCHEMA, "The next of the previous page."),
     parameter("query", "reverse", BOOLEAN_SCHEMA, "In descending order."),
     parameter("query", "keysOnly", BOOLEAN_SCHEMA, "Without values."),
+    ...READ_PARAMETERS,
   ];
   const page = jsonBody("One page.", objectOf({ ...RANGE_PAGE_FIELDS, revision: COUNT_SCHEMA }));
   const deleted = jsonBody(
@@ -132,8 +134,8 @@ function rangePath(): Part {
       parameter("query", "to", STRING_SCHEMA, "Keys before this key."),
       parameter("query", "limit", { ...COUNT_SCHEMA, minimum: 1 }, "So many keys at most."),
     ],
-    get: operation("range", "Read a range of keys", { 200: page }, { parameters: paging }),
-    delete: operation("deleteRange", "Remove a range of keys", { 200: deleted }),
+    get: dataOperation("range", "Read a range of keys", { 200: page }, { parameters: paging }),
+    delete: dataOperation("deleteRange", "Remove a range of keys", { 200: deleted }),
   };
 }
 
@@ -149,9 +151,18 @@ function transactionPath(): Part {
     results: { type: "array", items },
   });
   const responses = { 200: jsonBody("The results of the branch that has executed.", result) };
-  const requestBody = { ...jsonBody("The transaction.", schemaRef("Transaction")), required: true };
+  const requestBody = {
+    ...jsonBody(
+      "The transaction. It takes the parameters only if it has no write.",
+      schemaRef("Transaction"),
+    ),
+    required: true,
+  };
   return {
-    post: operation("transaction", "Compare, then read and write at once", responses, { requestBody }),
+    post: dataOperation("transaction", "Compare, then read and write at once", responses, {
+      requestBody,
+      parameters: READ_PARAMETERS,
+    }),
   };
 }
 
@@ -176,12 +187,12 @@ function leasePaths(): Part {
     objectOf({ deleted: COUNT_SCHEMA, revision: COUNT_SCHEMA }),
   );
   return {
-    "/leases": { post: operation("grantLease", "Take a lease", { 201: lease }, { parameters: [ttl] }) },
+    "/leases": { post: dataOperation("grantLease", "Take a lease", { 201: lease }, { parameters: [ttl] }) },
     "/leases/{id}": {
       parameters: [parameter("path", "id", COUNT_SCHEMA, "The lease's id.")],
-      get: operation("timeToLive", "Show a lease and its keys", { 200: lease, ...ended }),
-      post: operation("keepAlive", "Renew a lease", { 200: lease, ...ended }),
-      delete: operation("revokeLease", "End a lease, and remove its keys", { 200: revoked, ...ended }),
+      get: dataOperation("timeToLive", "Show a lease and its keys", { 200: lease, ...ended }),
+      post: dataOperation("keepAlive", "Renew a lease", { 200: lease, ...ended }),
+      delete: dataOperation("revokeLease", "End a lease, and remove its keys", { 200: revoked, ...ended }),
     },
   };
 }
@@ -195,7 +206,7 @@ function lockPath(): Part {
   const waits = errorResponse("Another lease still holds the lock. Repeat the request to keep waiting.");
   return {
     parameters: [parameter("path", "name", STRING_SCHEMA, "The lock's name."), lease],
-    post: operation("lock", "Wait for a lock", { 200: held, 423: waits }),
-    delete: operation("unlock", "Release a lock, or stop waiting", { 204: { description: "Released." } }),
+    post: dataOperation("lock", "Wait for a lock", { 200: held, 423: waits }),
+    delete: dataOperation("unlock", "Release a lock, or stop waiting", { 204: { description: "Released." } }),
   };
 }

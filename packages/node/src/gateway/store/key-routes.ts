@@ -10,6 +10,7 @@ import {
 import type { Step } from "@destiny/core/service/key-value/requests";
 import { OperationKind } from "@destiny/core/service/operation";
 import type { RouteContext } from "../backend/backend.ts";
+import { READ_PARAMETERS, withConsistency } from "../backend/consistency.ts";
 import { execute, sharingDeadline } from "../backend/execute.ts";
 import { type Answer, BYTES_TYPE, json, methodNotAllowedError } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
@@ -25,6 +26,8 @@ import {
 } from "./entity-tags.ts";
 import { entryJson } from "./store-json.ts";
 
+const GET_PARAMETERS = ["revisions", ...READ_PARAMETERS] as const;
+
 /**
  * `GET`, `PUT` and `DELETE` of `/kv/KEY`. Without a condition or a parameter, they are the store's plain
  * operations.
@@ -34,10 +37,11 @@ export function keyRoute(request: IncomingMessage, key: string, context: RouteCo
   if (request.url?.endsWith("?")) refuseQuery(request);
   switch (request.method) {
     case "GET":
-    case "HEAD":
-      return flagOf("revisions", queryOf(request, ["revisions"]).revisions)
-        ? getEntry(key, context)
-        : get(request, key, context);
+    case "HEAD": {
+      const query = queryOf(request, GET_PARAMETERS);
+      const reading = withConsistency(context, query);
+      return flagOf("revisions", query.revisions) ? getEntry(key, reading) : get(request, key, reading);
+    }
     case "PUT":
       return put(request, key, context);
     case "DELETE":

@@ -16,12 +16,6 @@ import { HttpError } from "../http/http-error.ts";
 import { badQuery, queryOf, wholeNumberOf } from "../http/target.ts";
 import { askStore, runStep, transact } from "./ask-store.ts";
 
-/** A key that holds a lock or waits for it, and the revision at which the key was created. */
-interface Contender {
-  readonly key: string;
-  readonly token: number;
-}
-
 /**
  * `/locks/NAME?lease=ID`: `POST` waits for a lock, and `DELETE` releases it. The keys are those of the
  * library's `lock`, so both exclude each other: each contender puts `NAME/LEASE`, and the key that was
@@ -56,21 +50,22 @@ export async function lockRoute(
     );
     // The put has not checked the lease, which may be from before a restore.
     if (!result.succeeded) await askStore({ type: "timeToLive", lease }, "lease", remaining());
-    return json(await awaitTurn(name, key, remaining, signal));
+    return await awaitTurn(name, key, remaining, signal);
   } finally {
     clearTimeout(late);
     end();
   }
 }
 
+/** Waits until the key holds the lock, and answers with the key and the revision at which the key was created. */
 async function awaitTurn(
   name: string,
   key: string,
   remaining: () => RouteContext,
   signal: AbortSignal,
-): Promise<Contender> {
+): Promise<Answer> {
   for (;;) {
-    const { queue, revision } = await readLockQueue(name, remaining);
+    const { queue, revision, headers } = await readLockQueue(name, remaining);
     const index = queue.findIndex((place) => place.key === key);
     const [own, before] = [queue[index], queue[index - 1]];
     if (own === undefined) {
@@ -80,7 +75,7 @@ async function awaitTurn(
         "The lease has ended, or its key was deleted, during the wait.",
       );
     }
-    if (before === undefined) return { key, token: own.createRevision };
+    if (before === undefined) return json({ key, token: own.createRevision }, headers);
     if (!signal.aborted) await nextChange(before.key, revision, remaining(), signal);
     if (signal.aborted) {
       throw new HttpError(423, "locked", "Another lease holds the lock. Repeat the request to keep waiting.");
@@ -95,13 +90,15 @@ async function awaitTurn(
 async function readLockQueue(
   name: string,
   remaining: () => RouteContext,
-): Promise<{ queue: LockEntry[]; revision: number }> {
+): Promise<{ queue: LockEntry[]; revision: number; headers: Answer["headers"] }> {
   const entries: LockEntry[] = [];
   let revision = 0;
+  let headers: Answer["headers"] = {};
   let step: RangeStep = rangeStepOf(lockRangeOf(name));
   for (let more = true; more; ) {
     const page = await runStep(step, remaining());
     revision ||= page.revision;
+    headers = page.headers;
     more = page.result.more;
     for (const { key: bytes, revisions } of page.result.entries) {
       const key = decodeUtf8(bytes);
@@ -109,7 +106,7 @@ async function readLockQueue(
       step = { ...step, after: key };
     }
   }
-  return { queue: lockQueueOf(name, entries), revision };
+  return { queue: lockQueueOf(name, entries), revision, headers };
 }
 
 /** Resolves at the next change of a key, when the signal aborts, or if the changes are no longer kept. */

@@ -1,7 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { present } from "@destiny/core/kernel/invariant";
 import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
+import { onlyReads } from "@destiny/core/service/key-value/requests";
 import type { RouteContext } from "../backend/backend.ts";
+import { READ_PARAMETERS, refuseConsistency, withConsistency } from "../backend/consistency.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
 import { readJsonBody } from "../http/read-json.ts";
 import { flagOf, queryOf, wholeNumberOf } from "../http/target.ts";
@@ -10,16 +12,14 @@ import { stepJson } from "./store-json.ts";
 import { deletionStepOf, transactionOf } from "./transaction-schema.ts";
 
 const RANGE_PARAMETERS = ["prefix", "from", "to", "limit"] as const;
+const PAGE_PARAMETERS = [...RANGE_PARAMETERS, "after", "reverse", "keysOnly", ...READ_PARAMETERS] as const;
 
 /** `GET /kv` reads one page of a range, and `DELETE /kv` deletes a range. */
 export async function rangeRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   const { method } = request;
   if (method !== "GET" && method !== "HEAD" && method !== "DELETE")
     throw methodNotAllowedError("GET, HEAD, DELETE");
-  const query = queryOf(
-    request,
-    method === "DELETE" ? RANGE_PARAMETERS : [...RANGE_PARAMETERS, "after", "reverse", "keysOnly"],
-  );
+  const query = queryOf(request, method === "DELETE" ? RANGE_PARAMETERS : PAGE_PARAMETERS);
   const range = {
     ...query,
     limit: wholeNumberOf("limit", query.limit),
@@ -27,7 +27,7 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
     keysOnly: flagOf("keysOnly", query.keysOnly),
   };
   const step = method === "DELETE" ? deletionStepOf(range) : rangeStepOf(range);
-  const { result, revision, headers } = await runStep(step, context);
+  const { result, revision, headers } = await runStep(step, withConsistency(context, query));
   const { type: _, ...body } = stepJson(step, result);
   return json({ ...body, revision }, headers);
 }
@@ -35,8 +35,11 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
 /** `POST /txn`: compares, and executes one of two lists of steps. */
 export async function transactionRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "POST") throw methodNotAllowedError("POST");
+  const query = queryOf(request, READ_PARAMETERS);
   const transaction = transactionOf(await readJsonBody(request));
-  const { result, headers } = await transact(transaction, context);
+  if (!onlyReads({ type: "transaction", withRevisions: true, ...transaction }))
+    refuseConsistency(query, "This transaction");
+  const { result, headers } = await transact(transaction, withConsistency(context, query));
   const { succeeded, revision } = result;
   const steps = succeeded ? transaction.success : transaction.failure;
   const results = steps.map((step, index) =>

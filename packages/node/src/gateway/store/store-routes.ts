@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { RouteContext } from "../backend/backend.ts";
 import type { Answer } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
-import { keyOf, refuseQuery } from "../http/target.ts";
+import { keyOf } from "../http/target.ts";
 import { hasEntityTags, keyRoute } from "./key-routes.ts";
 import { grantRoute, leaseRoute } from "./lease-routes.ts";
 import { lockRoute } from "./lock-route.ts";
@@ -20,7 +20,7 @@ export function isStorePath(path: string): boolean {
 
 /** Whether the request's route obeys `If-Match` and `If-None-Match`. */
 export function takesEntityTags({ url = "" }: IncomingMessage, context: RouteContext): boolean {
-  return url.startsWith(KEY_PREFIX) && !url.includes("?revisions") && hasEntityTags(context);
+  return url.startsWith(KEY_PREFIX) && !/\?(.*&)?revisions/.test(url) && hasEntityTags(context);
 }
 
 /** Answers a request for which {@link isStorePath} holds. */
@@ -38,6 +38,5 @@ export function storeRoute(request: IncomingMessage, path: string, context: Rout
   if (path === "/kv") return rangeRoute(request, context);
   if (path === "/leases") return grantRoute(request, context);
   if (path === "/watch") return watchRoute(request, context);
-  refuseQuery(request);
   return transactionRoute(request, context);
 }

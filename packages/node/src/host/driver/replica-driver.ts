@@ -12,7 +12,8 @@ import { encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { EffectGate } from "@destiny/core/log/effect-gate";
-import type { Driven } from "@destiny/core/replica/driven";
+import { type Driven, drivenQueries } from "@destiny/core/replica/driven";
+import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { approvalChecks, changeOf } from "@destiny/core/wire/change";
 import { assignCheck, requestCheck } from "@destiny/core/wire/client-checks";
 import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/core/wire/messages";
@@ -101,6 +102,8 @@ export class ReplicaDriver<R extends Driven> {
   readonly #options: ReplicaDriverOptions<R>;
   /** The driven replica. Callers may only read from it; all events must go through the driver. */
   readonly replica: R;
+  /** Passes queries of the state to the replica; null if a `Learner` is driven. */
+  readonly queries: QuerySource | null;
   readonly #gate: EffectGate;
   readonly #timers: Timers;
   readonly #jobs: JobRunner;
@@ -122,6 +125,7 @@ export class ReplicaDriver<R extends Driven> {
     const outbox = { push: (effect: Effect) => void this.#effects.push(effect), nodes: store.nodes };
     this.replica = options.create(outbox);
     this.#gate = new EffectGate(store, (effect) => this.#performReleased(effect), options.signerSharesLog);
+    this.queries = drivenQueries(this.replica, (event) => this.#step(event));
     this.#stopListeningToStore = store.onDurable(() => {
       this.#step(() => this.#gate.open());
       this.#ingress.wake();
@@ -321,6 +325,8 @@ export class ReplicaDriver<R extends Driven> {
       case "reply":
         if (effect.reply.type === "refusal") this.#options.recorder.refused(effect.reply.code);
         return reply(effect.reply);
+      case "answer":
+        return effect.deliver();
       case "serve-history":
         return this.#serveHistory(effect.request);
       case "serve-state":

@@ -1,0 +1,122 @@
+import { hash as nodeHash } from "node:crypto";
+import { expect, test } from "vitest";
+import type { Effect } from "../../effects/effects.ts";
+import { FaultModel } from "../../kernel/fault-model.ts";
+import { defaultParameters } from "../../parameters.ts";
+import { encodeJson } from "../../service/canonical-json.ts";
+import { defineService } from "../../service/define-service.ts";
+import { KeyValue } from "../../service/key-value.ts";
+import { encodeOperation, OperationKind } from "../../service/operation.ts";
+import type { Service } from "../../service/service.ts";
+import { LIMITS } from "../../wire/limits.ts";
+import { OutcomeCode } from "../../wire/reply.ts";
+import { createExecutionState } from "../execution-state.ts";
+import type { TransferProgress } from "../state-transfer/state-transfer.ts";
+import { END_OF_SLOT, type OrderPosition, START } from "./order-position.ts";
+import { type StateAnswer, StateQueries } from "./state-queries.ts";
+
+const CALLER = "g".repeat(32);
+const SLOTS_BEFORE = 10;
+const hash = (bytes: Uint8Array): string => nodeHash("sha256", bytes, "binary");
+const probe = defineService({
+  name: "probe",
+  version: 1,
+  initial: () => ({ count: 0 }),
+  commands: {},
+  queries: {
+    caller: (_state, _args, context) => context.caller,
+    now: (_state, _args, context) => context.now,
+    id: (_state, _args, context) => context.id,
+    random: (_state, _args, context) => context.random(),
+    write: (state) => Object.assign(state, { count: 1 }),
+  },
+});
+
+function stageOf(service: Service = probe.create(), featureLevel = 4) {
+  const effects: Effect[] = [];
+  const options = {
+    ...{ self: 0, faults: FaultModel.hybrid(3), hash, service, explainsFailures: true },
+    parameters: defaultParameters(3, { featureLevel }),
+    clientPolicy: { type: "list", clients: new Set([CALLER]) },
+    replies: "proven",
+    epoch: { number: 1, slotsBefore: SLOTS_BEFORE, administrators: { keys: [], threshold: 1 } },
+  } as const;
+  const state = createExecutionState({ ...options, isPartitioned: () => true, push: () => {} });
+  const orderer = { executed: 0 };
+  const checkpointer = { transfer: null as TransferProgress | null };
+  const outbox = { push: (effect: Effect) => void effects.push(effect) };
+  const queries = new StateQueries({ ...options, state, orderer, checkpointer, outbox });
+  const answers: (StateAnswer | null)[] = [];
+  const ask = (name: string, after: OrderPosition = START): void => {
+    const operation = encodeOperation(OperationKind.Query, encodeJson([name]));
+    queries.open({ caller: CALLER, operation, after, reply: (answer) => void answers.push(answer) });
+  };
+  /** Performs the effects, and returns the answers since the last call. */
+  const deliver = (): (StateAnswer | null)[] => {
+    queries.proceed();
+    for (const effect of effects.splice(0)) if (effect.type === "answer") effect.deliver();
+    return answers.splice(0);
+  };
+  return { queries, state, orderer, checkpointer, answers, ask, deliver };
+}
+
+test("a query sees its caller, cannot write, and is answered only through an effect", () => {
+  const { ask, answers, deliver } = stageOf();
+  ask("caller");
+  ask("write");
+  expect(answers).toEqual([]);
+  expect(deliver().map((answer) => answer?.outcome)).toEqual([
+    { ok: true, result: encodeJson("67".repeat(32)) },
+    {
+      ok: false,
+      code: OutcomeCode.ServiceFailed,
+      text: expect.stringContaining("does not change the state"),
+    },
+  ]);
+});
+
+test.each(["now", "id", "random"])("a query that reads context.%s is left to the order", (name) => {
+  const { ask, deliver } = stageOf();
+  ask(name);
+  ask("caller");
+  expect(deliver().map((answer) => answer?.outcome.ok)).toEqual([undefined, true]);
+});
+
+test("a result above the limit is refused", () => {
+  const query = (): Uint8Array => new Uint8Array(LIMITS.resultBytesMax + 1);
+  const { ask, deliver } = stageOf({ state: new KeyValue().state, apply: query, query });
+  ask("any");
+  expect(deliver()[0]?.outcome).toEqual({ ok: false, code: OutcomeCode.ResultTooLarge });
+});
+
+test("the client policy holds, and below feature level 3 only the store answers from its state", () => {
+  const { queries } = stageOf();
+  expect([queries.admits(CALLER), queries.admits("x".repeat(32))]).toEqual([true, false]);
+  expect(stageOf(probe.create(), 2).queries.admits(CALLER)).toBe(false);
+  expect(stageOf(new KeyValue(), 1).queries.admits(CALLER)).toBe(true);
+});
+
+test("a query waits for its entry, in slots that count from the genesis", () => {
+  const { ask, deliver, queries, orderer } = stageOf();
+  for (const seq of [13, 11, 9]) ask("caller", { seq, entry: 1 });
+  expect(deliver()).toMatchObject([{ seq: SLOTS_BEFORE, entry: END_OF_SLOT }]);
+  queries.onExecuted({ seq: 11, entry: 0 });
+  expect(deliver()).toEqual([]);
+  queries.onExecuted({ seq: 11, entry: 1 });
+  expect(deliver()).toMatchObject([{ seq: 11, entry: 1 }]);
+  // A state transfer executes no entry.
+  orderer.executed = 5;
+  expect(deliver()).toMatchObject([{ seq: 15, entry: END_OF_SLOT }]);
+});
+
+test("no query is answered during a state transfer, or after the end of the epoch", () => {
+  const { ask, deliver, checkpointer, state } = stageOf();
+  checkpointer.transfer = {} as TransferProgress;
+  ask("caller");
+  expect(deliver()).toEqual([]);
+  checkpointer.transfer = null;
+  expect(deliver()).toHaveLength(1);
+  Object.defineProperty(state.members, "hasEnded", { value: true });
+  ask("caller");
+  expect(deliver()).toEqual([]);
+});

@@ -1,0 +1,112 @@
+import type { Outbox } from "../../effects/port.ts";
+import { hasFeature } from "../../kernel/features.ts";
+import type { Digest } from "../../kernel/ids.ts";
+import type { Orderer } from "../../ordering/orderer.ts";
+import type { Outcome } from "../../wire/reply.ts";
+import type { Checkpointer } from "../checkpointer.ts";
+import { type ExecutionState, isKeyValue } from "../execution-state.ts";
+import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
+import { END_OF_SLOT, isBefore, type OrderPosition, START } from "./order-position.ts";
+
+/** The outcome of a query, and the position of the state that the query has seen. */
+export interface StateAnswer extends OrderPosition {
+  readonly outcome: Outcome;
+}
+
+/** A query that a replica answers from its own state. */
+export interface StateQuery {
+  readonly caller: Digest;
+  /** A query, encoded by `encodeOperation`. */
+  readonly operation: Uint8Array;
+  /** The query waits until the replica has executed this position. */
+  readonly after: OrderPosition;
+  /** Gets null if the query needs what only a slot gives: the agreed time, an id or random numbers. */
+  reply(answer: StateAnswer | null): void;
+}
+
+/** The queries of one running replica. A driver makes `open` and `cancel` events. */
+export type QuerySource = Pick<StateQueries, "admits" | "hasReached" | "open" | "cancel">;
+
+export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "events" | "schedule"> {
+  readonly outbox: Outbox;
+  readonly state: Pick<ExecutionState, "executor" | "members" | "events">;
+  readonly orderer: Pick<Orderer, "executed">;
+  readonly checkpointer: Pick<Checkpointer, "transfer">;
+}
+
+/**
+ * Answers queries from the replica's state, without a slot, a signature or a kept reply
+ * (docs/adr/ordered-reads.md). The caller limits the number of waiting queries.
+ */
+export class StateQueries {
+  readonly #options: StateQueriesOptions;
+  readonly #runner: OperationRunner;
+  /** Without `plainReferences`, a user's query can change the state, so every replica must run the query. */
+  readonly #keepsState: boolean;
+  readonly #waiting = new Set<StateQuery>();
+  /** No waiting query needs an earlier position; null if no query waits. */
+  #earliest: OrderPosition | null = null;
+  #lastEntry: OrderPosition = START;
+
+  constructor(options: StateQueriesOptions) {
+    const { parameters = {}, service, state } = options;
+    this.#options = options;
+    this.#runner = new OperationRunner({ ...options, events: state.events });
+    this.#keepsState = hasFeature(parameters, "plainReferences") || isKeyValue(service);
+  }
+
+  /** Whether queries of this caller may be opened. All other queries must be ordered. */
+  admits(caller: Digest): boolean {
+    return this.#keepsState && this.#options.state.executor.maySubmit(caller);
+  }
+
+  /**
+   * Whether a query for this position is answered at once. No query is while the state is known to be out of
+   * date: during a state transfer, and after the end of the epoch.
+   */
+  hasReached(position: OrderPosition): boolean {
+    const { state, checkpointer } = this.#options;
+    if (state.members.hasEnded || checkpointer.transfer !== null) return false;
+    return position.seq <= this.#finishedSlot || !isBefore(this.#lastEntry, position);
+  }
+
+  open(query: StateQuery): void {
+    if (this.hasReached(query.after)) return this.#answer(query);
+    this.#waiting.add(query);
+    if (this.#earliest === null || isBefore(query.after, this.#earliest)) this.#earliest = query.after;
+  }
+
+  cancel(query: StateQuery): void {
+    this.#waiting.delete(query);
+  }
+
+  /** Called after each executed entry. */
+  onExecuted({ seq, entry }: OrderPosition): void {
+    this.#lastEntry = { seq, entry };
+  }
+
+  /** Answers the queries whose positions are reached. Must be called between entries. */
+  proceed(): void {
+    if (this.#earliest === null || !this.hasReached(this.#earliest)) return;
+    const queries = [...this.#waiting];
+    this.#waiting.clear();
+    this.#earliest = null;
+    for (const query of queries) this.open(query);
+  }
+
+  get #finishedSlot(): number {
+    return this.#options.state.members.slotsBefore + this.#options.orderer.executed;
+  }
+
+  #answer(query: StateQuery): void {
+    const finished = this.#finishedSlot;
+    const { seq, entry } =
+      this.#lastEntry.seq < finished ? { seq: finished, entry: END_OF_SLOT } : this.#lastEntry;
+    const outcome = this.#runner.runUnordered(query.operation, query.caller);
+    // The state may rest on an own vote that is not durable yet, so the answer waits like a reply.
+    this.#options.outbox.push({
+      type: "answer",
+      deliver: () => query.reply(outcome && { outcome, seq, entry }),
+    });
+  }
+}

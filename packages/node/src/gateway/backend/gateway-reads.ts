@@ -1,0 +1,109 @@
+import { DeadlineError } from "@destiny/client/client-errors";
+import type { Digest } from "@destiny/core/kernel/ids";
+import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
+import type { OnOrdered } from "@destiny/core/replica/reads/read-barriers";
+import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
+import {
+  READ_TICK_MILLIS,
+  type ReadResult,
+  StateReads,
+  type StateReadsOptions,
+} from "@destiny/core/replica/reads/state-reads";
+import { HttpError } from "../http/http-error.ts";
+import { WriteTokens } from "./write-tokens.ts";
+
+/** A barrier waits for at most this many turns of the event loop that each bring further reads. */
+const GATHERING_TURNS_MAX = 8;
+const RETRY_HEADERS = { "Retry-After": "1" };
+
+export interface GatewayReadsOptions extends Pick<StateReadsOptions, "caller" | "source" | "waitingMax"> {
+  /** The cluster's identity. */
+  readonly cluster: Digest;
+  /** Submits an operation under the key `caller`, as `GatewayBackend.execute` does. */
+  readonly execute: (operation: Uint8Array, deadlineMillis: number, resultBytesMax?: number) => Promise<StateAnswer>;
+  /** The deadline of a barrier. No read has a longer one. */
+  readonly deadlineMillis: number;
+}
+
+/** Runs the core's {@link StateReads} on timers and promises, and turns its refusals into HTTP errors. */
+export class GatewayReads {
+  readonly tokens: WriteTokens;
+  readonly #options: GatewayReadsOptions;
+  readonly #reads: StateReads;
+  #ticker: NodeJS.Timeout | undefined;
+
+  constructor(options: GatewayReadsOptions) {
+    this.#options = options;
+    this.tokens = new WriteTokens(options.cluster);
+    this.#reads = new StateReads({
+      ...options,
+      submit: (operation, done) => report(options.execute(operation, options.deadlineMillis, 0), done),
+      requestFlush: () => this.#gather(GATHERING_TURNS_MAX),
+    });
+  }
+
+  /**
+   * Answers a query from the replica's state, or through the order if the state cannot answer. `localAfter`
+   * is null for a linearizable read. Rejects with an {@link HttpError}, or like `execute`.
+   */
+  read(
+    operation: Uint8Array,
+    deadlineMillis: number,
+    localAfter: OrderPosition | null,
+  ): Promise<StateAnswer> {
+    this.#ticker ??= setInterval(() => this.#tick(), READ_TICK_MILLIS).unref();
+    return new Promise((resolve, reject) => {
+      const settle = (result: ReadResult): void => {
+        if (result.type === "answered") resolve(result.answer);
+        else if (result.type === "needs order") resolve(this.#options.execute(operation, result.millisLeft));
+        else reject(result.type === "failed" ? result.error : this.#refusal(result.type, localAfter));
+      };
+      this.#reads.open({ operation, localAfter, deadlineMillis, settle });
+    });
+  }
+
+  /** Lets a write serve as the barrier of the waiting reads. Takes and returns the reply to a write that was just submitted. */
+  alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply> {
+    const done = this.#reads.barriers.onWrite();
+    if (done !== null) report(reply, done);
+    return reply;
+  }
+
+  /**
+   * Submits the barrier after the first turn of the event loop that brings no further read. Callers whose
+   * reads were just answered can then share the barrier with the reads that have waited.
+   */
+  #gather(turnsLeft: number, gatheredBefore = 0): void {
+    setImmediate(() => {
+      const { barriers } = this.#reads;
+      if (turnsLeft > 0 && barriers.gathering > gatheredBefore)
+        this.#gather(turnsLeft - 1, barriers.gathering);
+      else barriers.flush();
+    });
+  }
+
+  #tick(): void {
+    this.#reads.tick();
+    if (!this.#reads.isIdle) return;
+    clearInterval(this.#ticker);
+    this.#ticker = undefined;
+  }
+
+  #refusal(reason: "late" | "unavailable" | "busy", localAfter: OrderPosition | null): Error {
+    if (localAfter === null) return new DeadlineError("no reply that could be verified came in time", true);
+    if (reason === "busy") {
+      const limit = `${this.#options.waitingMax} local reads that wait for the replica`;
+      return new HttpError(503, "busy", `The gateway has reached its limit of ${limit}.`, RETRY_HEADERS);
+    }
+    if (localAfter === START) {
+      const message = "This replica is no member, is fetching the state, or is changing its epoch.";
+      return new HttpError(503, "not-serving", `${message} Ask another replica.`, RETRY_HEADERS);
+    }
+    const message = `This replica cannot show slot ${localAfter.seq}, which the token names, in time.`;
+    return new HttpError(504, "not-visible", `${message} Ask another replica.`, RETRY_HEADERS);
+  }
+}
+
+function report(reply: Promise<OrderPosition>, done: OnOrdered): void {
+  reply.then(done, (error: unknown) => done(error instanceof Error ? error : new Error(String(error))));
+}
