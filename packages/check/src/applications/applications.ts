@@ -3,6 +3,7 @@ import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import type { Harness } from "../harness/harness.ts";
 import type { ApplicationOracles } from "../oracles/application-oracles.ts";
+import type { StateReadRecord } from "../oracles/client-history.ts";
 import { checkStream, lastEventFor } from "../oracles/event-streams.ts";
 import { checkRealTime } from "../oracles/transactions.ts";
 import { demand } from "../oracles/violation.ts";
@@ -11,14 +12,16 @@ import { applyClocks } from "./clocks.ts";
 import { EventReader } from "./event-reader.ts";
 import { LyingEventSource } from "./lying-event-source.ts";
 import { lieInReads } from "./lying-read-signer.ts";
+import { SimulatedGateway } from "./simulated-gateway.ts";
 
-/** The part of a run that a plan with applications adds: clocks, readers and their sources, and the checks at the end. */
+/** The part of a run that a plan with applications adds: clocks, readers and their sources, gateways, and the checks at the end. */
 export class Applications {
   /** Gives the harness of the newest epoch. */
   readonly #newest: () => Harness;
   readonly #oracles: ApplicationOracles;
   readonly #tally: Tally;
   readonly #readers: EventReader[] = [];
+  readonly #gateways: SimulatedGateway[] = [];
   readonly #liars = new Map<ReplicaId, LyingEventSource>();
   /** The answers that the liars have had certified, in all epochs. */
   readonly #certified: CertifiedRead[] = [];
@@ -44,6 +47,18 @@ export class Applications {
     };
     for (const decision of harness.plan.decisions)
       if (decision.kind === "reader") this.#readers.push(new EventReader({ ...common, decision }));
+    for (const decision of harness.plan.decisions.filter((each) => each.kind === "gateway")) {
+      const client = harness.clients[decision.client];
+      if (client === undefined) continue;
+      this.#gateways.push(
+        new SimulatedGateway({ newest: this.#newest, tally: this.#tally, decision, client }),
+      );
+    }
+  }
+
+  /** The reads that gateways have answered from the states of their replicas. */
+  get stateReads(): readonly StateReadRecord[] {
+    return this.#gateways.flatMap(({ records }) => records);
   }
 
   /** Lets clocks be wrong, and faulty replicas lie about their clocks and about events, in the newest epoch. */

@@ -62,7 +62,7 @@ function recordWindow(
 }
 
 function noteFault(recorder: Recorder, decision: Decision): void {
-  if (decision.kind === "command" || decision.kind === "reader") return;
+  if (["command", "reader", "gateway"].includes(decision.kind)) return;
   const { at, from, replica } = decision as Partial<Record<"at" | "from" | "replica", number>>;
   recorder.fault(Math.floor(at ?? from ?? 0), replica ?? null, describeDecision(decision));
 }

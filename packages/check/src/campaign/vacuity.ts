@@ -36,6 +36,9 @@ const APPLICATION_COUNTS = [
   "expired cursors",
   "agreed steps",
   "released requests",
+  "linearizable reads: answered",
+  "local reads: answered",
+  "writes as barriers",
 ];
 const APPLICATION_FAULTS = [
   "wrong clock",

@@ -51,7 +51,7 @@ export function runWithChanges({ plan, protocol, watchers }: RunOptions): RunRes
     cluster.engine.run(plan.troubleMicros);
     complete(cluster, operator);
     recover(cluster.newest, () => cluster.newest.oracles.amplification.rest(), applications);
-    checkClients(cluster.newest, cluster.newest.oracles.model);
+    checkClients(cluster.newest, cluster.newest.oracles.model, applications?.stateReads);
     applications?.check();
   });
   for (const harness of cluster.epochs) countEpoch(harness, harness.oracles, tally);

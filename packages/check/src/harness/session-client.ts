@@ -9,6 +9,7 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
+import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { Notice } from "@destiny/core/wire/client-link";
 import {
@@ -30,6 +31,19 @@ const PASSED: readonly RefusalCode[] = [
   RefusalCode.Expired,
 ];
 
+/** What a client was told, and when. */
+export interface CallAnswer {
+  readonly at: Micros;
+  readonly position: OrderPosition;
+  readonly results: readonly Uint8Array[];
+}
+
+/** Is told of a client's calls. `settled` runs inside the session, and must not make a call. */
+interface CallListener {
+  submitted(call: ClientCall): void;
+  settled(call: ClientCall): void;
+}
+
 /** One call of a client, and its result. */
 export interface ClientCall {
   readonly operations: readonly Uint8Array[];
@@ -37,7 +51,7 @@ export interface ClientCall {
   /** The timestamps of all requests that carried the operations, oldest first. */
   readonly timestamps: number[];
   /** Null until the client has accepted a reply. */
-  answer: { readonly at: Micros; readonly timestamp: number; readonly results: readonly Uint8Array[] } | null;
+  answer: (CallAnswer & { readonly timestamp: number }) | null;
   /** The error with which the session ended the call, if it did. */
   failure: string | null;
   /** Present if the error says that a later call has overtaken this one, which then never executes. */
@@ -75,6 +89,7 @@ export interface SessionClientOptions {
 export class SessionClient {
   readonly key: Digest;
   readonly calls: ClientCall[] = [];
+  readonly listeners: CallListener[] = [];
   readonly #options: SessionClientOptions;
   /** By number: the epochs that exist, and this client's address in each. */
   readonly #epochs: { readonly cluster: ClientCluster; readonly address: Address }[] = [];
@@ -127,13 +142,16 @@ export class SessionClient {
   }
 
   /** Makes a call without a deadline. */
-  submit(operations: readonly Uint8Array[]): void {
+  submit(operations: readonly Uint8Array[]): ClientCall {
     const submission = new Submission(this.calls.length, operations, Number.POSITIVE_INFINITY);
     this.#unsettled.add(submission);
     this.#step((now) => {
       this.calls.push({ operations, submittedAt: now, timestamps: [], answer: null, failure: null });
       this.#session.submit(submission, now);
     });
+    const call = this.#callOf(submission.ticket);
+    for (const listener of this.listeners) listener.submitted(call);
+    return call;
   }
 
   /** The replica has crashed or started: the link to it follows, if the session has dialled it. */
@@ -230,14 +248,16 @@ export class SessionClient {
       if (submission.ticket === ticket) this.#unsettled.delete(submission);
     const call = this.#callOf(ticket);
     if (settlement.ok) {
-      const { timestamp, outcomes } = settlement.reply;
-      call.answer = { at: this.#cluster.world.engine.now, timestamp, results: outcomes.map(encodeOutcome) };
+      const { timestamp, outcomes, seq, entry } = settlement.reply;
+      const results = outcomes.map(encodeOutcome);
+      call.answer = { at: this.#cluster.world.engine.now, timestamp, position: { seq, entry }, results };
       const span = { from: call.submittedAt, to: call.answer.at };
       this.#cluster.world.probe?.answered(this.#place.address, timestamp, span);
-      return;
+    } else {
+      call.failure = String(settlement.error);
+      if (settlement.error instanceof OvertakenError) call.isOvertaken = true;
     }
-    call.failure = String(settlement.error);
-    if (settlement.error instanceof OvertakenError) call.isOvertaken = true;
+    for (const listener of this.listeners) listener.settled(call);
   }
 
   #wake(at: Micros): void {

@@ -1,6 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { isBefore, type OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Harness } from "../harness/harness.ts";
-import type { ClientCall, SessionClient } from "../harness/session-client.ts";
+import type { CallAnswer, ClientCall, SessionClient } from "../harness/session-client.ts";
 import { checkHistory, describeHistoryResult, flawOf } from "../linearizability/check-history.ts";
 import type { Action, Answer, Operation } from "../linearizability/history.ts";
 import { isKeyed, readOperation, Tag } from "../plan/operations.ts";
@@ -12,9 +13,18 @@ import { demand } from "./violation.ts";
 /** For each key. A witness makes a longer search needless. */
 const STEPS_MAX = 200_000;
 
-interface Placed {
+/** A get that a gateway has answered from its replica's state. */
+export interface StateReadRecord extends Pick<ClientCall, "operations" | "submittedAt"> {
+  /** Null for a linearizable read; otherwise the position that the read must see. */
+  readonly localAfter: OrderPosition | null;
+  readonly answer: CallAnswer;
+}
+
+interface Placed extends OrderPosition {
+  /** Orders the calls and reads that have the same `seq` and `entry`. */
   readonly position: number;
   readonly operations: readonly Operation[];
+  readonly isLocal?: boolean;
 }
 
 /**
@@ -22,9 +32,14 @@ interface Placed {
  * machine would have answered, in an order that agrees with real time. The order of execution is tried as a witness first, and
  * then a search that knows nothing of it. Byzantine clients have keys of their own, and no part in this.
  * Transactions have keys of their own too, and S18 checks their order.
+ * `reads` stand in the witness at the positions that their answers name.
  */
-export function checkClients(harness: Harness, model: SequentialModel): void {
-  const placed: Placed[] = [];
+export function checkClients(
+  harness: Harness,
+  model: SequentialModel,
+  reads: readonly StateReadRecord[] = [],
+): void {
+  const placed = reads.map((read, index) => placeRead(`read ${index} of a gateway`, read, model.executed));
   for (const [number, { key, calls }] of harness.clients.entries()) {
     for (const [index, call] of calls.entries()) {
       const name = `call ${index} of client ${number}`;
@@ -37,16 +52,34 @@ export function checkClients(harness: Harness, model: SequentialModel): void {
       const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
       // A client may have several calls under way, so each call counts as a client of its own.
       if (executed !== undefined && isKeyed(call.operations))
-        placed.push({ position: executed.position, operations: operationsOf(name, call) });
+        placed.push({ ...executed, operations: operationsOf(name, call) });
     }
   }
   for (const [number, client] of harness.clients.entries()) checkCallOrder(number, client, model);
-  const order = placed.sort((a, b) => a.position - b.position).flatMap(({ operations }) => operations);
-  const flaw = flawOf(order);
+  placed.sort((a, b) => a.seq - b.seq || a.entry - b.entry || a.position - b.position);
+  const flaw = flawOf(placed.flatMap(({ operations }) => operations));
   demand(flaw === null, "S12 linearizability", () => flaw ?? "");
+  const order = placed.flatMap(({ operations, isLocal }) => (isLocal === true ? [] : operations));
   const verdict = checkHistory(order, { stepsMax: STEPS_MAX });
   const proven = verdict.type !== "violation";
   demand(proven, "S12 linearizability", () => describeHistoryResult(verdict));
+}
+
+/**
+ * Places a read after the requests of the entry that its answer names. A local read may see any earlier state
+ * that includes its token's write, so it counts as invoked when the run began.
+ */
+function placeRead(name: string, read: StateReadRecord, requests: number): Placed {
+  const { localAfter, answer } = read;
+  const isLocal = localAfter !== null;
+  demand(
+    !(isLocal && isBefore(answer.position, localAfter)),
+    "S12 linearizability",
+    () => `${name} has the token of slot ${localAfter?.seq}, and is answered before that write is visible`,
+  );
+  const submittedAt = isLocal ? 0 : read.submittedAt;
+  const operations = operationsOf(name, { ...read, submittedAt });
+  return { ...answer.position, position: requests + submittedAt, operations, isLocal };
 }
 
 /** S19: no call executes after a later call of its client. A call that fails as overtaken never executes, and a later call may have. */
@@ -92,7 +125,7 @@ function executionOf(
   return expected;
 }
 
-function operationsOf(client: string, call: ClientCall): readonly Operation[] {
+function operationsOf(client: string, call: ClientCall | StateReadRecord): readonly Operation[] {
   const { submittedAt: invoked, answer } = call;
   const [returned, results] = [answer?.at ?? null, answer?.results];
   return call.operations.map((bytes, index) => {

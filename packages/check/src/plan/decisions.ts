@@ -17,6 +17,7 @@ export type Decision =
   | ClockDecision
   | ClockJumpDecision
   | ReaderDecision
+  | GatewayDecision
   | ByzantineClientDecision
   | LossDecision
   | EpochDecision
@@ -158,6 +159,14 @@ export interface ReaderDecision {
   readonly at: Micros;
   readonly key: string;
   readonly isPrefix: boolean;
+  readonly seed: number;
+}
+
+/** A gateway reads keys from the state of the replica at position `home`, and submits its barriers as `client`. */
+export interface GatewayDecision {
+  readonly kind: "gateway";
+  readonly home: ReplicaId;
+  readonly client: number;
   readonly seed: number;
 }
 

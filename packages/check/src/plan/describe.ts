@@ -59,7 +59,7 @@ function describeOther(
     | SabotageDecision
     | Extract<
         Decision,
-        { kind: "clock" | "clock-jump" | "lying-clock" | "lying-events" | "reader" | "intruder" }
+        { kind: "clock" | "clock-jump" | "lying-clock" | "lying-events" | "reader" | "gateway" | "intruder" }
       >,
 ): string {
   switch (decision.kind) {
@@ -75,6 +75,8 @@ function describeOther(
       return `${at(decision.at)} replica ${decision.replica}: an intruder asks for the admission of its own signer, then splits the cluster (faulty)`;
     case "reader":
       return `${at(decision.at)} a client reads the events of the ${decision.isPrefix ? "prefix" : "key"} "${decision.key}"`;
+    case "gateway":
+      return `the gateway of replica ${decision.home} reads keys, with the barriers of client ${decision.client}`;
     case "change":
     case "sleep":
     case "client-sleep":

@@ -13,7 +13,7 @@ const STEP_MILLIS_MAX = 3_000;
 const JUMP_MICROS_MAX = 4_000_000;
 const HOUR_MILLIS = 3_600_000;
 
-/** The plan with all its faults, and with clocks, readers of events, transactions, leases and proven replies added. */
+/** The plan with all its faults, and with clocks, readers of events, gateways, transactions, leases and proven replies added. */
 export function withApplications(plan: Plan, maxFaulty: number): Plan {
   const random = new Random(plan.seed).fork(STREAM);
   const added = [
@@ -21,6 +21,7 @@ export function withApplications(plan: Plan, maxFaulty: number): Plan {
     ...drawClocks(random.fork(2), plan),
     ...drawReaders(random.fork(3), plan),
     ...drawStoreCommands(random.fork(4), plan),
+    ...drawGateways(random.fork(5), plan),
   ];
   const retention = random.chance(0.3) ? { eventsKept: 4 + random.below(12) } : {};
   const parameters = { ...plan.parameters, ...retention, replies: "proven" } as const;
@@ -73,4 +74,11 @@ function drawReaders(random: Random, { troubleMicros }: Plan): Decision[] {
     const at = random.chance(0.5) ? 0 : random.below(troubleMicros);
     return { kind: "reader", at, key, isPrefix: key.length <= STORE_PREFIX.length, seed: random.next() };
   });
+}
+
+/** Gateways at two replicas. The client of a gateway may have another coordinator, and so be answered before the gateway's replica executes. */
+function drawGateways(random: Random, { n, homes }: Plan): Decision[] {
+  return shuffled(n, random)
+    .slice(0, 2)
+    .map((home) => ({ kind: "gateway", home, client: random.below(homes.length), seed: random.next() }));
 }

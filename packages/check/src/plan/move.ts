@@ -11,6 +11,7 @@ export function movedDecision(
 ): Decision[] {
   switch (decision.kind) {
     case "rogue":
+    case "gateway":
       return [{ ...decision, home: home(decision.home) }];
     case "partition": {
       const blocked = movedLinks(decision.blocked, move);

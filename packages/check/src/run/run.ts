@@ -83,7 +83,7 @@ export function run({ plan, protocol, watchers, probe }: RunOptions): RunResult 
     harness.world.engine.run(plan.troubleMicros);
     heal(harness);
     recover(harness, () => oracles.amplification.rest(), applications);
-    checkClients(harness, oracles.model);
+    checkClients(harness, oracles.model, applications?.stateReads);
     applications?.check();
   });
   countEpoch(harness, oracles, tally);

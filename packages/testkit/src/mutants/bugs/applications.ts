@@ -6,6 +6,7 @@ const STORE = "docs/key-value.md";
 const AGREED_TIME = "packages/core/src/replica/time/agreed-time.ts";
 const EVENT_SOURCE = "packages/core/src/replica/events/event-source.ts";
 const READ_LOG = "packages/client/src/events/read-log.ts";
+const STATE_READS = "docs/adr/ordered-reads.md";
 const RUN_REQUEST = "packages/core/src/service/key-value/run-request.ts";
 
 /** Bugs that simulations with applications must notice, each by the oracle that it names. */
@@ -112,5 +113,28 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace:
       "let result; try { result = change(draft); } catch (error) { draft.commit(invocation); throw error; }",
     oracle: "S18 transactions",
+  },
+  "applications-read-joins-barrier": {
+    title: "lets a read join a barrier that is already in flight",
+    source: STATE_READS,
+    file: "packages/core/src/replica/reads/read-barriers.ts",
+    find: "const reads = this.#take();\n    this.#options.submit(BARRIER, (result) => {",
+    replace: "this.#options.submit(BARRIER, (result) => { const reads = this.#take();",
+    oracle: "S12 linearizability",
+  },
+  "applications-read-before-barrier": {
+    title: "answers a read when its barrier is answered, although the replica has not executed the barrier",
+    source: STATE_READS,
+    file: "packages/core/src/replica/reads/state-reads.ts",
+    find: "pending.after = barrier;",
+    oracle: "S12 linearizability",
+  },
+  "applications-read-before-token": {
+    title: "answers a local read one slot before the write that its token names",
+    source: STATE_READS,
+    file: "packages/core/src/replica/reads/state-queries.ts",
+    find: "position.seq <= this.#finishedSlot ||",
+    replace: "position.seq <= this.#finishedSlot + 1 ||",
+    oracle: "S12 linearizability",
   },
 }).map((bug) => ({ ...bug, applications: true }));

@@ -1,0 +1,51 @@
+import { expect, test } from "vitest";
+import { planOf, subjectOf } from "../campaign/subject.ts";
+import type { Harness } from "../harness/harness.ts";
+import type { Decision } from "../plan/decisions.ts";
+import { run } from "../run/run.ts";
+
+const SECOND = 1_000_000;
+const [CUT_OFF, LIAR] = [1, 2];
+
+/** The liar names the first slot in all its replies, which would let a read pass its barrier too early. */
+function lieAboutPositions(harness: Harness): [] {
+  harness.interferences.push(({ self }, effect) => {
+    if (self !== LIAR || effect.type !== "reply" || effect.reply.type === "refusal") return null;
+    return [{ type: "reply", reply: { ...effect.reply, seq: 1, entry: 0 } }];
+  });
+  return [];
+}
+
+test.each([
+  ["destiny", 5, "proven"],
+  ["dqhybster", 5, "plain"],
+] as const)(
+  "%s: a replica that is cut off answers no stale read, although a peer lies about positions",
+  (name, n, replies) => {
+    const subject = subjectOf({ protocol: name, n, slow: 0, applications: true });
+    const others = Array.from({ length: n }, (_, self) => self).filter((self) => self !== CUT_OFF);
+    const blocked = others.flatMap((other) => [[CUT_OFF, other] as const, [other, CUT_OFF] as const]);
+    const puts = Array.from({ length: 20 }, (_, value): Decision => {
+      const operations = [{ type: "put", key: 0, value }] as const;
+      return { kind: "command", at: (value * SECOND) / 5, client: 0, operations };
+    });
+    const decisions: Decision[] = [
+      ...puts,
+      { kind: "gateway", home: CUT_OFF, client: 1, seed: 1 },
+      { kind: "gateway", home: CUT_OFF, client: 0, seed: 2 },
+      { kind: "partition", shape: "isolated", blocked, flapMicros: 0, from: SECOND, until: 3 * SECOND },
+      { kind: "lying-events", replica: LIAR, seed: 1 },
+    ];
+    const setup = { homes: [0, LIAR], troubleMicros: 4 * SECOND, parameters: { replies } };
+    const plan = { ...planOf(subject, 1), ...setup, decisions };
+    const { finding, tally } = run({ plan, protocol: subject.protocol, watchers: lieAboutPositions });
+    expect(finding).toBeNull();
+    for (const count of [
+      "linearizable reads: answered",
+      "linearizable reads: needs order",
+      "local reads: answered",
+    ])
+      expect(tally.get(count), count).toBeGreaterThan(3);
+  },
+  60_000,
+);

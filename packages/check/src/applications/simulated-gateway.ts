@@ -1,0 +1,145 @@
+import type { Micros } from "@destiny/core/kernel/ids";
+import { Random } from "@destiny/core/kernel/random";
+import { drivenQueries } from "@destiny/core/replica/driven";
+import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
+import type { OnOrdered } from "@destiny/core/replica/reads/read-barriers";
+import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
+import { READ_TICK_MILLIS, type ReadResult, StateReads } from "@destiny/core/replica/reads/state-reads";
+import type { Replica } from "@destiny/core/replica/replica";
+import { encodeGet } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeOutcome } from "@destiny/core/wire/reply";
+import type { Harness } from "../harness/harness.ts";
+import type { ClientCall, SessionClient } from "../harness/session-client.ts";
+import type { WatchedReplica } from "../harness/watched-replica.ts";
+import type { StateReadRecord } from "../oracles/client-history.ts";
+import type { GatewayDecision } from "../plan/decisions.ts";
+import { isKeyed, readOperation, Tag } from "../plan/operations.ts";
+import type { Tally } from "../run/tally.ts";
+
+const DEADLINE_MILLIS = 3_000;
+const WAITING_MAX = 8;
+/** The longest time for which a barrier waits for further reads. */
+const GATHERING: Micros = 500;
+/** The chance that a key is read when a client submits a write to it. */
+const RACES = 0.5;
+
+export interface SimulatedGatewayOptions {
+  /** Gives the harness of the newest epoch. */
+  readonly newest: () => Harness;
+  readonly decision: GatewayDecision;
+  /** Submits the barriers. The client's other calls serve as barriers too. */
+  readonly client: SessionClient;
+  readonly tally: Tally;
+}
+
+/**
+ * Runs a gateway's `StateReads` against one replica, unless that replica is faulty. A key is read when a stale
+ * answer is most likely: while a write to the key is under way, and directly after the write is answered.
+ */
+export class SimulatedGateway {
+  readonly records: StateReadRecord[] = [];
+  readonly #options: SimulatedGatewayOptions;
+  readonly #random: Random;
+  readonly #reads: StateReads;
+  /** The client's calls that are barriers. */
+  readonly #barriers = new Map<ClientCall, OnOrdered>();
+  /** The epoch in which the gateway's replica runs, which may have ended. */
+  #harness: Harness;
+  #running: { readonly replica: Replica; readonly source: QuerySource | null } | null = null;
+  #isTicking = false;
+
+  constructor(options: SimulatedGatewayOptions) {
+    const { newest, decision, client } = options;
+    this.#options = options;
+    this.#harness = newest();
+    this.#random = new Random(decision.seed);
+    this.#reads = new StateReads({
+      caller: client.key,
+      waitingMax: WAITING_MAX,
+      source: () => this.#source(),
+      submit: (operation, done) => void this.#barriers.set(client.submit([operation]), done),
+      requestFlush: () => this.#after(this.#random.below(GATHERING), () => this.#reads.barriers.flush()),
+    });
+    for (const each of this.#harness.clients) {
+      each.listeners.push({
+        submitted: (call) => this.#onSubmitted(call, each === client),
+        settled: (call) => this.#after(1, () => this.#onSettled(call)),
+      });
+    }
+  }
+
+  #onSubmitted(call: ClientCall, isOwn: boolean): void {
+    const done = isOwn ? this.#reads.barriers.onWrite() : null;
+    if (done !== null) {
+      this.#barriers.set(call, done);
+      this.#options.tally.add("writes as barriers");
+    }
+    const key = writtenKeyOf(call);
+    if (key === undefined || !this.#random.chance(RACES)) return;
+    this.#read(key, null);
+    this.#read(key, START);
+  }
+
+  #onSettled(call: ClientCall): void {
+    const { answer, failure } = call;
+    const key = writtenKeyOf(call);
+    this.#barriers.get(call)?.(answer?.position ?? new Error(failure ?? ""));
+    this.#barriers.delete(call);
+    if (key === undefined || answer === null) return;
+    this.#read(key, null);
+    this.#read(key, answer.position);
+  }
+
+  #read(key: string, localAfter: OrderPosition | null): void {
+    const { engine } = this.#harness.world;
+    const operation = encodeOperation(OperationKind.Query, encodeGet(key));
+    const submittedAt = engine.now;
+    const settle = (result: ReadResult): void => {
+      const level = localAfter === null ? "linearizable" : "local";
+      this.#options.tally.add(`${level} reads: ${result.type}`);
+      if (result.type !== "answered") return;
+      const { outcome, seq, entry } = result.answer;
+      const answer = { at: engine.now, position: { seq, entry }, results: [encodeOutcome(outcome)] };
+      this.records.push({ operations: [operation], localAfter, submittedAt, answer });
+    };
+    this.#reads.open({ operation, localAfter, deadlineMillis: DEADLINE_MILLIS, settle });
+    this.#keepTicking();
+  }
+
+  #keepTicking(): void {
+    if (this.#isTicking || this.#reads.isIdle) return;
+    this.#isTicking = true;
+    this.#after(READ_TICK_MILLIS * 1_000, () => {
+      this.#isTicking = false;
+      this.#reads.tick();
+      this.#keepTicking();
+    });
+  }
+
+  /** The gateway stays with a replica while that replica runs, and then moves to its position in the newest epoch. */
+  #source(): QuerySource | null {
+    const { home } = this.#options.decision;
+    if (!this.#harness.serves(home % this.#harness.faults.n)) this.#harness = this.#options.newest();
+    const harness = this.#harness;
+    const self = home % harness.faults.n;
+    if (!harness.serves(self) || harness.faulty.has(self)) return null;
+    const replica = harness.replica(self);
+    const step = (event: () => void): void =>
+      harness.world.host(self).act((driven) => {
+        if (harness.replica(self) === replica) (driven as WatchedReplica).own(event);
+      });
+    if (this.#running?.replica !== replica) this.#running = { replica, source: drivenQueries(replica, step) };
+    return this.#running.source;
+  }
+
+  #after(delay: Micros, action: () => void): void {
+    this.#harness.world.engine.after(delay, action);
+  }
+}
+
+/** The first key that a call of plain operations changes. */
+function writtenKeyOf({ operations }: ClientCall): string | undefined {
+  if (!isKeyed(operations)) return undefined;
+  return operations.map(readOperation).find((operation) => operation?.tag !== Tag.Get)?.key;
+}
