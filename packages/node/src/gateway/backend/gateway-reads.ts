@@ -20,7 +20,11 @@ export interface GatewayReadsOptions extends Pick<StateReadsOptions, "caller" | 
   /** The cluster's identity. */
   readonly cluster: Digest;
   /** Submits an operation under the key `caller`, as `GatewayBackend.execute` does. */
-  readonly execute: (operation: Uint8Array, deadlineMillis: number, resultBytesMax?: number) => Promise<StateAnswer>;
+  readonly execute: (
+    operation: Uint8Array,
+    deadlineMillis: number,
+    resultBytesMax?: number,
+  ) => Promise<StateAnswer>;
   /** The deadline of a barrier. No read has a longer one. */
   readonly deadlineMillis: number;
 }
