@@ -17,7 +17,7 @@ test("destiny compact gives back the space of deleted keys, and the cluster goes
     }
     await cluster.converged();
     expect((await destiny("compact", local.replicaDirectory(0))).stderr).toContain("in use");
-    // Killed, so that the signers may hold records that the stores lack.
+    // Killed, so that the compaction has to recover each log first.
     await Promise.all([0, 1, 2].map((id) => local.kill(id)));
 
     const { stdout, stderr } = await destiny("compact", local.directory, "--json");

@@ -58,13 +58,14 @@ test.runIf(process.platform === "linux" && hasAddon())(
 );
 
 test.runIf(process.platform === "linux")(
-  "signals to all its processes at once, and a log on a full disk, do not keep it from a clean end",
+  "it starts no other process; two signals at once, and a log on a full disk, do not keep it from a clean end",
   async () => {
     const { command, pid } = await start(openSync("/dev/full", "w"));
-    for (const each of [pid, ...childrenOf(pid)]) process.kill(each, "SIGTERM");
+    const children = childrenOf(pid);
+    process.kill(pid, "SIGTERM");
     process.kill(pid, "SIGTERM");
     expect((await command.end()).code).toBe(0);
-    expect(left()).toEqual([]);
+    expect([...children, ...left()]).toEqual([]);
   },
 );
 

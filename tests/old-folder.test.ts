@@ -24,8 +24,7 @@ function copy(name: string, direction: "out" | "back"): void {
   const [folder, backup] = [cluster.local.replicaDirectory(LATE), join(backups, name)];
   const [from, to] = direction === "out" ? [folder, backup] : [backup, folder];
   rmSync(to, { recursive: true, force: true });
-  // As backups do: the socket of a signer that was killed is no file.
-  cpSync(from, to, { recursive: true, filter: (path) => !path.endsWith("socket") });
+  cpSync(from, to, { recursive: true });
 }
 
 test("a replica's folder that is older than what its peers remember is refused, and the newest one is not", async () => {

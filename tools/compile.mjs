@@ -13,7 +13,7 @@ const PACKAGES = fileURLToPath(new URL("../packages", import.meta.url));
 
 /** A module is merged with the modules of its package for the first of these programs that imports it. */
 const PROGRAMS = {
-  signer: "crypto/src/trusted/main.ts",
+  signer: "crypto/src/trusted/external-main.ts",
   loader: "destiny/src/typescript.ts",
   client: "destiny/src/index.ts",
   launcher: "cli/src/program.ts",

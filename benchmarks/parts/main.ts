@@ -22,8 +22,6 @@ const LOADS = [
   { clients: 16, bundle: 200 },
 ] as const;
 
-type Roles = ReadonlyMap<number, Sample["role"]>;
-
 const run = promisify(execFile);
 
 await new Command("bench:parts")
@@ -60,8 +58,8 @@ async function measure(checkout: string, load: (typeof LOADS)[number]): Promise<
     const program = join(checkout, "packages/cli/dist/main.js");
     const bench = run(process.execPath, [program, "bench", "--json", ...args], { cwd, env });
     await Promise.race([sleep((START_SECONDS + WARMUP_SECONDS) * 1_000), bench]);
-    const roles = serversBelow(bench.child.pid ?? 0);
-    const pids = [...roles.keys()].join();
+    const replicas = replicasBelow(bench.child.pid ?? 0);
+    const pids = replicas.join();
     await run("perf", ["record", "-g", "-F", "999", "-p", pids, "--", "sleep", `${MEASURED_SECONDS}`], {
       cwd,
     });
@@ -70,7 +68,7 @@ async function measure(checkout: string, load: (typeof LOADS)[number]): Promise<
       cwd,
       maxBuffer: 2 ** 29 - 24,
     });
-    const samples = parseSamples(stdout, roles);
+    const samples = parseSamples(stdout, replicas);
     const micros = (report.cpuSeconds.replicas * 1e6) / report.executed;
     const prices = new Map([["all", micros]]);
     for (const part of samples.map(partOf))
@@ -81,24 +79,18 @@ async function measure(checkout: string, load: (typeof LOADS)[number]): Promise<
   }
 }
 
-function serversBelow(pid: number): Roles {
+function replicasBelow(pid: number): number[] {
   const isReplica = (child: number): boolean =>
     readFileSync(`/proc/${child}/cmdline`, "utf8").includes("--config");
-  const roles = new Map<number, Sample["role"]>();
-  for (const replica of childrenOf(pid).filter(isReplica)) {
-    roles.set(replica, "replica");
-    for (const signer of childrenOf(replica)) roles.set(signer, "signer");
-  }
-  return roles;
+  return childrenOf(pid).filter(isReplica);
 }
 
 /** Parses the output of `perf script`: for each sample a line with process and thread, then a line for each frame. */
-function parseSamples(text: string, roles: Roles): Sample[] {
-  const maps = new Map([...roles.keys()].map((pid) => [pid, new CodeMap(pid)]));
+function parseSamples(text: string, replicas: readonly number[]): Sample[] {
+  const maps = new Map(replicas.map((pid) => [pid, new CodeMap(pid)]));
   return text.split("\n\n").flatMap((block) => {
     const [head = "", ...lines] = block.trim().split("\n");
     const [pid = 0, thread] = head.split("/").map(Number);
-    const role = roles.get(pid);
     const frames = lines.map((line): Frame => {
       const [, address = "", symbol = "", file = ""] = /^\s*([0-9a-f]+) (.*) \((.*)\)$/.exec(line) ?? [];
       const source = file.endsWith(".map")
@@ -106,6 +98,6 @@ function parseSamples(text: string, roles: Roles): Sample[] {
         : undefined;
       return { symbol: file.endsWith(".map") ? "" : symbol, file, source };
     });
-    return role === undefined ? [] : [{ role, isMainThread: thread === pid, frames }];
+    return maps.has(pid) ? [{ isMainThread: thread === pid, frames }] : [];
   });
 }

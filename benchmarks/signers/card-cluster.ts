@@ -21,7 +21,7 @@ export class CardCluster {
   }
 
   /** Founds and starts the cluster. External signers run under another user, so this process must be root. */
-  async start(signers: "child" | "external", basePort: number): Promise<void> {
+  async start(signers: "embedded" | "external", basePort: number): Promise<void> {
     const external = signers === "external" ? REPLICAS : [];
     await this.destiny("key new admin.key").then((id) => this.#drawKeys(external, basePort, id.trim()));
     await this.destiny(`assemble ${REPLICAS.map((i) => `replica-${i}/member.json`).join(" ")} --dir cluster`);

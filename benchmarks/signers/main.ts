@@ -10,7 +10,7 @@ import { median } from "../peers/workload.ts";
 import { CardCluster } from "./card-cluster.ts";
 
 const ABOUT = `
-Two clusters of three replicas run on this machine: one with child signers, and one with external signers under another user, over TLS.
+Two clusters of three replicas run on this machine: one with embedded signers, and one with external signers under another user, over TLS.
 They take turns under \`destiny load\`. Figures are medians over the rounds, and a ratio is the median of the rounds' ratios. Run it as root.`;
 
 interface Options {
@@ -24,7 +24,7 @@ interface Options {
 const TURN_WARMUP_SECONDS = 2;
 
 const command: Command = new Command("bench:signers")
-  .description("compare external signers with child signers")
+  .description("compare external signers with embedded signers")
   .option("--rounds <n>", "turns of each cluster under each load", whole(1, 100), 7)
   .option("--seconds <n>", "measured time of each turn", whole(1, 3_600), 4)
   .option("--warmup <n>", "seconds of load on each cluster before the first turn", whole(1, 3_600), 20)
@@ -38,15 +38,15 @@ async function run(options: Options): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "destiny-signers-"));
   chmodSync(folder, 0o755);
   const clusters = [
-    new CardCluster(join(folder, "child")),
+    new CardCluster(join(folder, "embedded")),
     new CardCluster(join(folder, "external")),
   ] as const;
   try {
-    await clusters[0].start("child", options.basePort);
+    await clusters[0].start("embedded", options.basePort);
     await clusters[1].start("external", options.basePort + 30);
     for (const cluster of clusters) await load(cluster, 64, options.warmup);
     const rows = [...(await compare(clusters, 64, options)), ...(await compare(clusters, 1, options))];
-    printLine(formatTable(["", "child", "external", "external over child", "least", "most"], rows));
+    printLine(formatTable(["", "embedded", "external", "external over embedded", "least", "most"], rows));
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.stop()));
     rmSync(folder, { recursive: true, force: true });
@@ -54,7 +54,7 @@ async function run(options: Options): Promise<void> {
 }
 
 async function compare(
-  [child, external]: readonly [CardCluster, CardCluster],
+  [embedded, external]: readonly [CardCluster, CardCluster],
   clients: number,
   { rounds, seconds }: Options,
 ): Promise<string[][]> {
@@ -62,7 +62,7 @@ async function compare(
   for (let round = 1; round <= rounds; round += 1) {
     note(`${clients}x1, round ${round} of ${rounds}`);
     const early = round % 2 === 0 ? await load(external, clients, seconds) : null;
-    turns.push([await load(child, clients, seconds), early ?? (await load(external, clients, seconds))]);
+    turns.push([await load(embedded, clients, seconds), early ?? (await load(external, clients, seconds))]);
   }
   const row = (name: string, figure: (report: LoadReport) => number): string[] => {
     const ratios = turns.map(([first, second]) => figure(second) / figure(first));

@@ -1,4 +1,4 @@
-// The life of one cluster, in order. It is founded with a signer on disk (r0), a signer in memory (r1) and a child signer (r2).
+// The life of one cluster, in order. It is founded with a signer on disk (r0), a signer in memory (r1) and an embedded signer (r2).
 import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
 import { type Client, connect } from "@destiny/client/client";
 import { parseClusterDescription } from "@destiny/client/cluster-description";

@@ -11,7 +11,7 @@ import { destiny } from "../support/command.ts";
 import { NOTES_FILE } from "../support/notes-service.ts";
 import { until } from "../support/until.ts";
 
-// Clusters with child signers that are founded by `destiny keys --founding`, `assemble` and `accept`, with real processes.
+// Clusters with embedded signers that are founded by `destiny keys --founding`, `assemble` and `accept`, with real processes.
 
 const MINUTES = 600_000;
 const folder = mkdtempSync(join(tmpdir(), "destiny-cards-"));

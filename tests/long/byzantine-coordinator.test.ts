@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { join } from "node:path";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
 import { encodeFrame } from "@destiny/core/frames";
 import { encodeBatch } from "@destiny/core/wire/batch";
@@ -7,14 +6,13 @@ import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { Counter } from "@destiny/core/wire/statement";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
-import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import type { Mesh } from "@destiny/node/transport/mesh/mesh";
 import type { CertifyOutcome } from "@destiny/signer/counters/request";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { openMesh } from "../support/byzantine-peer.ts";
 import { Load } from "../support/load.ts";
+import { type PlayedSigner, playSigner } from "../support/played-signer.ts";
 import { keyOf, requestOf } from "../support/raw-client.ts";
 import { LAST, OTHERS, TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
@@ -26,15 +24,14 @@ const HONEST = OTHERS;
 let cluster: TestCluster;
 let load: Load;
 let mesh: Mesh;
-let signer: SpawnedSigner;
+let signer: PlayedSigner;
 
 beforeEach(async () => {
   cluster = await TestCluster.start({}, HONEST);
   load = await Load.start(cluster, { homes: HONEST, pipeline: 2 });
   mesh = await openMesh(cluster, BYZANTINE);
   await until("all links", () => HONEST.every((id) => mesh.linked(id)));
-  const { signerDirectory } = loadReplicaConfiguration(cluster.local.replicaDirectory(BYZANTINE));
-  signer = await spawnSigner(signerDirectory, { socketPath: join(signerDirectory, "socket") });
+  signer = playSigner(cluster, BYZANTINE);
 });
 afterEach(async () => {
   await signer.close();

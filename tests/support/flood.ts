@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { join } from "node:path";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
 import { encodeFrame } from "@destiny/core/frames";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
@@ -9,11 +8,10 @@ import { MessageKind, Proposal } from "@destiny/core/wire/messages";
 import { Counter } from "@destiny/core/wire/statement";
 import type { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { type SpawnedSigner, spawnSigner } from "@destiny/crypto/trusted/spawn";
-import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import type { Mesh } from "@destiny/node/transport/mesh/mesh";
 import { openMesh } from "./byzantine-peer.ts";
 import { framesAt, framesOfEveryKind, places } from "./hostile-frames.ts";
+import { type PlayedSigner, playSigner } from "./played-signer.ts";
 import { keyOf, requestOf } from "./raw-client.ts";
 import type { TestCluster } from "./test-cluster.ts";
 import { pause } from "./until.ts";
@@ -27,9 +25,9 @@ export class Flooder {
   readonly #cluster: TestCluster;
   readonly #id: ReplicaId;
   readonly #mesh: Mesh;
-  readonly #signer: SpawnedSigner;
+  readonly #signer: PlayedSigner;
 
-  private constructor(cluster: TestCluster, id: ReplicaId, parts: { mesh: Mesh; signer: SpawnedSigner }) {
+  private constructor(cluster: TestCluster, id: ReplicaId, parts: { mesh: Mesh; signer: PlayedSigner }) {
     this.#cluster = cluster;
     this.#id = id;
     this.#mesh = parts.mesh;
@@ -39,8 +37,7 @@ export class Flooder {
   /** In the place of a replica that does not run. */
   static async open(cluster: TestCluster, id: ReplicaId): Promise<Flooder> {
     const mesh = await openMesh(cluster, id);
-    const { signerDirectory } = loadReplicaConfiguration(cluster.local.replicaDirectory(id));
-    const signer = await spawnSigner(signerDirectory, { socketPath: join(signerDirectory, "socket") });
+    const signer = playSigner(cluster, id);
     return new Flooder(cluster, id, { mesh, signer });
   }
 

@@ -109,7 +109,7 @@ export class TestCluster {
     return readFileSync(join(this.local.replicaDirectory(id), LOG_FILE), "utf8");
   }
 
-  /** Stops the replica and its signer as a debugger or an overloaded machine would. */
+  /** Stops the replica as a debugger or an overloaded machine would. */
   suspend(id: ReplicaId): void {
     process.kill(-this.pid(id), "SIGSTOP");
     this.#stopped.add(id);

@@ -11,7 +11,7 @@ import { type DurableEntries, SigningService } from "./service.ts";
 
 /** How a signer signs, and what it says of itself. */
 export interface SignerOptions {
-  /** T1 if absent. */
+  /** T2 if absent. */
   readonly tier?: TrustTier;
   /** Is closed with the signer. */
   readonly cryptography: SignerCryptography;
@@ -32,7 +32,7 @@ export function openSigner(directory: string, options: SignerOptions): OpenSigne
 /** The signer with these keys. `openJournal` restores the counters and the host's records, and returns what makes them durable. */
 export function signerOf(
   key: SignerKey,
-  { tier = "T1", cryptography, onFailure }: SignerOptions,
+  { tier = "T2", cryptography, onFailure }: SignerOptions,
   openJournal: (machine: ThreshSign, kept: KeptRecords) => DurableEntries,
 ): OpenSigner {
   const { machine, identity, born } = openKeys(key, tier, cryptography);

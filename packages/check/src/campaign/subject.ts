@@ -24,8 +24,8 @@ export interface Subject {
   readonly applications?: boolean | undefined;
   /** Whether plans also change members, keys and versions; they do not if absent. */
   readonly changes?: boolean | undefined;
-  /** Whether a new signer needs approvals; `child` if absent. External signers are for hybrid protocols, without `changes`. */
-  readonly signers?: "child" | "external" | undefined;
+  /** Whether a new signer needs approvals; `embedded` if absent, whose former name is `child`. External signers are for hybrid protocols, without `changes`. */
+  readonly signers?: "embedded" | "external" | "child" | undefined;
   /** Whether an intruder takes the place of the faulty replicas. For hybrid protocols with an odd n, without `changes`. */
   readonly intruder?: boolean | undefined;
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */

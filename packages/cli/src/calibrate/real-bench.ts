@@ -58,7 +58,7 @@ async function underLoad(
   if (tally.commands === 0 || tally.errorCount > 0) {
     throw new Failure(`the real cluster answered ${tally.commands} commands, and ${tally.errorCount} failed`);
   }
-  const cpu = use.reduce((sum, each) => sum + each.cpuSeconds + each.signerCpuSeconds, 0);
+  const cpu = use.reduce((sum, each) => sum + each.cpuSeconds, 0);
   const cpuPerCommand = use.length === 0 ? null : (cpu * 1_000_000) / tally.commands;
   const shown = { throughput: tally.commands / seconds, latencyMs: tally.latencies(), cpuPerCommand };
   if (wan === undefined) return shown;

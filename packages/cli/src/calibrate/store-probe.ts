@@ -1,9 +1,8 @@
-import { mkdirSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { SpawnedSigner } from "@destiny/crypto/trusted/spawn";
 import type { StoreCosts } from "@destiny/experiments/calibrate/modern-profile";
 import { Store } from "@destiny/node/store/store";
-import { signerMicros, withSigner } from "./signer-probe.ts";
 import { cpuMicrosEach, restedMicros } from "./timing.ts";
 
 const SMALL_BYTES = 200;
@@ -15,27 +14,18 @@ const LARGE_RECORDS = 400;
 const GROUP = 8;
 const RETIRED_EVERY = 128;
 
-/**
- * Measures a record's processor time, and the wait until it is durable. As in a replica, the signer's journal
- * takes the record first.
- */
-export function storeCosts(): Promise<StoreCosts> {
-  return withSigner(async (signer, folder) => {
-    const failed = (failure: Error): never => {
-      throw failure;
-    };
-    const dir = join(folder, "data");
-    mkdirSync(dir);
+/** Measures a record's processor time, and the wait until it is durable. */
+export async function storeCosts(): Promise<StoreCosts> {
+  const dir = mkdtempSync(join(tmpdir(), "destiny-store-"));
+  try {
     const store = await Store.open({
-      ...{ dir, cluster: "c".repeat(32), replica: 0, failed },
-      historyBytesMax: 64 * 1024 * 1024,
+      ...{ dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 64 * 1024 * 1024 },
+      failed: () => undefined, // `whenDurable` rejects with the same failure.
     });
-    try {
-      return await measure(new Log(store, signer));
-    } finally {
-      await store.close();
-    }
-  });
+    return await measure(new Log(store)).finally(() => store.close());
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
 }
 
 async function measure(log: Log): Promise<StoreCosts> {
@@ -56,35 +46,26 @@ async function measure(log: Log): Promise<StoreCosts> {
 
 class Log {
   readonly #store: Store;
-  readonly #signer: SpawnedSigner;
   #seq = 0;
 
-  constructor(store: Store, signer: SpawnedSigner) {
+  constructor(store: Store) {
     this.#store = store;
-    this.#signer = signer;
   }
 
-  /**
-   * The processor microseconds of both processes for each record, when records come in groups without a
-   * pause.
-   */
-  async inGroups(bytes: number, records: number): Promise<number> {
+  /** The processor microseconds for each record, when records come in groups without a pause. */
+  inGroups(bytes: number, records: number): Promise<number> {
     const value = new Uint8Array(bytes);
-    const before = signerMicros(this.#signer);
-    const own = await cpuMicrosEach(records, async () => {
+    return cpuMicrosEach(records, async () => {
       for (let written = 0; written < records; written += GROUP) await this.#write(value, GROUP);
     });
-    return own + (signerMicros(this.#signer) - before) / records;
   }
 
   /**
    * Like {@link inGroups}, for single small records. Also returns the microseconds until a record is durable.
    */
-  async alone(): Promise<{ cpu: number; elapsed: number }> {
+  alone(): Promise<{ cpu: number; elapsed: number }> {
     const value = new Uint8Array(SMALL_BYTES);
-    const before = signerMicros(this.#signer);
-    const { cpu, elapsed } = await restedMicros(LONE_RECORDS, () => this.#write(value, 1));
-    return { cpu: cpu + (signerMicros(this.#signer) - before) / LONE_RECORDS, elapsed };
+    return restedMicros(LONE_RECORDS, () => this.#write(value, 1));
   }
 
   async #write(value: Uint8Array, count: number): Promise<void> {

@@ -71,8 +71,8 @@ export function saveProposal({ survey, options, output }: Scene, proposal: Propo
   const how = survey.current.administrators === undefined ? "--config REPLICA" : `--key FILE ${where}`;
   output.line(`the change is in ${file}, and is not submitted`);
   const signer = options.signer === undefined ? "" : " --signer CARD";
-  const child = options.allowChildSigner ? " --allow-child-signer" : "";
-  if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}${signer}${child}`);
+  const embedded = options.allowEmbeddedSigner ? " --allow-embedded-signer" : "";
+  if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}${signer}${embedded}`);
   output.line(`Submit it:   destiny change ${name} ${where}`);
   output.end("written", survey.epochs.length - 1, { file, missingApprovals: missing });
 }

@@ -1,34 +1,37 @@
 import { readSignerCard } from "@destiny/node/configuration/signer-card";
 import type { SignerChoices } from "@destiny/node/operator/changes/signer-rules";
 import { requiredEvidenceOf } from "@destiny/node/operator/signers/required-evidence";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { type EvidenceOptions, evidenceFilesOf, withEvidenceOptions } from "../signer/evidence-options.ts";
 
 /** The options with which an administrator approves the new signer that a change names. */
 export interface SignerOptions extends EvidenceOptions {
   readonly signer?: string;
-  readonly allowChildSigner?: boolean | undefined;
+  readonly allowEmbeddedSigner?: boolean | undefined;
 }
 
 /** Adds the options of a command that may sign a change with a new signer. */
 export function withSignerOptions(command: Command): Command {
   command.option("--signer <file>", "the card of the new external signer, from the signer's machine");
-  return withEvidenceOptions(command).option(
-    "--allow-child-signer",
-    "accept a member without an external signer in a cluster that has them",
-  );
+  return withEvidenceOptions(command)
+    .option("--allow-embedded-signer", "accept a member without an external signer in a cluster that has them")
+    .addOption(
+      new Option("--allow-child-signer", "the former name of --allow-embedded-signer")
+        .implies({ allowEmbeddedSigner: true })
+        .hideHelp(),
+    );
 }
 
 /** Reads the card that the options name, and verifies its evidence. */
 export async function signerChoicesOf(options: SignerOptions): Promise<SignerChoices> {
-  const { signer, allowChildSigner } = options;
+  const { signer, allowEmbeddedSigner } = options;
   if (signer === undefined) {
     if ((options.evidence ?? options.policy ?? options.certificates) === undefined)
-      return { allowChildSigner };
+      return { allowEmbeddedSigner };
     throw new UsageError("evidence and policy are for an attested signer: name its card with --signer");
   }
   const signerCard = readSignerCard(signer);
   await requiredEvidenceOf(signerCard, evidenceFilesOf(options));
-  return { signerCard, allowChildSigner };
+  return { signerCard, allowEmbeddedSigner };
 }

@@ -63,7 +63,7 @@ test("signers that report T3 add a warning, and change nothing in what the clust
   expect(text(EXTERNAL, attested(0), status(1), attested(2))).toMatch(
     /signers of replicas 0 and 2 report tier T3.*no proof\. If more than 1 such signer loses power, the cluster stops for good/,
   );
-  const children = text(cluster(false, false, false), attested(0), attested(1), attested(2));
-  expect(children).toContain("but no intruder");
-  expect(children).toContain("A new signer needs no approval.");
+  const embedded = text(cluster(false, false, false), attested(0), attested(1), attested(2));
+  expect(embedded).toContain("but no intruder, because each signer is embedded");
+  expect(embedded).toContain("A new signer needs no approval.");
 });

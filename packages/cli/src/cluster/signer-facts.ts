@@ -13,6 +13,8 @@ interface SignerFacts {
   readonly member: number;
   /** Whether the configuration calls the signer external. */
   readonly external: boolean;
+  /** The same fact as a word. */
+  readonly kind: "embedded" | "external";
   /** The boot epoch of the admitted signer, which an approval replaces; null if no replica reports it. */
   readonly bootEpoch: number | null;
   /** The tier that the running signer claims; null if its replica does not answer. */
@@ -43,6 +45,7 @@ export function trustFactsOf(genesis: Genesis, statuses: readonly (StatusReport 
     return {
       member: memberOf(replica),
       external: replica.signer.external === true,
+      kind: replica.signer.external ? "external" : "embedded",
       bootEpoch: admittedBootEpoch(replica.id, present, own),
       reportedTier: own?.trust ?? null,
       awaitedApproval: own?.awaitedApproval ?? null,
@@ -83,9 +86,9 @@ export function trustText(genesis: Genesis, facts: TrustFacts): string {
   const lines = [survives, advice, powerWarning, approvalText(genesis, facts), ...waiting];
   const text = lines.flatMap((line) => (line === null ? [] : printable(line))).join("\n");
   if (signerApprovals === null) return text;
-  const rows = signers.map(({ member, external, bootEpoch, reportedTier }) => [
+  const rows = signers.map(({ member, kind, bootEpoch, reportedTier }) => [
     `replica ${member}`,
-    external ? "external" : "child",
+    kind,
     printable(`${bootEpoch ?? "unknown"}`),
     printable(`${reportedTier ?? "-"}`),
   ]);
@@ -93,7 +96,8 @@ export function trustText(genesis: Genesis, facts: TrustFacts): string {
 }
 
 function approvalText(genesis: Genesis, { signerApprovals }: TrustFacts): string | null {
-  if (faultsOfGenesis(genesis).kind !== "hybrid") return null;
+  if (faultsOfGenesis(genesis).kind !== "hybrid")
+    return signerApprovals === null ? "Each signer is embedded in its replica's process, and only holds a key." : null;
   if (signerApprovals === null) return "A new signer needs no approval.";
   const { needed, administrators } = signerApprovals;
   const who =

@@ -74,9 +74,9 @@ export function checkCommand(): Command {
     .addOption(
       new Option(
         "--signers <kind>",
-        "the kind of signers; a new external signer needs approvals (default: child)",
+        "the kind of signers; a new external signer needs approvals; child is the former name of embedded (default: embedded)",
       )
-        .choices(["child", "external"])
+        .choices(["embedded", "external", "child"])
         .conflicts("changes"),
     )
     .addOption(

@@ -62,7 +62,7 @@ export function keysCommand(): Command {
     .requiredOption("--dir <folder>", "a new or empty folder, or the folder of a member")
     .option("--host <host>", "name or IP address under which the others reach a new machine")
     .option("--cluster <file>", "the cluster's client.json, for a new machine")
-    .option("--signer <file>", "the signer-card.json of an external signer (default: a child process signs)")
+    .option("--signer <file>", "the signer-card.json of an external signer (default: an embedded signer)")
     .addOption(
       new Option(
         "--founding",
@@ -116,7 +116,7 @@ async function founder(options: KeysOptions): Promise<void> {
   printLine(
     formatPairs([
       ["Fingerprint:", fingerprintOfCard(card)],
-      ["Signer:", card.signer.external ? signerFingerprint(card) : "a child process"],
+      ["Signer:", card.signer.external ? signerFingerprint(card) : "embedded"],
       ["Administrator:", administrator ?? "none"],
       ["Give everybody:", `${pathOf(drawn)}, and tell them the fingerprint in another way`],
       ["Then anybody runs:", "destiny assemble CARD... --dir cluster"],

@@ -52,8 +52,8 @@ The second table has a line for each instance, or one for each opinion on it:
 
 With external signers, a third table has a line for each signer:
   boot epoch  that of the admitted signer, for destiny signer approve --replaces
-  tier        T1 is a child process, T2 is external, T3 has its keys in memory
-              only. The signer reports its own tier, which is no proof
+  tier        T0 is embedded, T1 a child process of a version before 0.4.0, T2 external,
+              T3 has its keys in memory only. The signer reports its own tier, which is no proof
 
 Below the tables are what the cluster survives, who approves a new signer, the epoch, a
 pending change with who is not ready and why, the machines that join or leave, and

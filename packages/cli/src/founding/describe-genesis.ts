@@ -60,7 +60,7 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
     spell(mesh),
     ...[client, http, status].map((other) => (other === null ? "-" : spell(other, mesh.host))),
     fingerprint,
-    signer.external ? `${signer.fingerprint} external` : "child process",
+    signer.external ? `${signer.fingerprint} external` : "embedded",
   ]);
   printLine(formatTable(["replica", "address", "clients", "HTTP", "status", "card", "signer"], members));
   const kinds = [...new Set(Object.values(schemes).flatMap((scheme) => scheme?.kind ?? []))].join(" and ");

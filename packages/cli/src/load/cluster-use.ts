@@ -1,13 +1,14 @@
 import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
-import { childrenOf, resourceUse } from "@destiny/node/operator/local/resource-use";
+import { resourceUse } from "@destiny/node/operator/local/resource-use";
 import { round } from "../output/print.ts";
 
-/** The processor time and memory that one replica and its signer have used. */
+/** The processor time and memory that one replica has used. */
 export interface ReplicaUse {
   readonly replica: number;
   readonly cpuSeconds: number;
+  /** @deprecated Always 0: the time of an embedded signer is part of `cpuSeconds`. */
   readonly signerCpuSeconds: number;
-  /** Memory in use at the end, without the signer's. */
+  /** Memory in use at the end. */
   readonly residentBytes: number;
 }
 
@@ -17,7 +18,6 @@ export interface ReplicaUse {
  */
 export class ClusterUse {
   readonly #pids: ReadonlyMap<number, number>;
-  readonly #signers: ReadonlyMap<number, readonly number[]>;
   #begun: ReadonlyMap<number, ReplicaUse> = new Map();
   #used: readonly ReplicaUse[] = [];
 
@@ -29,7 +29,6 @@ export class ClusterUse {
   /** `pids` has the process id of each replica. */
   constructor(pids: ReadonlyMap<number, number>) {
     this.#pids = pids;
-    this.#signers = new Map([...pids].map(([id, pid]) => [id, childrenOf(pid)]));
   }
 
   /** Starts the measurement. */
@@ -44,7 +43,6 @@ export class ClusterUse {
       return {
         ...use,
         cpuSeconds: round(use.cpuSeconds - (begun?.cpuSeconds ?? 0)),
-        signerCpuSeconds: round(use.signerCpuSeconds - (begun?.signerCpuSeconds ?? 0)),
       };
     });
   }
@@ -63,9 +61,7 @@ export class ClusterUse {
     return [...this.#pids].flatMap(([replica, pid]) => {
       const own = resourceUse(pid);
       if (own === null) return [];
-      const signers = (this.#signers.get(replica) ?? []).map((id) => resourceUse(id)?.cpuSeconds ?? 0);
-      const signerCpuSeconds = signers.reduce((sum, each) => sum + each, 0);
-      return [{ replica, cpuSeconds: own.cpuSeconds, signerCpuSeconds, residentBytes: own.residentBytes }];
+      return [{ replica, cpuSeconds: own.cpuSeconds, signerCpuSeconds: 0, residentBytes: own.residentBytes }];
     });
   }
 }

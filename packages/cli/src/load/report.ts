@@ -52,7 +52,7 @@ export function loadReport(parts: ReportParts): LoadReport {
   const { protocol, cluster, options, batchBytes, measurement, divergences } = parts;
   const { tally, seconds, misbehaviour, use } = measurement;
   const { n, f } = cluster.faults;
-  const replicaCpu = use.reduce((sum, each) => sum + each.cpuSeconds + each.signerCpuSeconds, 0);
+  const replicaCpu = use.reduce((sum, each) => sum + each.cpuSeconds, 0);
   return {
     protocol,
     replicas: n,

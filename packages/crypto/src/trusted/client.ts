@@ -1,5 +1,4 @@
-import { connect, type Socket } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Socket } from "node:net";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
 import { FRAME_BYTES_MAX, FrameCutter } from "@destiny/signer/connection/frames";
@@ -36,12 +35,6 @@ import type { KeepFrame, KeptRecord } from "@destiny/signer/journal/kept-records
 /** `certify` rejects while the unanswered requests exceed this size: 64 MiB. */
 const UNANSWERED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** How to reach a signer. */
-export interface ConnectOptions {
-  /** Aborting this signal ends the connection attempts. Defaults to a timeout of five seconds. */
-  readonly deadline?: AbortSignal;
-}
-
 /** One call of `certify`, which may be spread over several frames. */
 interface CertifyCall {
   readonly outcomes: CertifyOutcome[];
@@ -61,39 +54,6 @@ interface QueuedRequest {
 interface SentFrame {
   answer(payload: Uint8Array): void;
   reject(reason: SignerUnavailable): void;
-}
-
-/**
- * Connects to the signer that listens on `path`, and waits for its hello. Rejects with {@link
- * SignerUnavailable} if no signer answers in time. The caller must verify the signer's identity, with
- * `description` and `attest`.
- */
-export async function connectSigner(
-  path: string,
-  options: ConnectOptions = {},
-): Promise<TrustedSubsystem & RecordKeeper> {
-  const deadline = options.deadline ?? AbortSignal.timeout(CONNECT_TIMEOUT_MILLIS);
-  for (;;) {
-    try {
-      return await connectOnce(path, deadline);
-    } catch (error) {
-      if (deadline.aborted) throw error;
-    }
-    await sleep(RETRY_MILLIS);
-  }
-}
-
-const RETRY_MILLIS = 20;
-const CONNECT_TIMEOUT_MILLIS = 5_000;
-
-async function connectOnce(path: string, deadline: AbortSignal): Promise<SignerConnection> {
-  const socket = connect(path);
-  try {
-    return await SignerConnection.greet(socket, deadline, "the signer");
-  } catch (cause) {
-    socket.destroy();
-    throw new SignerUnavailable(`no signer answers on ${path}`, { cause });
-  }
 }
 
 /**

@@ -5,8 +5,8 @@ import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { IdentitySigner } from "@destiny/signer/cryptography";
 
 /**
- * A trusted subsystem in the host's own process, without a journal (tier T0). Only for tests and simulations:
- * the counters are lost with the process, and the host can read the keys. A simulator calls
+ * A trusted subsystem in the host's own process, without a log. Only for tests and simulations:
+ * the counters are lost with the process. A simulator calls
  * `ThreshSign.certify` directly.
  */
 export function inProcessSigner(

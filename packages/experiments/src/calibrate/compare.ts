@@ -40,7 +40,7 @@ const SECOND = 1_000_000;
 /** There and back between two processes of one machine, in milliseconds. */
 const LOOPBACK = "uniform:0.1";
 
-/** Simulates what the real cluster was: replicas, signers and clients on one machine's processors, with one disk. */
+/** Simulates what the real cluster was: replicas and clients on one machine's processors, with one disk. */
 function simulated({ configuration, processors }: Measured, profile: CostProfile): Shown {
   const { wan, replicas } = configuration;
   const placement = wan === undefined ? undefined : new Placement(wan);
@@ -73,7 +73,7 @@ function machineOf(profile: CostProfile, configuration: Configuration, processor
   return {
     ...(certificates === "list" ? withListCertificates(profile, faults) : bls),
     processors: { count: processors, workers: processors, shared: true, source: "the measured machine" },
-    // One flush of the signer's journal makes a record and its counter durable (docs/adr/write-ahead.md), so a replica waits only once.
+    // One sync of the log makes a record and its counter durable (docs/adr/write-ahead.md), so a replica waits only once.
     disk: { micros: Math.max(1, lanes.delayMicros), source: lanes.source },
     lanes: { ...lanes, delayMicros: 0 },
   };

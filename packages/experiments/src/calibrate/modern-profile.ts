@@ -16,13 +16,15 @@ export interface TransportCosts {
   readonly flushMicros: number;
 }
 
-/** What the trusted signer's process costs for a lone request with one Ed25519 signature. */
+/** What the trusted signer costs for a lone request with one Ed25519 signature. */
 export interface SignerCosts {
+  /** On the replica's event loop. */
   readonly hostMicros: number;
+  /** Beside the event loop; 0 for an embedded signer. */
   readonly signerMicros: number;
 }
 
-/** What a record for the disk costs the replica and its signer, whose journal takes the record first. */
+/** What a record for the disk costs the replica. */
 export interface StoreCosts {
   readonly micros: number;
   readonly nanosPerByte: number;
@@ -47,7 +49,7 @@ const SOURCE = "measured by destiny experiment calibrate";
 export function modernProfile(costs: Costs, machine: string): CostProfile {
   const lanes: CostProfile["lanes"] = {
     ...{ per: "replica", payloadInside: false, delayMicros: Math.round(costs.store.delayMicros) },
-    source: `our trusted signer is one process that signs in order; ${SOURCE}: a flush of its journal`,
+    source: `our trusted signer signs in order; ${SOURCE}: a sync of the log`,
   };
   const about = `Our code on ${machine}; eight processors, the paper's network.`;
   return {
@@ -119,7 +121,7 @@ function messageCharges({
 function jobCharges({ crypto, signer }: Costs): Pick<CostProfile, "certify" | "combine"> {
   const own = { before: { micros: rounded(crypto.share) } };
   const counted = charge(
-    "the trusted signer's process, which signs with BLS and Ed25519; and our end of the way",
+    "the trusted signer, which signs with BLS and Ed25519",
     {
       loop: { micros: rounded(signer.hostMicros) },
       before: { micros: rounded(signer.signerMicros + crypto.share) },
@@ -164,7 +166,7 @@ function otherCharges({ transport, crypto, code, store }: Costs): CostProfile["o
         microsPerRequest: rounded(code.executePerRequest),
       },
     }),
-    record: charge("the signer's journal, and later the store", {
+    record: charge("a record of the log", {
       loop: { micros: rounded(store.micros), nanosPerByte: rounded(store.nanosPerByte) },
     }),
     sync: charge("what a lone record costs more than one of a group", {

@@ -9,9 +9,8 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { syncBuiltinESMExports } from "node:module";
 import { createServer } from "node:net";
-import os, { tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
@@ -240,20 +239,4 @@ test("another replica's TLS key or share is refused", () => {
   const [one, two] = [0, 1].map((id) => loadReplicaConfiguration(join(cluster.directory, `replica-${id}`)));
   const mixed = { ...one!, secrets: { ...one!.secrets, replyShareSecret: two!.secrets.replyShareSecret } };
   expect(() => openReplyShares(mixed, backend)).toThrow(/"replyShareSecret" does not belong/);
-});
-
-test("a signer's socket has a path that every system accepts, also for a user without a name, as in a container", () => {
-  const named = vi.spyOn(os, "userInfo").mockImplementation(() => {
-    throw new Error("no entry for this user");
-  });
-  syncBuiltinESMExports();
-  onTestFinished(() => {
-    named.mockRestore();
-    syncBuiltinESMExports();
-  });
-  const deep = mkdtempSync(join(tmpdir(), `destiny-${"x".repeat(100)}-`));
-  cpSync(join(cluster.directory, "replica-1"), deep, { recursive: true });
-  const near = loadReplicaConfiguration(join(cluster.directory, "replica-1"));
-  expect(near.signerSocketPath).toBe(join(near.signerDirectory, "socket"));
-  expect(Buffer.byteLength(loadReplicaConfiguration(deep).signerSocketPath)).toBeLessThanOrEqual(103);
 });

@@ -10,13 +10,13 @@ const EXTERNAL = ["signer-card.json", "signer-approvals.json"];
 
 test.each([
   [
-    "a child by an external signer",
+    "an embedded signer by an external signer",
     ["signer/journal", "next/signer-card.json"],
     ["signer-card.json"],
     ADDRESS,
   ],
   ["one external signer by another", [...EXTERNAL, "next/signer-card.json"], ["signer-card.json"], undefined],
-  ["an external signer by a child", [...EXTERNAL, "next/signer/journal"], ["signer"], undefined],
+  ["an external signer by an embedded one", [...EXTERNAL, "next/signer/journal"], ["signer"], undefined],
   [
     "nothing in an external signer's own folder",
     ["signer/signer-card.json", "next/signer-card.json"],

@@ -10,9 +10,9 @@ import { readSettings } from "./replica-settings.ts";
 
 /**
  * Puts the signer of the folder `next` in the place of a replica's present signer. Each of the two may be
- * external. `childFolder` is the folder of the replica's child signer. Safe to repeat after a crash.
+ * external. `ownFolder` is the folder of the replica's embedded signer. Safe to repeat after a crash.
  */
-export function promoteNextSigner(directory: string, next: string, childFolder: string): void {
+export function promoteNextSigner(directory: string, next: string, ownFolder: string): void {
   const [card, nextCard] = [join(directory, SIGNER_CARD_FILE), join(next, SIGNER_CARD_FILE)];
   const nextText = existsSync(nextCard) ? readText(nextCard, "copy it from the signer's folder") : undefined;
   if (existsSync(card) && readFileSync(card, "utf8") !== nextText) {
@@ -22,16 +22,16 @@ export function promoteNextSigner(directory: string, next: string, childFolder: 
   }
   if (nextText !== undefined) {
     replaceFile(card, nextText);
-    // Delete the former child signer, unless its folder has a signer's card: then the folder belongs to an
+    // Delete the former embedded signer, unless its folder has a signer's card: then the folder belongs to an
     // external signer.
-    if (!existsSync(join(childFolder, SIGNER_CARD_FILE)))
-      rmSync(childFolder, { recursive: true, force: true });
+    if (!existsSync(join(ownFolder, SIGNER_CARD_FILE)))
+      rmSync(ownFolder, { recursive: true, force: true });
   } else if (existsSync(join(next, FILES.signer))) {
     // The signer is moved and never copied, because two copies could sign twice at one counter value.
-    rmSync(childFolder, { recursive: true, force: true });
-    renameDurably(join(next, FILES.signer), childFolder);
+    rmSync(ownFolder, { recursive: true, force: true });
+    renameDurably(join(next, FILES.signer), ownFolder);
   }
-  for (const folder of [dirname(childFolder), next]) if (existsSync(folder)) syncDirectory(folder);
+  for (const folder of [dirname(ownFolder), next]) if (existsSync(folder)) syncDirectory(folder);
 }
 
 /** Removes the setting `signerAddress`, which is the address of the signer that is being replaced. */

@@ -1,5 +1,4 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
@@ -9,9 +8,7 @@ import type { Preamble } from "@destiny/core/wire/statement";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openShareSigner, type SchemeKeys, shareKeyOf, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { ShareSigner } from "@destiny/crypto/certificates/scheme";
-import { sha256 } from "@destiny/crypto/hash/sha256";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
-import { SOCKET_PATH_BYTES_MAX } from "@destiny/crypto/trusted/socket-path";
 import { readText } from "@destiny/system/files/read-text";
 import { checkSecretFile } from "../files/secret-file.ts";
 import { memberOf } from "../genesis/epoch.ts";
@@ -55,17 +52,9 @@ export interface ReplicaConfiguration {
   /** As {@link ReplicaSettings.hostNames}. */
   readonly hostNames: readonly string[];
   readonly dataDirectory: string;
-  /**
-   * Present if the description marks this replica's signer as external. `signerDirectory` and
-   * `signerSocketPath` are then unused.
-   */
+  /** Present if the description marks this replica's signer as external. `signerDirectory` is then unused. */
   readonly externalSigner?: ExternalSigner | undefined;
   readonly signerDirectory: string;
-  /**
-   * Path of the trusted signer's Unix socket. The path fits the length limit for sockets, and its folder is
-   * private to this user.
-   */
-  readonly signerSocketPath: string;
   readonly logLevel: LogLevel;
   readonly limits: ReplicaLimits;
   readonly secrets: ReplicaSecrets;
@@ -126,7 +115,6 @@ export function configurationIn(
   if (genesis === undefined || self === undefined) return null;
   if (publicKeyOf(fromHex(secrets.gatewaySeed)) !== self.gatewayKey)
     throw wrongSecretError("gatewaySeed", keys);
-  const signerDirectory = resolve(directory, settings.signer);
   const entries = known
     .slice(0, known.indexOf(genesis) + 1)
     .flatMap(({ replicas }) => replicas.filter((replica) => memberOf(replica) === memberOf(self)));
@@ -138,8 +126,7 @@ export function configurationIn(
     hostNames: settings.hostNames ?? [],
     dataDirectory: resolve(directory, settings.data),
     externalSigner: self.signer.external && externalSignerIn(directory, keys, settings.signerAddress),
-    signerDirectory,
-    signerSocketPath: socketPathFor(signerDirectory),
+    signerDirectory: resolve(directory, settings.signer),
     logLevel: settings.logLevel,
     limits: settings.limits,
     tlsKeyPem: readTlsKey(join(keys, FILES.tlsKey), self),
@@ -189,19 +176,6 @@ function openShares(
     throw wrongSecretError(field, directory);
   }
   return signer;
-}
-
-/**
- * Places the socket in the signer's folder, or under the temporary directory if that path is too long for a
- * socket.
- */
-function socketPathFor(signerDirectory: string): string {
-  const near = join(signerDirectory, "socket");
-  if (Buffer.byteLength(near) <= SOCKET_PATH_BYTES_MAX) return near;
-  const name = toHex(sha256(Buffer.from(signerDirectory))).slice(0, 16);
-  // `os.userInfo` is avoided because it throws for a user without a passwd entry, which is common in
-  // containers.
-  return join(tmpdir(), `destiny-${process.getuid?.() ?? ""}-${name}`, "socket");
 }
 
 function wrongSecretError(field: keyof ReplicaSecrets, directory: string): ConfigurationError {

@@ -6,7 +6,7 @@ export const FILES = {
   tlsKey: "tls.key",
   data: "data",
   signer: "signer",
-  /** The keys of a founder's child signer, until `destiny accept` binds them to a cluster. */
+  /** The keys of a founder's embedded signer, until `destiny accept` binds them to a cluster. */
   unboundSigner: "signer.unbound",
   /** What `destiny accept` has written and not yet moved into place. */
   accepted: "accepted",

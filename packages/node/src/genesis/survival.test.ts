@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Genesis } from "./genesis.ts";
 import { describeSurvival, intruderAdviceOf } from "./survival.ts";
 
-/** A genesis with a replica for each letter: `x` has an external signer, and `c` has a child signer. */
+/** A genesis with a replica for each letter: `x` has an external signer, and `c` has an embedded signer. */
 function cluster(
   protocol: string,
   signers: string,
@@ -19,19 +19,19 @@ function cluster(
 test.each([
   [
     ["destiny", "ccc"],
-    "crashes and faults of 1 of its 3 replicas, but no intruder, because each signer runs under its replica's user",
+    "crashes and faults of 1 of its 3 replicas, but no intruder, because each signer is embedded in its replica's process",
   ],
   [
     ["single-hybster", "cccccc"],
-    "crashes and faults of up to 2 of its 6 replicas, but no intruder, because each signer runs under its replica's user",
+    "crashes and faults of up to 2 of its 6 replicas, but no intruder, because each signer is embedded in its replica's process",
   ],
   [
     ["destiny", "xcx"],
-    "crashes and faults of 1 of its 3 replicas, but no intruder, because the signer of replica 1 runs under that replica's user",
+    "crashes and faults of 1 of its 3 replicas, but no intruder, because the signer of replica 1 is embedded in that replica's process",
   ],
   [
     ["destiny", "cxcxc"],
-    "crashes and faults of up to 2 of its 5 replicas, but no intruder, because the signers of replicas 0, 2 and 4 run under their replicas' users",
+    "crashes and faults of up to 2 of its 5 replicas, but no intruder, because the signers of replicas 0, 2 and 4 are embedded in their replicas' processes",
   ],
   [
     ["destiny", "xxx"],

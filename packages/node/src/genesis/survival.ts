@@ -11,7 +11,7 @@ export function describeSurvival(genesis: Genesis): string {
   const some = `${f === 1 ? "1" : `up to ${f}`} of its ${n} replicas`;
   const exposed = exposedMembersOf(genesis);
   if (exposed.length > 0)
-    return `This cluster survives crashes and faults of ${some}, but no intruder, because ${describeSharedUsers(exposed, n)}.`;
+    return `This cluster survives crashes and faults of ${some}, but no intruder, because ${describeEmbedded(exposed, n)}.`;
   const intruders = f === 1 ? "an intruder" : "intruders";
   if (kind === "hybrid")
     return `This cluster survives crashes, faults and ${intruders} on ${some}, as long as no signer is compromised and all other keys stay secret.`;
@@ -36,8 +36,8 @@ function exposedMembersOf(genesis: Genesis): number[] {
   return exposed.map(memberOf).sort((a, b) => a - b);
 }
 
-function describeSharedUsers(members: readonly number[], n: number): string {
-  if (members.length === n) return "each signer runs under its replica's user";
-  if (members.length === 1) return `the signer of replica ${members[0]} runs under that replica's user`;
-  return `the signers of replicas ${members.slice(0, -1).join(", ")} and ${members.at(-1)} run under their replicas' users`;
+function describeEmbedded(members: readonly number[], n: number): string {
+  if (members.length === n) return "each signer is embedded in its replica's process";
+  if (members.length === 1) return `the signer of replica ${members[0]} is embedded in that replica's process`;
+  return `the signers of replicas ${members.slice(0, -1).join(", ")} and ${members.at(-1)} are embedded in their replicas' processes`;
 }

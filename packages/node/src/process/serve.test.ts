@@ -1,5 +1,3 @@
-import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
@@ -9,7 +7,7 @@ import type { StatusReport } from "../observability/status-report.ts";
 import { fetchStatus } from "../operator/local/fetch-status.ts";
 import { type Serving, serve } from "./serve.ts";
 
-/** A cluster of three in one process, each with its signer in one of its own; the latter run from the build. */
+/** A cluster of three in one process. */
 let replicas: readonly Serving[] = [];
 
 function url(id: number, path: string): string {
@@ -17,9 +15,7 @@ function url(id: number, path: string): string {
   return `http://${http?.host}:${http?.port}${path}`;
 }
 
-const SIGNER = fileURLToPath(new URL("../../../crypto/dist/trusted/main.js", import.meta.url));
-
-describe.skipIf(!existsSync(SIGNER))("a cluster of three", () => {
+describe("a cluster of three", () => {
   beforeAll(async () => {
     const { replicaDirectories } = await makeCluster({
       basePort: undefined,
@@ -51,7 +47,7 @@ describe.skipIf(!existsSync(SIGNER))("a cluster of three", () => {
     expect(reports[1]).toMatchObject({
       n: 3,
       f: 1,
-      trust: "T1",
+      trust: "T0",
       protocol: "destiny",
       links: [0, 2],
       refused: {},

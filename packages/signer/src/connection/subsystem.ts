@@ -5,7 +5,7 @@ import type { CertifyOutcome, CertifyRequest } from "../counters/request.ts";
 import type { KeepFrame, KeptRecord } from "../journal/kept-records.ts";
 
 /**
- * Where a signer runs, by its own word. T0: inside the host's process, for tests and simulation. T1: in a child process of the host.
+ * Where a signer runs, by its own word. T0: embedded in the host's process. T1: in a child process of a host before version 0.4.0.
  * T2: external, under another user or on another machine. T3: external, in a confidential virtual machine, with keys and counters in memory.
  */
 export type TrustTier = "T0" | "T1" | "T2" | "T3";
@@ -13,7 +13,7 @@ export type TrustTier = "T0" | "T1" | "T2" | "T3";
 /** What a signer says first on every connection. */
 export interface Hello {
   readonly description: SubsystemDescription;
-  /** Whether a host was connected before this connection. A child signer always says false, because its host reads the journal's size. */
+  /** Whether a host was connected before this connection. */
   readonly hasServed: boolean;
 }
 

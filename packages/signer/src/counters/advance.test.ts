@@ -1,16 +1,18 @@
+import { once } from "node:events";
 import fs, { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { Counter } from "@destiny/core/wire/statement";
 import { openBls } from "@destiny/crypto/bls/open";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { connectSigner } from "@destiny/crypto/trusted/client";
+import { SignerConnection } from "@destiny/crypto/trusted/client";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
-import { SignerServer } from "@destiny/crypto/trusted/server";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { verifyAttestation } from "../attestation.ts";
+import { Lane } from "../connection/lane.ts";
 import { NODE_CRYPTOGRAPHY } from "../cryptography.ts";
 import { bearSigner, createSignerDirectory, type SignerKey, UNBOUND } from "../folder/signer-directory.ts";
 import { openSigner } from "../signer.ts";
@@ -135,9 +137,10 @@ test("a crash at any step of an advance leaves the old epoch with its counters, 
 
 test("a new machine's signer signs nothing until its host advances it, and then attests to its position", async () => {
   const signer = create(UNBOUND);
-  const path = join(parent, "socket");
-  const server = await SignerServer.listen(path, signer, () => undefined);
-  const host = await connectSigner(path);
+  const server = createServer((socket) => new Lane(socket, signer, { hasServed: false, log() {} }));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const socket = connect((server.address() as AddressInfo).port, "127.0.0.1");
+  const host = await SignerConnection.greet(socket, AbortSignal.timeout(10_000), "the signer");
   const requests = [
     ask("a", { instance: 0 }),
     ask("a", { kind: "vote" }),
@@ -153,7 +156,8 @@ test("a new machine's signer signs nothing until its host advances it, and then 
   expect(host.description).toMatchObject({ preamble: { configuration: 3 }, replica: 0, instances: 5 });
   expect(verifyAttestation(attestation, Uint8Array.of(1), openEd25519())).toBe(true);
   await host.close();
-  await server.close(() => signer.close());
+  server.close();
+  await signer.close();
 });
 
 test("a signer that replaces a lost one is born into the present epoch", async () => {

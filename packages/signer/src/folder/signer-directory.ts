@@ -37,7 +37,7 @@ export interface SignerKey {
 export type SignerSecrets = Pick<SignerKey, "bootEpoch" | "scheme" | "shareSecret" | "identitySeed">;
 
 /**
- * Makes the directory of a new signer, for its own process only: key file, empty journal, guard. Throws
+ * Makes the directory of a new signer, for its own user only: key file, empty journal, guard. Throws
  * `ConfigurationError` if there is one already: its counters must not start again under the same keys.
  */
 export function createSignerDirectory(directory: string, key: SignerKey): void {

@@ -193,9 +193,9 @@ test("an external signer has the tier T2 or T3, and every other signer a tier th
   ]);
 });
 
-test("a child signer beside external ones is admitted without approvals, and only so", async () => {
+test("an embedded signer beside external ones is admitted without approvals, and only so", async () => {
   const mixed = genesisWith(1);
-  const subsystem = signerIn(mixed, "T1");
+  const subsystem = signerIn(mixed, "T0");
   expect(await admits(mixed, subsystem, null)).toBe(true);
   expect(await admits(mixed, subsystem, approve([ann, bob], { subsystem, cluster: clusterOf(mixed) }))).toBe(
     false,

@@ -85,10 +85,10 @@ function describeSignerChanges(old: Seat | undefined, seat: Seat): string[] {
 
 function signerWarnings(current: Genesis, next: Genesis): string[] {
   if (!hasExternalSigners(current)) return [];
-  const hadChild = ({ hostKey }: Seat): boolean =>
+  const wasEmbedded = ({ hostKey }: Seat): boolean =>
     current.replicas.some((old) => old.hostKey === hostKey && !old.signer.external);
   return seatsOf(next)
-    .filter((seat) => !seat.signer.external && !hadChild(seat))
+    .filter((seat) => !seat.signer.external && !wasEmbedded(seat))
     .map(
       ({ member }) =>
         `WARNING: replica ${member} has NO EXTERNAL SIGNER, so an intruder on its machine can break agreement`,

@@ -12,8 +12,8 @@ import { type Seat, seatsOf, withSeats } from "./seats.ts";
 
 const [first, signerCard, hostsOwn] = [makeSignerCard(), makeSignerCard(), makeSignerCard()];
 const survey = withExternalSigners(await makeSurvey({ replicas: 4 }), [first, makeSignerCard()]);
-const child = await makeCard(survey, "db7");
-const card = { ...child, ...entryOfSigner(signerCard) };
+const embedded = await makeCard(survey, "db7");
+const card = { ...embedded, ...entryOfSigner(signerCard) };
 const removal = { type: "remove", member: 3 } as const;
 
 test("a readmitted signer stays external, and the difference has its fingerprint", () => {
@@ -27,10 +27,10 @@ test("a readmitted signer stays external, and the difference has its fingerprint
 
 test("a new external signer needs its own card, which must be the one in the member's card", () => {
   const next = draftNext(survey, { type: "add", card });
-  expect(() => propose(survey, next, { allowChildSigner: true })).toThrow(
+  expect(() => propose(survey, next, { allowEmbeddedSigner: true })).toThrow(
     "give its signer-card.json with --signer",
   );
-  const forged = draftNext(survey, { type: "add", card: { ...child, ...entryOfSigner(hostsOwn) } });
+  const forged = draftNext(survey, { type: "add", card: { ...embedded, ...entryOfSigner(hostsOwn) } });
   expect(() => propose(survey, forged, { signerCard })).toThrow("do not approve this change");
   const half = draftNext(survey, { type: "add", card: { ...card, commitKey: child.commitKey } });
   expect(() => propose(survey, half, { signerCard })).toThrow("do not approve this change");
@@ -47,9 +47,9 @@ test("a signer that was admitted for one member does not enter with another host
 });
 
 test("a member without an external signer enters only with the flag, and the difference begins with a warning", () => {
-  const next = draftNext(survey, { type: "replace", member: 0, card: child });
-  expect(() => propose(survey, next, {})).toThrow("--allow-child-signer");
-  expect(() => propose(survey, next, { signerCard, allowChildSigner: true })).toThrow(
+  const next = draftNext(survey, { type: "replace", member: 0, card: embedded });
+  expect(() => propose(survey, next, {})).toThrow("--allow-embedded-signer");
+  expect(() => propose(survey, next, { signerCard, allowEmbeddedSigner: true })).toThrow(
     "brings in no external signer",
   );
   const lines = describeDifference(survey.current, propose(survey, next, { allowChildSigner: true }));
@@ -60,7 +60,7 @@ test.each<[string, number, Partial<Seat>]>([
   ["another signer", 0, entryOfSigner(hostsOwn)],
   ["another key for commits", 0, { commitKey: child.commitKey }],
   ["no mark", 0, { signer: { identityKey: first.identityKey, bootEpoch: first.bootEpoch } }],
-  ["a mark on a child signer", 2, entryOfSigner(hostsOwn)],
+  ["a mark on an embedded signer", 2, entryOfSigner(hostsOwn)],
 ])("an edited change.json is refused if a member that stays has %s", (_, position, edit) => {
   const next = draftNext(survey, removal);
   const seats = seatsOf(next).map((seat, at) => (at === position ? { ...seat, ...edit } : seat));

@@ -18,6 +18,8 @@ export interface SignerChoices {
   /** The card of the external signer that the change brings in, taken from the signer's machine. */
   readonly signerCard?: SignerCard | undefined;
   /** Whether a member without an external signer may enter a cluster that has such signers. */
+  readonly allowEmbeddedSigner?: boolean | undefined;
+  /** @deprecated The former name of {@link allowEmbeddedSigner}. */
   readonly allowChildSigner?: boolean | undefined;
 }
 
@@ -31,7 +33,7 @@ export function hasExternalSigners({ replicas }: Genesis): boolean {
  * no proof, because a host can write the card and mark keys of its own as external.
  */
 export function checkNewSigners(known: KnownSigners, next: Genesis | null, choices: SignerChoices): void {
-  const { signerCard: card, allowChildSigner } = choices;
+  const { signerCard: card, allowChildSigner, allowEmbeddedSigner = allowChildSigner } = choices;
   const current = newestOf(known);
   const isNew = ({ hostKey }: Seat): boolean => current.replicas.every((old) => old.hostKey !== hostKey);
   const entering = next === null ? [] : seatsOf(next).filter(isNew);
@@ -44,11 +46,11 @@ export function checkNewSigners(known: KnownSigners, next: Genesis | null, choic
     );
   }
   if (card !== undefined) checkUnused(known, card);
-  const child = entering.find(({ signer }) => !signer.external);
-  if (child === undefined || !hasExternalSigners(current) || allowChildSigner === true) return;
+  const embedded = entering.find(({ signer }) => !signer.external);
+  if (embedded === undefined || !hasExternalSigners(current) || allowEmbeddedSigner === true) return;
   throw new ConfigurationError(
-    `replica ${child.member} would have no external signer, in a cluster that has them, so an intruder on its machine could break ` +
-      "agreement: make the member.json with destiny keys --signer, or give --allow-child-signer if you want that",
+    `replica ${embedded.member} would have no external signer, in a cluster that has them, so an intruder on its machine could break ` +
+      "agreement: make the member.json with destiny keys --signer, or give --allow-embedded-signer if you want that",
   );
 }
 

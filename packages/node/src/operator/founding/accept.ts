@@ -104,10 +104,10 @@ function isCommittedTo(directory: string, genesis: Genesis): boolean {
 async function commitToGenesis(directory: string, decision: Decision): Promise<void> {
   const { genesis, id, opened } = decision;
   const settings = readSettings(join(directory, FILES.settings));
-  const hasChildSigner = genesis.replicas[id]?.signer.external !== true;
+  const hasEmbeddedSigner = genesis.replicas[id]?.signer.external !== true;
   checkUnused(directory, settings, [
     "genesis",
-    ...(hasChildSigner ? ["signer" as const] : []),
+    ...(hasEmbeddedSigner ? ["signer" as const] : []),
     ...(opened ? ["data" as const] : []),
   ]);
   if (genesis.start !== undefined && opened === undefined)
@@ -126,7 +126,7 @@ async function commitToGenesis(directory: string, decision: Decision): Promise<v
         { cluster: clusterOf(genesis), replica: id },
         opened.source,
       );
-    if (hasChildSigner) bindSigner(directory, draft, decision);
+    if (hasEmbeddedSigner) bindSigner(directory, draft, decision);
     writeNewFile(join(draft, FILES.settings), toJsonText({ ...settings, id }), 0o644);
     writeNewFile(join(draft, FILES.genesis), toJsonText(genesis), 0o644);
     withAdvice(directory, () => renameOnce(draft, join(directory, FILES.accepted)));

@@ -52,7 +52,7 @@ test("a list of clients and the access rules get the gateways", async () => {
   expect(genesis.access?.[0]?.clients).toEqual([...gateways, client]);
 });
 
-test("a mixture of external and child signers is warned of", async () => {
+test("a mixture of external and embedded signers is warned of", async () => {
   const genesis = await bed.assemble([a, b, await bed.founder({ signer: drawSignerCard() })]);
   expect(genesis.replicas.map(({ signer }) => signer.external)).toEqual([undefined, undefined, true]);
   expect(warningsOf(genesis)).toEqual([expect.stringContaining("Only some signers are external")]);

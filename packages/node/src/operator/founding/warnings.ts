@@ -14,12 +14,12 @@ export function warningsOf(genesis: Genesis): string[] {
     const ids = replicas.filter(has).map(({ id }) => id);
     return ids.length === 0 || ids.length === replicas.length ? undefined : nameReplicas(ids);
   };
-  const children = someButNotAll(({ signer }) => !signer.external);
+  const embedded = someButNotAll(({ signer }) => !signer.external);
   const local = someButNotAll(({ mesh }) => isLoopback(mesh.host));
   const warnings: string[] = [];
-  if (children !== undefined)
+  if (embedded !== undefined)
     warnings.push(
-      `Only some signers are external, and not those of ${children}. A cluster is as safe as its weakest signer.`,
+      `Only some signers are external, and not those of ${embedded}. A cluster is as safe as its weakest signer.`,
     );
   if (local !== undefined) warnings.push(`Other machines cannot reach the loopback address of ${local}.`);
   if (administrators !== undefined && administrators.threshold <= f) {

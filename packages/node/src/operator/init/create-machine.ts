@@ -30,7 +30,7 @@ export interface MachinePlace
   extends Pick<ClusterPlan, "directory" | "basePort" | "http" | "status" | "origins" | "logLevel"> {
   /** The name or IP address under which the others reach the machine. */
   readonly host: string;
-  /** The card of the machine's external signer. Without one, the machine gets a child signer. */
+  /** The card of the machine's external signer. Without one, the machine gets an embedded signer. */
   readonly signer?: SignerCard | undefined;
 }
 

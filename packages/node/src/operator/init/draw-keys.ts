@@ -45,7 +45,7 @@ export interface KeyPlan {
     readonly fast: SchemeKind | undefined;
   };
   readonly addresses: MemberAddresses;
-  /** The card of an external signer. Without one, the keys of a child signer are drawn. */
+  /** The card of an external signer. Without one, the keys of an embedded signer are drawn. */
   readonly signer?: SignerCard | undefined;
 }
 
@@ -137,7 +137,7 @@ async function drawShareKeys(
   try {
     const entry =
       signer === undefined
-        ? writeChildSigner(folder, order, draw(kinds.commits))
+        ? writeEmbeddedSigner(folder, order, draw(kinds.commits))
         : await copySignerCard(folder, signer, kinds.commits, bls);
     return { entry, reply: draw(kinds.replies), fast: kinds.fast && draw(kinds.fast) };
   } finally {
@@ -146,10 +146,10 @@ async function drawShareKeys(
 }
 
 /**
- * Writes the folder of a child signer with new keys. A founder's signer has no cluster yet, so its folder
+ * Writes the folder of an embedded signer with new keys. A founder's signer has no cluster yet, so its folder
  * gets another name, under which no replica starts a signer.
  */
-function writeChildSigner(folder: string, { purpose, kinds }: KeyPlan, commit: ShareKeyPair): SignerEntry {
+function writeEmbeddedSigner(folder: string, { purpose, kinds }: KeyPlan, commit: ShareKeyPair): SignerEntry {
   const identity = drawKeyPair();
   const bootEpoch = randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);
   createSignerDirectory(join(folder, purpose.cluster === null ? FILES.unboundSigner : FILES.signer), {

@@ -68,8 +68,8 @@ export interface ReplicaProcessOptions {
 }
 
 /**
- * A replica running as a child process, which starts its own trusted signer. The child leads its own process
- * group, so that a Ctrl-C for this process does not stop the replica and its signer in an arbitrary order.
+ * A replica running as a child process. The child leads its own process group, so that a Ctrl-C for this
+ * process does not reach the replica.
  * The child exits when its standard input closes, and thus when this process ends.
  */
 export class ReplicaProcess {

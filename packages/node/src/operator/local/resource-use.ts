@@ -24,7 +24,7 @@ export function resourceUse(pid: number): ResourceUse | null {
   return { cpuSeconds: ticks / TICKS_PER_SECOND, residentBytes: Number(resident[1]) * KIBIBYTE };
 }
 
-/** The processes that a process started itself, such as a replica's trusted signer. */
+/** The processes that a process started itself. */
 export function childrenOf(pid: number): number[] {
   return processIds().filter((id) => {
     const stat = read(`/proc/${id}/stat`);

@@ -98,13 +98,13 @@ test("the card is not written before its approvals are", () => {
   expect(existsSync(cardPath)).toBe(false);
 });
 
-test("a replica with a child signer takes no card, except that of its next keys", async () => {
-  const child = join(dirname(folder), "replica-2");
-  expect(() => useSigner(child, survey, card, byBoth({ hostKey: hostKeyOf(2) }))).toThrow(
+test("a replica with an embedded signer takes no card, except that of its next keys", async () => {
+  const embedded = join(dirname(folder), "replica-2");
+  expect(() => useSigner(embedded, survey, card, byBoth({ hostKey: hostKeyOf(2) }))).toThrow(
     "has no external signer",
   );
   const fields = { ...(await makeCard(survey, "db7")), ...entryOfSigner(card), hostKey: publicKeyOf(eve) };
-  mkdirSync(join(child, "next"));
-  writeFileSync(join(child, "next", "member.json"), JSON.stringify(signCard(fields, toHex(eve))));
-  expect(useSigner(child, survey, card, []).cardPath).toBe(join(child, "next", SIGNER_CARD_FILE));
+  mkdirSync(join(embedded, "next"));
+  writeFileSync(join(embedded, "next", "member.json"), JSON.stringify(signCard(fields, toHex(eve))));
+  expect(useSigner(embedded, survey, card, []).cardPath).toBe(join(embedded, "next", SIGNER_CARD_FILE));
 });

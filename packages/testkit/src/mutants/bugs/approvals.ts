@@ -103,13 +103,13 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace: "some(() => true)",
     test: [RULES, "without external signers, an admission with approvals"],
   },
-  "signer-child-with-approvals": {
-    title: "admits a child signer whose admission has approvals",
+  "signer-embedded-with-approvals": {
+    title: "admits an embedded signer whose admission has approvals",
     source,
     file: MEMBERSHIP,
     find: "!== true) return approved === null;",
     replace: "!== true) return true;",
-    test: [RULES, "a child signer beside external ones"],
+    test: [RULES, "an embedded signer beside external ones"],
   },
   "signer-of-any-tier": {
     title: "admits a signer whose tier does not fit its replica",

@@ -1,21 +1,16 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { connect } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Counter } from "@destiny/core/wire/statement";
-import type { ServedSigner } from "@destiny/signer/connection/lane";
+import { Lane, type ServedSigner } from "@destiny/signer/connection/lane";
 import { encodeHello } from "@destiny/signer/connection/protocol";
 import { SignerUnavailable, type SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import type { CertifyOutcome, CertifyRequest } from "@destiny/signer/counters/request";
-import { isGroupOurs } from "@destiny/signer/folder/own-group";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { connectSigner } from "./client.ts";
-import { SignerServer } from "./server.ts";
-import { prepareSocketPath } from "./socket-path.ts";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { SignerConnection } from "./client.ts";
 
 const description: SubsystemDescription = {
-  tier: "T1",
+  tier: "T2",
   preamble: { cluster: "c".repeat(32), configuration: 0 },
   replica: 0,
   bootEpoch: 1,
@@ -24,25 +19,23 @@ const description: SubsystemDescription = {
   shareProof: new Uint8Array(0),
   shareKey: new Uint8Array(96),
 };
-let directory: string;
-let path: string;
-let server: SignerServer | undefined;
+let server: Server;
+let accepted: Socket[];
 let batches: number[];
 let hold: Promise<void>;
 
-beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), "destiny-server-"));
-  path = join(directory, "signer.sock");
+beforeEach(async () => {
+  accepted = [];
   batches = [];
   hold = Promise.resolve();
+  server = createServer((socket) => {
+    accepted.push(socket.on("error", () => {}));
+    new Lane(socket, signer, { hasServed: false, log: () => {} });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
 });
 
-afterEach(async () => {
-  vi.restoreAllMocks();
-  await server?.close();
-  server = undefined;
-  rmSync(directory, { recursive: true });
-});
+afterEach(() => void server.close());
 
 /** Answers each request with its own message, so that order shows. */
 async function echo(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]> {
@@ -61,8 +54,12 @@ const signer: ServedSigner = {
   attest: () => ({ description, signature: new Uint8Array(64) }),
 };
 
-async function listen(): Promise<void> {
-  server = await SignerServer.listen(path, signer, () => {});
+function dial(): Socket {
+  return connect((server.address() as AddressInfo).port, "127.0.0.1");
+}
+
+function connectSigner(): Promise<SignerConnection> {
+  return SignerConnection.greet(dial(), AbortSignal.timeout(10_000), "the signer");
 }
 
 function ask(text: string): CertifyRequest {
@@ -75,8 +72,7 @@ function textOf(outcome: CertifyOutcome | undefined): string | undefined {
 }
 
 test("calls of one tick share a frame, and each gets its own answers, with attestations between", async () => {
-  await listen();
-  const client = await connectSigner(path);
+  const client = await connectSigner();
   expect(client.description).toEqual(description);
   const [first, second] = await Promise.all([
     client.certify([ask("a"), ask("b")]),
@@ -95,8 +91,7 @@ test("calls of one tick share a frame, and each gets its own answers, with attes
 });
 
 test("a call that no frame can hold is spread over several, and many calls are answered in order", async () => {
-  await listen();
-  const client = await connectSigner(path);
+  const client = await connectSigner();
   const large = Array.from({ length: 9 }, (_, i) => ask(`${i}`.padEnd(40_000, ".")));
   const outcomes = await client.certify(large);
   expect(outcomes.map((outcome) => textOf(outcome)?.[0])).toEqual([..."012345678"]);
@@ -108,78 +103,30 @@ test("a call that no frame can hold is spread over several, and many calls are a
   await client.close();
 });
 
-test("a second host is turned away, and may come when the first has left", async () => {
-  await listen();
-  const first = await connectSigner(path);
-  await expect(connectSigner(path, { deadline: AbortSignal.timeout(1) })).rejects.toThrow(SignerUnavailable);
-  await first.close();
-  const second = await connectSigner(path);
-  expect((await second.certify([ask("a")])).map(textOf)).toEqual(["a"]);
-  await second.close();
-});
-
 test("who breaks the protocol is disconnected, and the server goes on", async () => {
-  await listen();
   for (const bytes of [
     Uint8Array.of(0, 0, 0, 0),
     Uint8Array.of(255, 255, 255, 255),
     encodeFrame(encodeHello({ description, hasServed: false })),
   ]) {
-    const socket = connect(path);
+    const socket = dial();
     socket.on("error", () => {}).resume();
     socket.write(bytes);
     await new Promise((resolve) => socket.once("close", resolve));
   }
-  const client = await connectSigner(path);
+  const client = await connectSigner();
   await client.close();
 });
 
 test("when the signer goes, all that is unanswered is rejected, and so is what comes after", async () => {
-  await listen();
-  const client = await connectSigner(path);
+  const client = await connectSigner();
   hold = new Promise(() => {});
   const pending = [client.certify([ask("a")]), client.certify([ask("b")])];
   const attested = client.attest(Uint8Array.of(1));
   const rejected = Promise.all(
     [...pending, attested].map((call) => expect(call).rejects.toThrow(SignerUnavailable)),
   );
-  await server?.close();
-  server = undefined;
+  for (const socket of accepted) socket.destroy();
   await rejected;
   await expect(client.certify([ask("c")])).rejects.toThrow(SignerUnavailable);
-  await expect(connectSigner(path, { deadline: AbortSignal.timeout(1) })).rejects.toThrow(SignerUnavailable);
 });
-
-test("a socket that a dead signer left is replaced; a living signer's, a file, and an open directory are not", async () => {
-  const stale = await leaveSocketBehind();
-  expect(existsSync(stale)).toBe(true);
-  await listen();
-  const again = (at: string) => SignerServer.listen(at, signer, () => {});
-  // A signer waits 15 s for its predecessor to end. This clock advances by half a second at each reading.
-  let now = performance.now();
-  vi.spyOn(performance, "now").mockImplementation(() => (now += 500));
-  await expect(again(path)).rejects.toThrow(/already listening/);
-
-  writeFileSync(join(directory, "file"), "");
-  await expect(again(join(directory, "file"))).rejects.toThrow(/not a socket/);
-  mkdirSync(join(directory, "open"));
-  chmodSync(join(directory, "open"), 0o755);
-  await expect(again(join(directory, "open", "s"))).rejects.toThrow(/chmod 700/);
-  // These are the modes that Kubernetes gives to a volume with an fsGroup.
-  chmodSync(join(directory, "open"), 0o2770);
-  const inGroupFolder = prepareSocketPath(join(directory, "open", "s"), () => {});
-  if (isGroupOurs(statSync(join(directory, "open")).gid)) await inGroupFolder;
-  else await expect(inGroupFolder).rejects.toThrow(/chmod 700/);
-  await expect(again(join(directory, "x".repeat(120)))).rejects.toThrow(/longer than/);
-});
-
-/** A process that is killed leaves its socket's file; a copy of the name does the same here. */
-async function leaveSocketBehind(): Promise<string> {
-  const { createServer } = await import("node:net");
-  const { renameSync } = await import("node:fs");
-  const dead = createServer();
-  await new Promise<void>((resolve) => dead.listen(`${path}.dead`, resolve));
-  renameSync(`${path}.dead`, path);
-  await new Promise((resolve) => dead.close(resolve));
-  return path;
-}

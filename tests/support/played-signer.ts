@@ -1,0 +1,20 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { openBls } from "@destiny/crypto/bls/open";
+import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
+import { inProcessSigner } from "@destiny/crypto/trusted/in-process";
+import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
+import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
+import { readSignerKey } from "@destiny/signer/folder/signer-directory";
+import { openKeys } from "@destiny/signer/signer";
+import type { TestCluster } from "./test-cluster.ts";
+
+/** A signer that keeps the rules. */
+export type PlayedSigner = Pick<TrustedSubsystem, "certify" | "close">;
+
+/** The signer of a replica that has never run, for a test that plays the replica. Its counters are in memory. */
+export function playSigner(cluster: TestCluster, id: ReplicaId): PlayedSigner {
+  const { signerDirectory } = loadReplicaConfiguration(cluster.local.replicaDirectory(id));
+  const cryptography = signerCryptographyOf(openBls(() => undefined));
+  const { machine, born, identity } = openKeys(readSignerKey(signerDirectory), "T0", cryptography);
+  return { certify: inProcessSigner(machine, born, identity).certify, close: () => cryptography.close() };
+}
