@@ -7,7 +7,7 @@ import type { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openScheme, type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import type { SubsystemDescription, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
-import { withBinding } from "@destiny/signer/counters/binding";
+import { type Binding, withBinding } from "@destiny/signer/counters/binding";
 import { faultsOfGenesis } from "./check-genesis.ts";
 import { type Genesis, instanceCountOf, preambleOf } from "./genesis.ts";
 
@@ -84,6 +84,16 @@ export function checkSubsystem(genesis: Genesis, self: ReplicaId, found: Subsyst
 }
 
 /**
+ * Checks like {@link checkSubsystem}, but also accepts a signer of an earlier epoch that will pass that check once it
+ * has advanced.
+ */
+export function checkOwnSigner(genesis: Genesis, self: ReplicaId, found: SubsystemDescription): void {
+  if (found.preamble.configuration >= (genesis.epoch ?? 0)) return checkSubsystem(genesis, self, found);
+  const owner = genesis.replicas.find((replica) => replica.signer.bootEpoch === found.bootEpoch);
+  checkSubsystem(genesis, self, withBinding(found, bindingOf(genesis, owner?.id ?? self)));
+}
+
+/**
  * Advances a signer of an earlier epoch to this epoch, and checks the signer like {@link checkSubsystem}. The
  * check is also made before advancing, because a signer of another replica or cluster could not be moved
  * back.
@@ -93,12 +103,13 @@ export async function bindSubsystem(
   self: ReplicaId,
   signer: Pick<TrustedSubsystem, "description" | "advance">,
 ): Promise<void> {
-  const binding = { epoch: genesis.epoch ?? 0, replica: self, instances: instanceCountOf(genesis) };
-  const found = signer.description;
-  if (found.preamble.configuration < binding.epoch) {
-    const owner = genesis.replicas.find((replica) => replica.signer.bootEpoch === found.bootEpoch);
-    checkSubsystem(genesis, self, withBinding(found, { ...binding, replica: owner?.id ?? self }));
-    await signer.advance(binding);
-  }
+  const binding = bindingOf(genesis, self);
+  checkOwnSigner(genesis, self, signer.description);
+  if (signer.description.preamble.configuration === binding.epoch) return;
+  await signer.advance(binding);
   checkSubsystem(genesis, self, signer.description);
+}
+
+function bindingOf(genesis: Genesis, replica: ReplicaId): Binding {
+  return { epoch: genesis.epoch ?? 0, replica, instances: instanceCountOf(genesis) };
 }

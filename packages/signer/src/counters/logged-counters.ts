@@ -1,6 +1,6 @@
 import { type LogKey, RecordKind, type StoredRecord } from "@destiny/core/log/log-format";
 import { Reader } from "@destiny/core/wire/reader";
-import { Counter } from "@destiny/core/wire/statement";
+import { Counter, compareCounterValues } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import type { Binding } from "./binding.ts";
 import type { CertifyRequest, CounterEntry } from "./request.ts";
@@ -57,10 +57,13 @@ export class LoggedCounters {
     this.takeOver(values.flatMap((value) => this.#decode(value)?.entry ?? []));
   }
 
-  /** Continues from entries that were made elsewhere, oldest first, and writes them into the log. */
+  /** Continues from entries that were made elsewhere, oldest first. Those that are ahead of their counter are logged. */
   takeOver(entries: readonly CounterEntry[]): void {
-    for (const entry of entries) this.#machine.replay(entry);
-    for (const entry of this.#machine.exportState().entries) this.#append(entry);
+    const isAhead = ({ instance, counter, value }: CounterEntry): boolean =>
+      compareCounterValues(value, this.#machine.current(instance, counter)) > 0;
+    const ahead = new Set(entries.filter(isAhead));
+    for (const entry of ahead) this.#machine.replay(entry);
+    for (const entry of this.#machine.exportState().entries) if (ahead.has(entry)) this.#append(entry);
   }
 
   /** Decides a request, and logs the entry if a counter has moved. */

@@ -8,17 +8,17 @@ import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { toHex } from "@destiny/core/wire/hex";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
-import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
+import type { SubsystemDescription, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { bearSigner, type SignerBirth } from "@destiny/signer/folder/signer-directory";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, instanceCountOf, preambleOf } from "../../genesis/genesis.ts";
-import { bindSubsystem, canReadmit } from "../../genesis/open-schemes.ts";
+import { bindSubsystem, canReadmit, checkOwnSigner } from "../../genesis/open-schemes.ts";
 import { dataPath } from "../../store/file/layout.ts";
 import { Store, type StoreOptions } from "../../store/store.ts";
 import { EmbeddedFolder, pastOfSigner, type SignerPast } from "../signer/embedded-folder.ts";
-import { openEmbeddedSigner } from "../signer/embedded-signer.ts";
+import { EmbeddedSigner } from "../signer/embedded-signer.ts";
 import { awaitOwnSigner } from "../signer/external-signer.ts";
 import type { HostOptions } from "./host-options.ts";
 import { confirmSigner, originOf } from "./old-folder.ts";
@@ -86,7 +86,7 @@ export async function openDisk(
 }
 
 function findEmbeddedSigner({ configuration, options, failed, parts }: Opening): FoundSigner {
-  const { genesis, id, signerDirectory } = configuration;
+  const { genesis, id, epochs, directory, dataDirectory, signerDirectory } = configuration;
   const past = pastOfSigner(signerDirectory);
   const cryptography = signerCryptographyOf(options.backend);
   const birth = replacementSignerParameters(genesis, id);
@@ -97,13 +97,15 @@ function findEmbeddedSigner({ configuration, options, failed, parts }: Opening):
   const hasCounters = faultsOfGenesis(genesis).kind === "hybrid";
   const remedy =
     birth === undefined
-      ? "give this member a new machine with destiny replace"
+      ? "leave this replica out: a cluster with threshold certificates admits no new signer"
       : `move ${signerDirectory} away too: the replica then gets a new signer`;
-  return {
-    past,
-    recall: async () => folder.remembered,
-    attach: (store) => openEmbeddedSigner({ folder, store, cryptography, hasCounters, remedy, failed }),
+  const attach = (store: Store): Promise<TrustedSubsystem> => {
+    refuseLaterStore(store, epochs.at(-1) ?? genesis, directory);
+    const check = (found: SubsystemDescription): void => checkOwnSigner(genesis, id, found);
+    const terms = { epoch: genesis.epoch ?? 0, hasCounters, remedy, check };
+    return EmbeddedSigner.open({ ...terms, folder, store, dataDirectory, cryptography, failed });
   };
+  return { past, recall: async () => folder.remembered, attach };
 }
 
 async function reachExternalSigner({ configuration, options, failed, parts }: Opening): Promise<FoundSigner> {
@@ -142,14 +144,16 @@ function claimData({ directory, dataDirectory, member, epochs, genesis }: Replic
 
 /** Brings a guest's store into an epoch. Each call is safe to repeat. */
 export async function enterAsGuest({ store }: Disk, epoch: Genesis, directory: string): Promise<void> {
-  const number = epoch.epoch ?? 0;
-  if (store.epoch > number) {
-    throw new ConfigurationError(
-      `the data in ${directory} is of epoch ${store.epoch}, and the handovers there lead only to epoch ${number}: ` +
-        "copy the folder epochs/ from another replica",
-    );
-  }
-  await store.beginEpoch(number);
+  refuseLaterStore(store, epoch, directory);
+  await store.beginEpoch(epoch.epoch ?? 0);
+}
+
+function refuseLaterStore(store: Store, { epoch = 0 }: Genesis, directory: string): void {
+  if (store.epoch <= epoch) return;
+  throw new ConfigurationError(
+    `the data in ${directory} is of epoch ${store.epoch}, and the handovers there lead only to epoch ${epoch}: ` +
+      "copy the folder epochs/ from another replica",
+  );
 }
 
 /**

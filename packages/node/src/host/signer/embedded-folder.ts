@@ -10,10 +10,9 @@ import {
 } from "node:fs";
 import { uptime } from "node:os";
 import { join } from "node:path";
-import { crc32 } from "node:zlib";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { DecodeError, Reader } from "@destiny/core/wire/reader";
-import { Writer } from "@destiny/core/wire/writer";
+import { present } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
 import type { Binding } from "@destiny/signer/counters/binding";
 import type { ThreshSignState } from "@destiny/signer/counters/threshsign";
 import { journalOwner, readSignerKey, type SignerKey } from "@destiny/signer/folder/signer-directory";
@@ -22,17 +21,18 @@ import { decodeHeader, HEADER_BYTES } from "@destiny/signer/journal/journal-reco
 import { scanJournal } from "@destiny/signer/journal/journal-scan";
 import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { FileGuard } from "@destiny/signer/journal/rollback-guard";
-import { replaceFile } from "@destiny/system/files/replace-file";
+import { removeDraftsOf, replaceFile } from "@destiny/system/files/replace-file";
 import { writeAll } from "@destiny/system/files/writing";
 import { DirectoryLock } from "../../store/file/directory-lock.ts";
 import { withAdvice } from "../../store/file/opening-errors.ts";
 import type { LogMark } from "../../store/file/unit.ts";
+import { decodeGuard, encodeGuard, type LogGuard } from "./log-guard.ts";
 
 /** Synced at the start, at the stop, and when the signer advances. */
 const STATE_FILE = "state.json";
 /** Overwritten after each group of the log, and synced only at the start and the stop. */
-const GUARD_OF_LOG_FILE = "counters";
-/** What a child signer has left, and what a new signer has until its first start. */
+const LOG_GUARD_FILE = "counters";
+/** What a new signer has until its first start, and what the child signer of a version before 0.4.0 has left. */
 const JOURNAL_FILES = [JOURNAL_FILE, GUARD_FILE, "journal.spare", "journal.new", "socket"];
 
 /** Whether a replica's signer has run before this start. An external signer reports this when the replica connects. */
@@ -40,15 +40,14 @@ export type SignerPast = "missing" | "never-started" | "started";
 
 /** The content of {@link STATE_FILE}. */
 interface EmbeddedState extends LogMark {
+  /** A digest of the signer's keys, in hex. */
+  readonly owner: string;
   /** Absent until the signer first advances. */
   readonly binding?: Binding | undefined;
+  /** The counters of earlier epochs may be forgotten, so they never move again. */
+  readonly minimumEpoch: number;
   /** The boot of the machine in which the signer was started; null after a clean stop. */
   readonly boot: string | null;
-}
-
-/** The content of {@link GUARD_OF_LOG_FILE}: how far the log has come, and the newest entry of each counter. */
-export interface Guard extends LogMark {
-  readonly entries: readonly Uint8Array[];
 }
 
 /**
@@ -66,13 +65,14 @@ export class EmbeddedFolder {
   readonly guardedEntries: readonly Uint8Array[] | null = null;
   readonly #lock: DirectoryLock;
   #state: EmbeddedState | null;
-  #guardFile: number | null = null;
+  /** Null until {@link start} has made the guard current, and after {@link close}. */
+  #running: { readonly guardFile: number; mark: LogMark } | null = null;
 
   /** Locks and reads the folder. Throws `ConfigurationError` if it is in use, incomplete or damaged. */
   constructor(directory: string) {
     this.directory = directory;
     this.key = readSignerKey(directory);
-    this.#lock = DirectoryLock.take(directory);
+    this.#lock = DirectoryLock.take(directory, undefined, "signer");
     try {
       this.#state = readState(directory);
       if (this.#state === null) {
@@ -80,6 +80,8 @@ export class EmbeddedFolder {
         this.journal = { entries, binding: header.binding };
         this.remembered = kept;
       } else {
+        if (this.#state.owner !== ownerOf(this.key))
+          throw untrusted(this.#pathOf(STATE_FILE), "belongs to other keys");
         const guard = readGuard(directory);
         const isCurrent = this.#state.boot === null || this.#state.boot === bootOfMachine();
         this.guardedEntries = isCurrent ? (guard?.entries ?? null) : null;
@@ -101,48 +103,60 @@ export class EmbeddedFolder {
     return this.#state?.run;
   }
 
-  /** Records durably that the signer runs with this binding, and that the log has its counters. */
-  save(guard: Guard, binding: Binding | undefined): void {
+  /** The oldest epoch whose counters may move. */
+  get minimumEpoch(): number {
+    return this.#state?.minimumEpoch ?? 0;
+  }
+
+  /** Records durably that the signer runs, and that the log of this guard has its counters. */
+  start(guard: LogGuard, minimumEpoch: number): void {
+    const { run, position } = guard;
     withAdvice(this.directory, () => {
-      this.#guardFile ??= openSync(
-        this.#pathOf(GUARD_OF_LOG_FILE),
-        constants.O_RDWR | constants.O_CREAT,
-        0o600,
-      );
-      this.note(guard);
-      fdatasyncSync(this.#guardFile);
-      this.#saveState({ run: guard.run, position: guard.position, binding, boot: bootOfMachine() });
+      const guardFile = openSync(this.#pathOf(LOG_GUARD_FILE), constants.O_RDWR | constants.O_CREAT, 0o600);
+      try {
+        writeAll(guardFile, encodeGuard(guard), 0);
+        fdatasyncSync(guardFile);
+        removeDraftsOf(this.#pathOf(STATE_FILE));
+        const { binding, key } = this;
+        this.#save({ owner: ownerOf(key), run, position, binding, minimumEpoch, boot: bootOfMachine() });
+      } catch (error) {
+        closeSync(guardFile);
+        throw error;
+      }
+      this.#running = { guardFile, mark: guard };
       for (const name of JOURNAL_FILES) rmSync(this.#pathOf(name), { force: true });
     });
   }
 
-  /** Overwrites the guard without a sync. Must come after each group of the log, before its certificates are released. */
-  note({ run, position, entries }: Guard): void {
-    const out = Writer.pooled(18 + 80 * entries.length)
-      .u32(0)
-      .u32(run)
-      .u48(position)
-      .u32(entries.length);
-    for (const entry of entries) out.bytes(entry);
-    const bytes = out.finish();
-    new Writer(bytes).u32(crc32(bytes.subarray(4)));
-    writeAll(this.#guardFile ?? -1, bytes, 0);
+  /** Records a new binding durably. The guard must keep the former epoch's entries until then. */
+  advance(binding: Binding): void {
+    withAdvice(this.directory, () => this.#save({ ...present(this.#state, "a started signer"), binding }));
   }
 
+  /** Overwrites the guard without a sync. Must come after each group of the log, before its certificates are released. */
+  note(guard: LogGuard): void {
+    const running = present(this.#running, "a started signer");
+    writeAll(running.guardFile, encodeGuard(guard), 0);
+    running.mark = guard;
+  }
+
+  /** Records a clean stop if the signer was started, and unlocks the folder. */
   close(): void {
+    const running = this.#running;
+    this.#running = null;
     try {
-      if (this.#guardFile === null || this.#state === null) return;
-      fdatasyncSync(this.#guardFile);
-      this.#saveState({ ...this.#state, boot: null });
+      if (running === null || this.#state === null) return;
+      fdatasyncSync(running.guardFile);
+      this.#save({ ...this.#state, position: running.mark.position, boot: null });
     } catch {
       // A full or failing disk. The next start takes this stop for a crash.
     } finally {
-      if (this.#guardFile !== null) closeSync(this.#guardFile);
+      if (running !== null) closeSync(running.guardFile);
       this.#lock.release();
     }
   }
 
-  #saveState(state: EmbeddedState): void {
+  #save(state: EmbeddedState): void {
     replaceFile(this.#pathOf(STATE_FILE), `${JSON.stringify(state)}\n`, 0o600);
     this.#state = state;
   }
@@ -157,7 +171,7 @@ export function pastOfSigner(directory: string): SignerPast {
   if (existsSync(join(directory, STATE_FILE))) return "started";
   const journal = statSync(join(directory, JOURNAL_FILE), { throwIfNoEntry: false });
   if (journal === undefined) return "missing";
-  // The first start of a child signer extends the journal beyond its header.
+  // A version before 0.4.0 has extended the journal beyond its header at the first start.
   return journal.size <= HEADER_BYTES ? "never-started" : "started";
 }
 
@@ -175,9 +189,11 @@ export function rememberedIn(directory: string): readonly KeptRecord[] {
 }
 
 function takeJournal(directory: string, key: SignerKey): ReturnType<typeof scanJournal> {
+  const has = (name: string): boolean => existsSync(join(directory, name));
+  if (has(LOG_GUARD_FILE) && !has(JOURNAL_FILE)) throw untrusted(join(directory, STATE_FILE), "is missing");
   const guard = FileGuard.open(join(directory, GUARD_FILE));
   try {
-    // A child signer that still runs can then release no more certificates.
+    // A child signer of an earlier version that still runs can then release no more certificates.
     guard.acquire();
     return scanJournal(readJournal(directory), journalOwner(key), guard.read());
   } finally {
@@ -198,32 +214,28 @@ function readState(directory: string): EmbeddedState | null {
   const text = withAdvice(path, () => readFileSync(path, "utf8"));
   try {
     const state = JSON.parse(text) as EmbeddedState;
-    if (Number.isInteger(state.run) && Number.isInteger(state.position)) return state;
+    if ([state.run, state.position, state.minimumEpoch].every(Number.isInteger)) return state;
   } catch {
     // Reported below.
   }
-  throw new ConfigurationError(
-    `${path} is damaged: this signer cannot be trusted: move its folder away and start again under a new identity.`,
-  );
+  throw untrusted(path, "is damaged");
 }
 
-/** Null if the file is missing or torn. */
-function readGuard(directory: string): Guard | null {
-  const path = join(directory, GUARD_OF_LOG_FILE);
-  if (!existsSync(path)) return null;
-  const bytes = withAdvice(path, () => readFileSync(path));
-  try {
-    const input = new Reader(bytes);
-    const [checksum, run, position] = [input.u32(), input.u32(), input.u48()];
-    const entries: Uint8Array[] = [];
-    for (let left = input.u32(); left > 0; left -= 1) entries.push(input.bytes(bytes.length));
-    return crc32(bytes.subarray(4, bytes.length - input.remaining)) === checksum
-      ? { run, position, entries }
-      : null;
-  } catch (error) {
-    if (error instanceof DecodeError) return null;
-    throw error;
-  }
+/** Null if a power failure has torn the guard. The file exists before {@link STATE_FILE} does. */
+function readGuard(directory: string): LogGuard | null {
+  const path = join(directory, LOG_GUARD_FILE);
+  if (!existsSync(path)) throw untrusted(path, "is missing");
+  return decodeGuard(withAdvice(path, () => readFileSync(path)));
+}
+
+function ownerOf(key: SignerKey): string {
+  return toHex(journalOwner(key));
+}
+
+function untrusted(path: string, what: string): ConfigurationError {
+  return new ConfigurationError(
+    `${path} ${what}: this signer cannot be trusted: move its folder away and start again under a new identity.`,
+  );
 }
 
 /** A text that differs after each boot of the machine. Within one boot, writes without a sync are not lost. */

@@ -19,7 +19,7 @@ export class DirectoryLock {
   }
 
   /** @throws ConfigurationError when another store, of this process or another, holds the directory */
-  static take(dir: string, tryLock: TryLock = tryLockFile): DirectoryLock {
+  static take(dir: string, tryLock: TryLock = tryLockFile, content = "store"): DirectoryLock {
     const fd = openLockFile(dir);
     try {
       if (tryLock(fd)) return new DirectoryLock(fd);
@@ -29,7 +29,7 @@ export class DirectoryLock {
     }
     closeSync(fd);
     throw new ConfigurationError(
-      `The store in ${dir} is in use by another process. ` +
+      `The ${content} in ${dir} is in use by another process. ` +
         "Stop that replica, or give this one a directory of its own.",
     );
   }
