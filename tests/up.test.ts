@@ -86,7 +86,12 @@ test("up serves by every gateway and by the client, and the same folder again ke
   expect(table).toMatch(/^ *0 +serving /m);
   expect(table).toContain("This cluster survives crashes and faults of 1 of its 3 replicas, but no intruder");
   const { signers, replicas } = JSON.parse(status.stdout);
-  expect(signers[2]).toMatchObject({ external: false, kind: "embedded", bootEpoch: replicas[2].bootEpoch, reportedTier: "T0" });
+  expect(signers[2]).toMatchObject({
+    external: false,
+    kind: "embedded",
+    bootEpoch: replicas[2].bootEpoch,
+    reportedTier: "T0",
+  });
   expect(cluster).toMatchObject({ survives: expect.stringContaining("but no intruder") });
   for (const instance of ["O", "D0", "D1", "D2"]) {
     expect(table).toMatch(new RegExp(`^${instance} +0 +\\d +serving +\\d+ +- +all$`, "m"));

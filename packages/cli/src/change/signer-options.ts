@@ -15,7 +15,10 @@ export interface SignerOptions extends EvidenceOptions {
 export function withSignerOptions(command: Command): Command {
   command.option("--signer <file>", "the card of the new external signer, from the signer's machine");
   return withEvidenceOptions(command)
-    .option("--allow-embedded-signer", "accept a member without an external signer in a cluster that has them")
+    .option(
+      "--allow-embedded-signer",
+      "accept a member without an external signer in a cluster that has them",
+    )
     .addOption(
       new Option("--allow-child-signer", "the former name of --allow-embedded-signer")
         .implies({ allowEmbeddedSigner: true })

@@ -97,7 +97,9 @@ export function trustText(genesis: Genesis, facts: TrustFacts): string {
 
 function approvalText(genesis: Genesis, { signerApprovals }: TrustFacts): string | null {
   if (faultsOfGenesis(genesis).kind !== "hybrid")
-    return signerApprovals === null ? "Each signer is embedded in its replica's process, and only holds a key." : null;
+    return signerApprovals === null
+      ? "Each signer is embedded in its replica's process, and only holds a key."
+      : null;
   if (signerApprovals === null) return "A new signer needs no approval.";
   const { needed, administrators } = signerApprovals;
   const who =

@@ -120,13 +120,10 @@ function messageCharges({
 
 function jobCharges({ crypto, signer }: Costs): Pick<CostProfile, "certify" | "combine"> {
   const own = { before: { micros: rounded(crypto.share) } };
-  const counted = charge(
-    "the trusted signer, which signs with BLS and Ed25519",
-    {
-      loop: { micros: rounded(signer.hostMicros) },
-      before: { micros: rounded(signer.signerMicros + crypto.share) },
-    },
-  );
+  const counted = charge("the trusted signer, which signs with BLS and Ed25519", {
+    loop: { micros: rounded(signer.hostMicros) },
+    before: { micros: rounded(signer.signerMicros + crypto.share) },
+  });
   const alone = charge("the same without the share of BLS", {
     loop: { micros: rounded(signer.hostMicros) },
     before: { micros: rounded(signer.signerMicros) },

@@ -24,8 +24,7 @@ export function promoteNextSigner(directory: string, next: string, ownFolder: st
     replaceFile(card, nextText);
     // Delete the former embedded signer, unless its folder has a signer's card: then the folder belongs to an
     // external signer.
-    if (!existsSync(join(ownFolder, SIGNER_CARD_FILE)))
-      rmSync(ownFolder, { recursive: true, force: true });
+    if (!existsSync(join(ownFolder, SIGNER_CARD_FILE))) rmSync(ownFolder, { recursive: true, force: true });
   } else if (existsSync(join(next, FILES.signer))) {
     // The signer is moved and never copied, because two copies could sign twice at one counter value.
     rmSync(ownFolder, { recursive: true, force: true });

@@ -38,6 +38,7 @@ function exposedMembersOf(genesis: Genesis): number[] {
 
 function describeEmbedded(members: readonly number[], n: number): string {
   if (members.length === n) return "each signer is embedded in its replica's process";
-  if (members.length === 1) return `the signer of replica ${members[0]} is embedded in that replica's process`;
+  if (members.length === 1)
+    return `the signer of replica ${members[0]} is embedded in that replica's process`;
   return `the signers of replicas ${members.slice(0, -1).join(", ")} and ${members.at(-1)} are embedded in their replicas' processes`;
 }

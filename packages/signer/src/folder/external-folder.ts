@@ -123,7 +123,9 @@ function readBound(directory: string): ReturnType<typeof readBoundFolder> {
   if (!existsSync(path)) throw noSigner(directory);
   return readKeyFile(path, REMEDY, (fields) => {
     if (!fields.has("tls"))
-      throw new ConfigurationError(`${directory} belongs to an embedded signer, which runs inside its replica`);
+      throw new ConfigurationError(
+        `${directory} belongs to an embedded signer, which runs inside its replica`,
+      );
     const binding = {
       cluster: fields.hex("cluster", DIGEST_BYTES),
       hostCertificate: fields.hex("hostCertificate", DIGEST_BYTES),

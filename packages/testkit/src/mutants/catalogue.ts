@@ -5,6 +5,7 @@ import { BLAME_BUGS } from "./bugs/blame.ts";
 import { CLIENT_BUGS } from "./bugs/clients.ts";
 import { COMPOSITION_BUGS } from "./bugs/composition.ts";
 import { DISPEL_BUGS } from "./bugs/dispel.ts";
+import { EMBEDDED_SIGNER_BUGS } from "./bugs/embedded-signer.ts";
 import { EPOCH_BUGS } from "./bugs/epochs.ts";
 import { HOTSTUFF_BUGS } from "./bugs/hotstuff.ts";
 import { HYBSTER_BUGS } from "./bugs/hybster.ts";
@@ -30,6 +31,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TRUST_BUGS,
   ...READMISSION_BUGS,
   ...APPROVAL_BUGS,
+  ...EMBEDDED_SIGNER_BUGS,
   ...AGREEMENT_BUGS,
   ...VIEW_CHANGE_SAFETY_BUGS,
   ...VIEW_CHANGE_LIVENESS_BUGS,

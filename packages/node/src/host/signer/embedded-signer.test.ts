@@ -1,4 +1,13 @@
-import fs, { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import fs, {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,7 +32,8 @@ const KEY: SignerKey = {
   ...{ shareSecret: "01".repeat(32), identitySeed: "02".repeat(32) },
 };
 const NEXT = { epoch: 1, replica: 0, instances: 2 };
-const cryptography = signerCryptographyOf(openBls(() => undefined));
+const backend = openBls(() => undefined);
+const cryptography = { ...signerCryptographyOf(backend), close: async () => {} };
 const failed = vi.fn();
 
 let root: string;
@@ -42,7 +52,7 @@ afterEach(async () => {
   for (const parts of opened) await parts.stop();
   rmSync(root, { recursive: true });
 });
-afterAll(() => cryptography.close());
+afterAll(() => backend.close());
 
 /** Opens a replica's folder as `openDisk` does. */
 async function open(place = home, more: Partial<EmbeddedSignerOptions> = {}) {
@@ -117,7 +127,11 @@ async function crashesDuring(place: string, work: () => Promise<unknown>): Promi
 }
 
 /** Starts the replica of a folder, asks for another message at a value, and stops. */
-async function signAgain(place: string, seq: number, more: Partial<EmbeddedSignerOptions> = {}): Promise<string> {
+async function signAgain(
+  place: string,
+  seq: number,
+  more: Partial<EmbeddedSignerOptions> = {},
+): Promise<string> {
   const { sign, stop } = await open(place, more);
   return sign(seq, "another").finally(stop);
 }
@@ -156,7 +170,9 @@ test("no certificate leaves once the guard cannot be written", async () => {
 
 test("a second process on the same signer is refused, also with other data, until the first has stopped", async () => {
   const { stop } = await open();
-  expect(() => new EmbeddedFolder(join(home, "signer"))).toThrow(/The signer in .* is in use by another process/);
+  expect(() => new EmbeddedFolder(join(home, "signer"))).toThrow(
+    /The signer in .* is in use by another process/,
+  );
   await stop();
   new EmbeddedFolder(join(home, "signer")).close();
 });
@@ -181,7 +197,8 @@ describe("an old copy", () => {
     const old = copyOf();
     await sign(2, "a");
     await stop();
-    for (const from of [unused, old]) expect(await signAgain(replace(home, "signer", from), 2)).toBe("valueUsed");
+    for (const from of [unused, old])
+      expect(await signAgain(replace(home, "signer", from), 2)).toBe("valueUsed");
   });
 
   test("of the signer from an earlier epoch leaves the counters of this epoch as they are", async () => {
@@ -222,18 +239,18 @@ test.each([
 });
 
 test("a counter that only the guard has, without its record, has not moved", async () => {
-  const { folder, sign } = await open();
-  const { run, position } = folder.remembered[0] ?? { run: 1, position: 0 };
+  const { folder, store, sign } = await open();
+  const mark = { run: store.run, position: store.durablePosition };
   const killed = copyOf();
   const noted = vi.spyOn(folder, "note");
   await sign(1, "a");
   // What is noted after a group, if a request came while that group was being synced.
-  folder.note({ run, position, entries: noted.mock.calls[0]?.[0].entries ?? [] });
+  folder.note({ ...mark, entries: noted.mock.calls[0]?.[0].entries ?? [] });
   expect(await signAgain(replace(killed, "signer", home), 1)).toBe("signed");
 });
 
-describe("when the data is lost", () => {
-  test("after a kill, or after a clean stop and a boot, the guard has the counters", async () => {
+describe("lost data,", () => {
+  test("after a kill, or after a clean stop and a boot: the guard has the counters", async () => {
     const { sign, stop } = await open();
     await sign(1, "a");
     const killed = copyOf();
@@ -244,7 +261,7 @@ describe("when the data is lost", () => {
     }
   });
 
-  test("after a loss of power, every start is refused until the data is back", async () => {
+  test("after a loss of power: every start is refused until the data is back", async () => {
     await (await open()).sign(1, "a");
     const whole = rebooted(copyOf());
     const place = replace(copyOf(whole), "data");
@@ -253,20 +270,20 @@ describe("when the data is lost", () => {
     expect(await signAgain(replace(place, "data", whole), 1)).toBe("valueUsed");
   });
 
-  test("and the guard is damaged, the start is refused", async () => {
+  test("with a damaged guard: the start is refused", async () => {
     await signAgain(home, 1);
     const path = join(home, "signer/counters");
     writeFileSync(path, readFileSync(path).fill(9, 40, 41));
     await expect(open(replace(home, "data"))).rejects.toThrow("has lost its newest counters");
   });
 
-  test("after a loss of power, a protocol without counters starts", async () => {
+  test("after a loss of power: a protocol without counters starts", async () => {
     await open(home, { hasCounters: false });
     const { sign } = await open(replace(rebooted(copyOf()), "data"), { hasCounters: false });
     expect(await sign(0, "a", { kind: "trustedMac" })).toBe("signed");
   });
 
-  test("after a loss of power, a signer whose epoch has ended starts, and never counts in that epoch", async () => {
+  test("after a loss of power: a signer whose epoch has ended starts, and never counts in that epoch", async () => {
     await (await open()).sign(1, "a");
     const place = replace(rebooted(copyOf()), "data");
     await (await open(place, { epoch: 1 })).stop();
@@ -276,7 +293,7 @@ describe("when the data is lost", () => {
     expect(await sign(1, "b")).toBe("signed");
   });
 
-  test("in a later epoch, the new log keeps the counters when it enters that epoch", async () => {
+  test("in a later epoch: the new log keeps the counters when it enters that epoch", async () => {
     const first = await open();
     await first.enter();
     await first.sign(1, "a");
@@ -287,7 +304,7 @@ describe("when the data is lost", () => {
     expect(await signAgain(home, 1, { epoch: 1 })).toBe("valueUsed");
   });
 
-  test("a new log from an interrupted start does not hide later counters", async () => {
+  test("and a new log from an interrupted start: the later counters hold", async () => {
     await signAgain(home, 1);
     const interrupted = replace(copyOf(), "data");
     await (await open(interrupted)).stop();
@@ -306,7 +323,9 @@ describe("an advance", () => {
     expect(await sign(1, "b")).toBe("signed");
     const again = await open(copyOf());
     await again.enter();
-    await expect(again.signer.advance({ ...NEXT, epoch: 0 })).rejects.toThrow("only advances to a later epoch");
+    await expect(again.signer.advance({ ...NEXT, epoch: 0 })).rejects.toThrow(
+      "only advances to a later epoch",
+    );
     expect(await again.sign(1, "c")).toBe("valueUsed");
   });
 
@@ -330,15 +349,14 @@ describe("an advance", () => {
 
 /** Runs the signer in `home` on its journal, as versions before 0.4.0 did. */
 async function serveAsChild(...requests: CertifyRequest[]): Promise<void> {
-  const child = openSigner(join(home, "signer"), { cryptography: { ...cryptography, close: async () => {} }, onFailure() {} });
+  const child = openSigner(join(home, "signer"), { cryptography, onFailure() {} });
   await child.certify(requests);
   await child.close();
 }
 
 describe("the journal of a child signer", () => {
   test("is taken from a child that still runs, which then releases nothing", async () => {
-    const lasting = { ...cryptography, close: async () => {} };
-    const child = openSigner(join(home, "signer"), { cryptography: lasting, onFailure() {} });
+    const child = openSigner(join(home, "signer"), { cryptography, onFailure() {} });
     const certified = await child.certify([ask(1, "a")]);
     const { signer } = await open();
     await expect(child.certify([ask(2, "a")])).rejects.toThrow("cannot go on");
@@ -370,10 +388,15 @@ describe("the journal of a child signer", () => {
       expect(await sign(0, "another", { instance, counter, value })).toBe("valueUsed");
       records.add([...store.records()].length);
       await stop();
-      expect(readdirSync(join(each, "signer")).sort()).toEqual(["counters", "lock", "signer.json", "state.json"]);
+      expect(readdirSync(join(each, "signer")).sort()).toEqual([
+        "counters",
+        "lock",
+        "signer.json",
+        "state.json",
+      ]);
     }
     expect(records.size).toBe(1);
-  }, 60_000);
+  });
 });
 
 function unpackReleased(): string {
@@ -381,7 +404,9 @@ function unpackReleased(): string {
   for (const path of ["data/data.mdb", "signer/journal", "signer/anchor", "signer/signer.json"]) {
     const [part = "", name = ""] = path.split("/");
     const packed = join(from, `${name}.br`);
-    const bytes = existsSync(packed) ? brotliDecompressSync(readFileSync(packed)) : readFileSync(join(from, name));
+    const bytes = existsSync(packed)
+      ? brotliDecompressSync(readFileSync(packed))
+      : readFileSync(join(from, name));
     mkdirSync(join(place, part), { recursive: true, mode: 0o700 });
     writeFileSync(join(place, path), bytes, { mode: 0o600 });
   }

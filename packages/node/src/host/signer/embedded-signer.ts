@@ -122,7 +122,8 @@ export class EmbeddedSigner implements TrustedSubsystem {
     const journaled = folder.journal?.entries ?? [];
     const guarded = folder.journal === null ? this.#entriesOfLostLog() : [];
     // A store that replaces a lost one begins in epoch 0, and would drop the entries when it enters this epoch.
-    if (journaled.length + guarded.length > 0 && store.epoch < this.#epoch) await store.beginEpoch(this.#epoch);
+    if (journaled.length + guarded.length > 0 && store.epoch < this.#epoch)
+      await store.beginEpoch(this.#epoch);
     this.#recover();
     this.#counters.takeOver(journaled);
     this.#counters.adopt(guarded);

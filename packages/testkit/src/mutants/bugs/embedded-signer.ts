@@ -1,0 +1,55 @@
+import { type PlantedBug, plant } from "../planted-bug.ts";
+
+const SIGNER = "packages/node/src/host/signer/embedded-signer.ts";
+const FOLDER = "packages/node/src/host/signer/embedded-folder.ts";
+const TEST = "packages/node/src/host/signer/embedded-signer.test.ts";
+const source = "adr/write-ahead.md";
+
+/** How an embedded signer keeps its counters through crashes, old copies and lost data. */
+export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
+  "embedded-answers-early": {
+    title: "releases a certificate before its counter is durable",
+    source,
+    file: SIGNER,
+    find: "store.whenDurable(store.urgentPosition), ",
+    test: [TEST, "a certificate leaves only when"],
+  },
+  "embedded-guard-stands-still": {
+    title: "writes the rollback guard only at the start, and so accepts an old copy of the data",
+    source,
+    file: SIGNER,
+    find: "store.onDurable(() => signer.#noteGuard());",
+    test: [TEST, "an old copy of the data is refused"],
+  },
+  "embedded-guard-trusted-after-boot": {
+    title: "takes the counters from the unsynced guard after a loss of power",
+    source,
+    file: FOLDER,
+    find: "this.#state.boot === bootOfMachine()",
+    replace: "true",
+    test: [TEST, "lost data, after a loss of power: every start"],
+  },
+  "embedded-counters-before-epoch": {
+    title: "writes the counters into a new log that drops them when it enters the signer's epoch",
+    source,
+    file: SIGNER,
+    find: "await store.beginEpoch(this.#epoch);",
+    replace: ";",
+    test: [TEST, "lost data, in a later epoch"],
+  },
+  "embedded-trusts-successors-log": {
+    title: "reads its counters from a log in which another signer has overwritten them",
+    source,
+    file: SIGNER,
+    find: "(readLastSigner(dataDirectory) ?? bootEpoch) === bootEpoch",
+    replace: "true",
+    test: [TEST, "an old copy of a replaced signer"],
+  },
+  "embedded-counts-in-ended-epoch": {
+    title: "moves counters of an epoch whose counters it has forgotten",
+    source,
+    file: SIGNER,
+    find: " && this.#epoch >= folder.minimumEpoch",
+    test: [TEST, "lost data, after a loss of power: a signer whose epoch"],
+  },
+});
