@@ -143,7 +143,7 @@ test.runIf(isSampled(1))(
 
 test("no replica outlives an up that is killed", async () => {
   const { command, cluster } = await up("--replicas", "3", "--dir", join(folder, "cluster"));
-  expect(processesWith(cluster.directory).length).toBeGreaterThanOrEqual(6);
+  expect(processesWith(cluster.directory).length).toBeGreaterThanOrEqual(3);
   command.child.kill("SIGKILL");
   await command.end();
   running.splice(0);

@@ -55,7 +55,7 @@ test.each([
 
 test("replicas are named by their member numbers, in ascending order", () => {
   expect(describeSurvival(cluster("destiny", "cxc", { members: [10, 1, 2] }))).toContain(
-    "replicas 2 and 10 run",
+    "replicas 2 and 10 are embedded",
   );
 });
 

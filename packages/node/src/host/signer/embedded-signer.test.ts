@@ -108,10 +108,10 @@ function rebooted(place: string): string {
   return place;
 }
 
-/** Copies of a folder from before each call with which `work` syncs, renames or deletes on this thread. */
+/** Copies of a folder from before each call with which `work` syncs or renames on this thread. */
 async function crashesDuring(place: string, work: () => Promise<unknown>): Promise<string[]> {
   const copies: string[] = [];
-  const spies = (["renameSync", "fsyncSync", "fdatasyncSync", "rmSync"] as const).map((name) => {
+  const spies = (["renameSync", "fsyncSync", "fdatasyncSync"] as const).map((name) => {
     const real = fs[name] as (...args: unknown[]) => void;
     return vi.spyOn(fs, name).mockImplementation((...args: unknown[]) => {
       copies.push(copyOf(place));

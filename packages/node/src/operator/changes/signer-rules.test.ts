@@ -32,7 +32,7 @@ test("a new external signer needs its own card, which must be the one in the mem
   );
   const forged = draftNext(survey, { type: "add", card: { ...embedded, ...entryOfSigner(hostsOwn) } });
   expect(() => propose(survey, forged, { signerCard })).toThrow("do not approve this change");
-  const half = draftNext(survey, { type: "add", card: { ...card, commitKey: child.commitKey } });
+  const half = draftNext(survey, { type: "add", card: { ...card, commitKey: embedded.commitKey } });
   expect(() => propose(survey, half, { signerCard })).toThrow("do not approve this change");
   const lines = describeDifference(survey.current, propose(survey, next, { signerCard }));
   expect(lines.filter((line) => /signer/i.test(line))).toEqual([
@@ -58,7 +58,7 @@ test("a member without an external signer enters only with the flag, and the dif
 
 test.each<[string, number, Partial<Seat>]>([
   ["another signer", 0, entryOfSigner(hostsOwn)],
-  ["another key for commits", 0, { commitKey: child.commitKey }],
+  ["another key for commits", 0, { commitKey: embedded.commitKey }],
   ["no mark", 0, { signer: { identityKey: first.identityKey, bootEpoch: first.bootEpoch } }],
   ["a mark on an embedded signer", 2, entryOfSigner(hostsOwn)],
 ])("an edited change.json is refused if a member that stays has %s", (_, position, edit) => {
