@@ -1,3 +1,4 @@
+import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { Counter } from "@destiny/core/wire/statement";
@@ -6,15 +7,18 @@ import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { createMetrics } from "../../observability/metrics.ts";
-import { openDisk } from "./disk.ts";
+import { type Disk, openDisk } from "./disk.ts";
+
+function open(folder: string, failed = (): void => {}): Promise<Disk> {
+  const recorder = createMetrics({ processMetrics: false });
+  const options = { recorder, log: () => {}, backend: openBls(() => {}) };
+  return openDisk(loadReplicaConfiguration(folder), options as never, failed);
+}
 
 test("the embedded signer answers in order, after the one write that makes the counters of a turn durable", async () => {
   const { directory } = await makeCluster({ schemes: { commits: "list", replies: "list" } });
-  const configuration = loadReplicaConfiguration(join(directory, "replica-0"));
-  const recorder = createMetrics({ processMetrics: false });
-  const options = { recorder, log: () => {}, backend: openBls(() => {}) };
   const failed = vi.fn();
-  const { store, signer, close } = await openDisk(configuration, options as never, failed);
+  const { store, signer, close } = await open(join(directory, "replica-0"), failed);
   try {
     const { groups } = store.statistics();
     const answers: unknown[] = [];
@@ -40,4 +44,14 @@ test("the embedded signer answers in order, after the one write that makes the c
   } finally {
     await close();
   }
+});
+
+test("the embedded signer of another replica is refused, and its folder stays as it was", async () => {
+  const [own = "", other = ""] = (await makeCluster()).replicaDirectories;
+  await (await open(other)).close();
+  rmSync(join(own, "signer"), { recursive: true });
+  cpSync(join(other, "signer"), join(own, "signer"), { recursive: true });
+  await expect(open(own)).rejects.toThrow("the trusted signer is not that of replica 0");
+  for (const name of ["signer/state.json", "signer/counters"])
+    expect(readFileSync(join(own, name))).toEqual(readFileSync(join(other, name)));
 });

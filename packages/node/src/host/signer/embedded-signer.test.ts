@@ -10,8 +10,9 @@ import fs, {
 } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
+import { STATE_KINDS } from "@destiny/core/frames";
 import { Counter } from "@destiny/core/wire/statement";
 import { openBls } from "@destiny/crypto/bls/open";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
@@ -31,6 +32,7 @@ const KEY: SignerKey = {
   ...{ replica: 1, bootEpoch: 7, instances: 2, scheme: "list" },
   ...{ shareSecret: "01".repeat(32), identitySeed: "02".repeat(32) },
 };
+const RELEASED = join(import.meta.dirname, "../../store/released");
 const NEXT = { epoch: 1, replica: 0, instances: 2 };
 const backend = openBls(() => undefined);
 const cryptography = { ...signerCryptographyOf(backend), close: async () => {} };
@@ -65,6 +67,7 @@ async function open(place = home, more: Partial<EmbeddedSignerOptions> = {}) {
     const dataDirectory = join(place, "data");
     const store = await Store.open({
       ...{ dir: dataDirectory, cluster: preamble.cluster, replica, historyBytesMax: 0, failed },
+      keptKinds: STATE_KINDS,
       recall: async () => folder.remembered,
     });
     parts.onStop(() => store.close());
@@ -159,13 +162,16 @@ test("the newest values of a counter are certified again after a restart, and ol
 });
 
 test("no certificate leaves once the guard cannot be written", async () => {
-  const { folder, sign } = await open();
+  const { folder, signer, sign } = await open();
+  const answered = vi.fn();
+  signer.certifyThen?.(ask(1, "a"), answered);
   vi.spyOn(folder, "note").mockImplementationOnce(() => {
     throw new Error("EIO");
   });
   await expect(sign(1, "a")).rejects.toThrow("signer cannot be written: EIO");
   await expect(sign(1, "a")).rejects.toThrow("signer cannot be written: EIO");
   expect(failed).toHaveBeenCalledOnce();
+  expect(answered).not.toHaveBeenCalled();
 });
 
 test("a second process on the same signer is refused, also with other data, until the first has stopped", async () => {
@@ -374,7 +380,12 @@ describe("the journal of a child signer", () => {
   });
 
   test("and the store of 0.1.0 are converted, with a crash at any step", async () => {
-    const place = unpackReleased();
+    const place = unpack("8165f3d", [
+      "data/data.mdb",
+      "signer/journal",
+      "signer/anchor",
+      "signer/signer.json",
+    ]);
     const folder = new EmbeddedFolder(join(place, "signer"));
     const newest = folder.journal?.entries.findLast(({ kind }) => kind === "independent");
     folder.close();
@@ -399,15 +410,37 @@ describe("the journal of a child signer", () => {
   });
 });
 
-function unpackReleased(): string {
-  const [from, place] = [join(import.meta.dirname, "../../store/released/8165f3d"), join(root, "released")];
-  for (const path of ["data/data.mdb", "signer/journal", "signer/anchor", "signer/signer.json"]) {
-    const [part = "", name = ""] = path.split("/");
-    const packed = join(from, `${name}.br`);
-    const bytes = existsSync(packed)
-      ? brotliDecompressSync(readFileSync(packed))
-      : readFileSync(join(from, name));
-    mkdirSync(join(place, part), { recursive: true, mode: 0o700 });
+test("a store of format 5 opens whole, and its embedded signer has the counters, also without the store", async () => {
+  const place = unpack("format-5", [
+    "data/data.mdb",
+    "data/nodes.dat",
+    "data/log/000000000000000.log",
+    "data/signer-epoch",
+    "signer/signer.json",
+    "signer/state.json",
+    "signer/counters",
+  ]);
+  const alone = replace(copyOf(place), "data");
+  const contents = JSON.parse(readFileSync(join(RELEASED, "format-5/contents.json"), "utf8"));
+  const { store, sign } = await open(place);
+  expect(store.loadCheckpoint()?.seq).toBe(contents.checkpoint);
+  expect(
+    [...store.records()].filter(({ value }) => Buffer.from(value).includes("the last value")),
+  ).not.toEqual([]);
+  // Replica 0 is the primary of its D-instance, which has one slot for each put.
+  for (const each of [sign, (await open(alone)).sign]) {
+    expect(await each(contents.slots, "another", { instance: 0 })).toBe("valueUsed");
+    expect(await each(contents.slots + 1, "another", { instance: 0 })).toBe("signed");
+  }
+});
+
+/** Makes a replica's folder of a sample, whose larger files are compressed. */
+function unpack(sample: string, paths: readonly string[]): string {
+  const place = join(root, sample);
+  for (const path of paths) {
+    const file = join(RELEASED, sample, basename(path));
+    const bytes = existsSync(file) ? readFileSync(file) : brotliDecompressSync(readFileSync(`${file}.br`));
+    mkdirSync(dirname(join(place, path)), { recursive: true, mode: 0o700 });
     writeFileSync(join(place, path), bytes, { mode: 0o600 });
   }
   return place;

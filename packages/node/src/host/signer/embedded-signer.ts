@@ -9,7 +9,7 @@ import {
 import { type Binding, refusalOf, withBinding } from "@destiny/signer/counters/binding";
 import { isCounterKind, LoggedCounters } from "@destiny/signer/counters/logged-counters";
 import { type CertifyOutcome, type CertifyRequest, isCounted } from "@destiny/signer/counters/request";
-import type { ThreshSign } from "@destiny/signer/counters/threshsign";
+import type { Step, ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { IdentitySigner, SignerCryptography } from "@destiny/signer/cryptography";
 import { openKeys } from "@destiny/signer/signer";
 import { StoreFailure } from "../../store/file/disk-health.ts";
@@ -46,6 +46,9 @@ export class EmbeddedSigner implements TrustedSubsystem {
   readonly #identity: IdentitySigner;
   readonly #counters: LoggedCounters;
   description: SubsystemDescription;
+  readonly certifyThen: TrustedSubsystem["certifyThen"];
+  /** The answers of {@link certifyThen} that wait, in order, until the log and the guard have reached a position. */
+  readonly #held: { readonly position: number; readonly answer: () => void }[] = [];
   /** Settles with the newest call of {@link certify}. */
   #previous: Promise<unknown> | undefined;
   #failure: StoreFailure | null = null;
@@ -59,6 +62,8 @@ export class EmbeddedSigner implements TrustedSubsystem {
     this.#identity = identity;
     this.#counters = new LoggedCounters(machine, born.bootEpoch, store);
     this.description = withBinding(born, machine.binding);
+    // BLS shares take too long to be made on the event loop.
+    this.certifyThen = folder.key.scheme === "list" ? this.#certifyThen.bind(this) : undefined;
   }
 
   /** Every step can be repeated after a crash. Throws `ConfigurationError`, or `StoreFailure`. */
@@ -70,17 +75,16 @@ export class EmbeddedSigner implements TrustedSubsystem {
     // A signer of an earlier epoch must write nothing: the log may have its entries of a later epoch under the same keys.
     if (signer.#epoch >= minimumEpoch) await signer.#restoreCounters();
     folder.start(signer.#guard(), minimumEpoch);
-    store.onDurable(() => signer.#noteGuard());
+    store.onDurable(() => {
+      signer.#noteGuard();
+      signer.#release();
+    });
     return signer;
   }
 
   async certify(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]> {
-    const { store, folder } = this.#options;
-    // The log drops all entries when an epoch begins, so a counter may move only in the log of its own epoch.
-    const mayCount = this.#epoch === store.epoch && this.#epoch >= folder.minimumEpoch;
-    if (!mayCount && requests.some(({ kind }) => isCounted(kind)))
-      throw new SignerUnavailable(`the replica's log does not have the counters of epoch ${this.#epoch}`);
-    const signing = this.#machine.signAll(requests.map((request) => this.#counters.step(request)));
+    const { store } = this.#options;
+    const signing = this.#machine.signAll(requests.map((request) => this.#step(request)));
     // Waiting for the previous call keeps the answers in order when shares are made on other threads.
     const answer = Promise.all([signing, store.whenDurable(store.urgentPosition), this.#previous]);
     this.#previous = answer.then(ignore, ignore);
@@ -114,6 +118,27 @@ export class EmbeddedSigner implements TrustedSubsystem {
 
   get #epoch(): number {
     return this.description.preamble.configuration;
+  }
+
+  #certifyThen(request: CertifyRequest, answer: (outcome: CertifyOutcome) => void): void {
+    const outcome = this.#machine.sign(this.#step(request));
+    this.#held.push({ position: this.#options.store.urgentPosition, answer: () => answer(outcome) });
+    if (this.#held.length === 1) this.#release();
+  }
+
+  #release(): void {
+    const { durablePosition } = this.#options.store;
+    while (this.#failure === null && (this.#held[0]?.position ?? Number.POSITIVE_INFINITY) <= durablePosition)
+      this.#held.shift()?.answer();
+  }
+
+  #step(request: CertifyRequest): Step {
+    const { store, folder } = this.#options;
+    const { configuration: epoch } = this.description.preamble;
+    // The log drops all entries when an epoch begins, so a counter may move only in the log of its own epoch.
+    if ((epoch !== store.epoch || epoch < folder.minimumEpoch) && isCounted(request.kind))
+      throw new SignerUnavailable(`the replica's log does not have the counters of epoch ${epoch}`);
+    return this.#counters.step(request);
   }
 
   /** Reads the counters from the log, and adds to the log what only the folder has. */

@@ -18,8 +18,8 @@ export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "writes the rollback guard only at the start, and so accepts an old copy of the data",
     source,
     file: SIGNER,
-    find: "store.onDurable(() => signer.#noteGuard());",
-    test: [TEST, "an old copy of the data is refused"],
+    find: "signer.#noteGuard();",
+    test: [TEST, "of the data is refused"],
   },
   "embedded-guard-trusted-after-boot": {
     title: "takes the counters from the unsynced guard after a loss of power",
@@ -27,7 +27,7 @@ export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: FOLDER,
     find: "this.#state.boot === bootOfMachine()",
     replace: "true",
-    test: [TEST, "lost data, after a loss of power: every start"],
+    test: [TEST, "after a loss of power: every start"],
   },
   "embedded-counters-before-epoch": {
     title: "writes the counters into a new log that drops them when it enters the signer's epoch",
@@ -35,7 +35,7 @@ export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: SIGNER,
     find: "await store.beginEpoch(this.#epoch);",
     replace: ";",
-    test: [TEST, "lost data, in a later epoch"],
+    test: [TEST, "in a later epoch"],
   },
   "embedded-trusts-successors-log": {
     title: "reads its counters from a log in which another signer has overwritten them",
@@ -43,13 +43,13 @@ export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: SIGNER,
     find: "(readLastSigner(dataDirectory) ?? bootEpoch) === bootEpoch",
     replace: "true",
-    test: [TEST, "an old copy of a replaced signer"],
+    test: [TEST, "of a replaced signer"],
   },
   "embedded-counts-in-ended-epoch": {
     title: "moves counters of an epoch whose counters it has forgotten",
     source,
     file: SIGNER,
-    find: " && this.#epoch >= folder.minimumEpoch",
-    test: [TEST, "lost data, after a loss of power: a signer whose epoch"],
+    find: " || epoch < folder.minimumEpoch",
+    test: [TEST, "after a loss of power: a signer whose epoch"],
   },
 });
