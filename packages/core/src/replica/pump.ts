@@ -48,8 +48,12 @@ export class Pump {
 
   /** Runs after an event that concerns only the orderer or the waiting requests. Most such events execute nothing. */
   afterOrdering(): void {
-    if (!this.#concernsAllParts) this.#parts.orderer.propose(this.#parts.batches);
-    if (this.#concernsAllParts) this.run();
+    const { orderer, batches, checkpointer } = this.#parts;
+    if (this.#hasExecuted || checkpointer.isBusy || orderer.executed !== this.#finishedSlot)
+      return this.run();
+    orderer.propose(batches);
+    // A cluster of one replica can execute a batch as soon as the batch is proposed.
+    if (this.#hasExecuted) this.run();
   }
 
   /** Runs after an event that may concern any part. */
@@ -75,10 +79,5 @@ export class Pump {
     this.#parts.proofs.tick();
     this.#parts.epochs.help();
     this.#parts.checkpointer.help();
-  }
-
-  get #concernsAllParts(): boolean {
-    const { orderer, checkpointer } = this.#parts;
-    return this.#hasExecuted || checkpointer.isBusy || orderer.executed !== this.#finishedSlot;
   }
 }

@@ -110,13 +110,14 @@ class Dqbft implements Orderer {
 
   /** Proposes batches in this replica's own D-instance while the replica is its primary. */
   propose(batches: Batches): void {
-    if (!this.#hasBatchInFlight && !batches.waiting) return;
+    const { waiting } = batches;
+    if (!waiting && !this.#hasBatchInFlight) return;
     const { instances, submissions } = this.#state;
     const { self } = this.#context;
     const { own } = instances;
     for (;;) {
       const idle = (this.#sequencer.cut[self] ?? 0) >= own.nextSlot - 1;
-      if (!(idle || batches.waiting) || !own.mayPropose || own.view % this.#n !== 0) return;
+      if (!(idle || waiting) || !own.mayPropose || own.view % this.#n !== 0) return;
       const value = batches.next(idle);
       this.#hasBatchInFlight = value !== null || (this.#hasBatchInFlight && !idle);
       if (value === null) return;
