@@ -46,7 +46,8 @@ export async function askStore<Type extends StoreResult["type"]>(
 
 /** The context for an operation whose result has no keys and values. */
 export function withShortResult(context: RouteContext): RouteContext {
-  return { ...context, resultBytesMax: SHORT_RESULT_BYTES };
+  // V8 is slow at adding a new property after a spread.
+  return { resultBytesMax: SHORT_RESULT_BYTES, ...context };
 }
 
 /** Submits a transaction. Parts that are not given are empty, and `withRevisions` is true unless given. */
