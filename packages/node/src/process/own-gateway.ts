@@ -181,7 +181,10 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
  * command, because users of HTTP trust the replica anyway. The results of a user's service still need a proof,
  * so that a service that is not deterministic cannot return a result that no other replica has.
  */
-function localLinksOf({ replica, services }: GatewayParts): OpenLocalLink {
+export function localLinksOf({
+  replica,
+  services,
+}: Pick<GatewayParts, "replica" | "services">): OpenLocalLink {
   const isTrusted = services.versions[0]?.name === KEY_VALUE.name;
   return ({ id, fingerprint }, epoch, user) =>
     fingerprint === replica.configuration.self.certificate.fingerprint

@@ -63,11 +63,11 @@ async function get(request: IncomingMessage, key: string, context: RouteContext)
   const value = decodeValue(result);
   if (value === undefined) throw absentKeyError(place);
   if (!hasEntityTags(context)) return { status: 200, headers: { ...place, ...BYTES_TYPE }, body: value };
-  const headers = { ...place, ETag: entityTagOf(value) };
+  const headers = { ETag: entityTagOf(value), ...place };
   if (conditions?.match !== undefined && !matchesTag(conditions.match, headers.ETag))
     throw conditionFailedError(headers);
   if (matchesTag(conditions?.noneMatch, headers.ETag)) return { status: 304, headers, body: "" };
-  return { status: 200, headers: { ...headers, ...BYTES_TYPE }, body: value };
+  return { status: 200, headers: { "Content-Type": "application/octet-stream", ...headers }, body: value };
 }
 
 async function getEntry(key: string, context: RouteContext): Promise<Answer> {
@@ -83,8 +83,8 @@ async function put(request: IncomingMessage, key: string, context: RouteContext)
     conditions === null && lease === 0
       ? await writePlain(encodePut(key, value), context)
       : await writeIf({ type: "put", key, value, lease }, conditions, context);
-  const tag = hasEntityTags(context) ? { ETag: entityTagOf(value) } : {};
-  return { status: existed ? 204 : 201, headers: { ...headers, ...tag }, body: "" };
+  const tagged = hasEntityTags(context) ? { ETag: entityTagOf(value), ...headers } : headers;
+  return { status: existed ? 204 : 201, headers: tagged, body: "" };
 }
 
 async function remove(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {
