@@ -9,10 +9,11 @@ import { Request } from "@destiny/core/wire/request";
 import { lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
-import { SimulatedDisk } from "@destiny/simulator/disk/disk";
+import type { SimulatedDisk } from "@destiny/simulator/disk/disk";
 import type { Engine } from "@destiny/simulator/engine/engine";
 import type { MemberKeys } from "@destiny/simulator/trust/signers";
 import { bootEpochOf } from "@destiny/simulator/trust/trust";
+import { createDisk } from "../harness/create-disk.ts";
 import { Violation } from "../oracles/violation.ts";
 import type { Sabotage, Step } from "../plan/epoch-decisions.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -59,7 +60,7 @@ export class Machine implements HostedMachine {
   constructor(number: number, cluster: MachineCluster) {
     this.number = number;
     this.#cluster = cluster;
-    this.disk = new SimulatedDisk(cluster.engine, { delay: cluster.plan.delays.diskMicros, durable() {} });
+    this.disk = createDisk(cluster.plan, cluster.engine, number);
   }
 
   /** Whether the machine's process runs. It may be waiting, with neither a replica nor a learner. */

@@ -1,7 +1,7 @@
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Effect } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import type { Digest, InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
@@ -22,9 +22,11 @@ import { ByzantineClient } from "../byzantine-clients/byzantine-client.ts";
 import { type Majorities, majorities } from "../oracles/arithmetic.ts";
 import type { Holdings } from "../oracles/memory.ts";
 import { Violation } from "../oracles/violation.ts";
+import type { Ballot } from "../oracles/vote-ledger.ts";
 import { intrudersIn } from "../plan/decisions.ts";
 import type { Plan } from "../plan/plan.ts";
 import { createClient } from "./create-client.ts";
+import { createDisk } from "./create-disk.ts";
 import { MachineClocks } from "./machine-clocks.ts";
 import { type Observer, tellAll } from "./observer.ts";
 import type { SessionClient } from "./session-client.ts";
@@ -96,6 +98,8 @@ export class Harness extends ReplicaCluster<KeyValue> {
       },
       probe,
       hasExternalSigners: plan.signers === "external",
+      createDisk: (engine, self) => createDisk(plan, engine, self),
+      hasEmbeddedSigner: (self) => this.hasEmbeddedSigner(self),
       ...shared,
     });
     this.plan = plan;
@@ -113,6 +117,12 @@ export class Harness extends ReplicaCluster<KeyValue> {
   /** What replicas send to each other, by its kind. */
   get messages(): MessageTable {
     return mergeTables(COMMON_MESSAGES, this.ordering.messages);
+  }
+
+  /** A faulty replica has an external signer, because an embedded one promises nothing against its own host. */
+  hasEmbeddedSigner(self: ReplicaId): boolean {
+    const { log, signers } = this.plan;
+    return log?.hasCounters === true && signers !== "external" && !this.faulty.has(self);
   }
 
   /** Tells these observers of everything from now on. To be called once, before {@link start}. */
@@ -242,13 +252,15 @@ export class Harness extends ReplicaCluster<KeyValue> {
     return { ...status, timers: timersRunning, records };
   }
 
-  /** Digests of the proposals for a slot that its disk holds; null if the slot lies below the watermark. */
-  durableProposals(self: ReplicaId, instance: InstanceId, seq: SequenceNumber): readonly Digest[] | null {
+  /** Digests of the proposals for a slot that its disk holds; null if the slot lies below the watermark, or has a proposal of a later view. */
+  durableProposals(self: ReplicaId, { instance, seq, view }: Ballot): readonly Digest[] | null {
     const low = this.status(self).instances.find((each) => each.instance === instance)?.low ?? 0;
     if (seq <= low) return null;
     const digests: Digest[] = [];
     for (const { message } of this.world.host(self).disk.history(instance, seq, seq)) {
-      if (message instanceof Proposal) digests.push(message.digest);
+      if (!(message instanceof Proposal)) continue;
+      if (message.view > view) return null;
+      digests.push(message.digest);
     }
     return digests;
   }

@@ -1,20 +1,15 @@
-import type { Effect } from "@destiny/core/effects/effects";
-import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { type Claim, type CountedClaim, isCounted } from "@destiny/core/wire/claim";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Signed } from "@destiny/simulator/trust/trust";
 import type { Observer } from "../harness/observer.ts";
 import { demand, Violation } from "./violation.ts";
-import { readSlotMessage } from "./vote-ledger.ts";
+import { type Ballot, readSlotMessage } from "./vote-ledger.ts";
 
 export interface CountersOptions {
   readonly faulty: ReadonlySet<ReplicaId>;
-  /** Digests of the proposals for a slot that are durable at a replica; null if a checkpoint covers the slot there. */
-  readonly durable: (
-    replica: ReplicaId,
-    instance: InstanceId,
-    seq: SequenceNumber,
-  ) => readonly string[] | null;
+  /** Digests of the proposals for a slot that are durable at a replica; null if a checkpoint or a later view has replaced them. */
+  readonly durable: (replica: ReplicaId, ballot: Ballot) => readonly string[] | null;
 }
 
 interface Value {
@@ -24,7 +19,7 @@ interface Value {
 
 /**
  * S9: a trusted counter speaks once per value, and its continuing certificates leave no gap, whoever owns it; and a correct
- * replica has a slot's certificate made only when the proposal that it is about is durable.
+ * replica has a slot's certificate released only when the proposal that it is about is durable.
  */
 export class Counters implements Observer {
   readonly #options: CountersOptions;
@@ -40,6 +35,7 @@ export class Counters implements Observer {
   signed({ replica, bootEpoch, claim, result }: Signed): void {
     const place = placeOf(claim);
     if (place === null) return;
+    if (!this.#options.faulty.has(replica)) this.#demandRecord(replica, claim);
     const { counter, value, message, continuing } = place;
     const { old } = result;
     // Continuing certificates may share a value, each of them naming the one before.
@@ -58,13 +54,11 @@ export class Counters implements Observer {
     this.#moveOn(replica, { ...place, counter: `${bootEpoch} ${counter}` }, old);
   }
 
-  left(replica: ReplicaId, effect: Effect): void {
-    if (effect.type !== "certify" || this.#options.faulty.has(replica)) return;
-    const { claim } = effect;
+  #demandRecord(replica: ReplicaId, claim: Claim): void {
     if (claim.type !== "slot" && claim.type !== "unique") return;
     const ballot = readSlotMessage(claim.instance, claim.message);
     if (ballot === null) return;
-    const durable = this.#options.durable(replica, ballot.instance, ballot.seq);
+    const durable = this.#options.durable(replica, ballot);
     demand(
       durable === null || durable.includes(ballot.digest),
       "S9 trusted counter",

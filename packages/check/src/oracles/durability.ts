@@ -9,15 +9,20 @@ export interface DiskPosition {
   readonly durablePosition: number;
 }
 
-/** S9, the driver's half: nothing that follows a `persist` leaves before that record is durable. */
+/** S9, the driver's half: nothing that follows a `persist` leaves before that record is durable. A request to an embedded signer does not leave. */
 export class Durability implements Observer {
   readonly #disk: (replica: ReplicaId) => DiskPosition;
+  readonly #hasEmbeddedSigner: (replica: ReplicaId) => boolean;
   /** By effect that waits: what must be durable first. */
   readonly #required = new WeakMap<Effect, number>();
   readonly #persisted = new Map<ReplicaId, number>();
 
-  constructor(disk: (replica: ReplicaId) => DiskPosition) {
+  constructor(
+    disk: (replica: ReplicaId) => DiskPosition,
+    hasEmbeddedSigner: (replica: ReplicaId) => boolean,
+  ) {
     this.#disk = disk;
+    this.#hasEmbeddedSigner = hasEmbeddedSigner;
   }
 
   asked(replica: ReplicaId, effect: Effect): void {
@@ -27,6 +32,7 @@ export class Durability implements Observer {
   }
 
   left(replica: ReplicaId, effect: Effect): void {
+    if (effect.type === "certify" && this.#hasEmbeddedSigner(replica)) return;
     const required = this.#required.get(effect) ?? 0;
     demand(
       required <= this.#disk(replica).durablePosition,

@@ -30,6 +30,7 @@ import { Memory } from "./memory.ts";
 import type { ModelEpoch } from "./model-epoch.ts";
 import { NewViews } from "./new-views.ts";
 import { adviceOnDecisions, OwnProofs } from "./own-proofs.ts";
+import { Restarts } from "./restarts.ts";
 import { SequentialModel } from "./sequential-model.ts";
 import { SignedProofs } from "./signed-proofs.ts";
 import { Views } from "./views.ts";
@@ -58,7 +59,7 @@ export interface EpochContext {
 }
 
 export function setUpOracles(harness: Harness, context?: EpochContext): Oracles {
-  const { faulty, faults, parameters, ordering, world } = harness;
+  const { faulty, faults, parameters, ordering } = harness;
   const { n } = faults;
   const liars = faults.kind === "hybrid" ? withoutRotten(harness) : faulty;
   const { quorum, fast, vouched, stable } = harness.majorities;
@@ -101,13 +102,25 @@ export function setUpOracles(harness: Harness, context?: EpochContext): Oracles 
     new SignedProofs(certified),
     collected,
     own,
-    new Counters({ faulty, durable: (...slot) => harness.durableProposals(...slot) }),
-    new Durability((replica) => world.host(replica).disk),
+    ...diskOracles(harness),
     amplification,
     new Memory({ n, faulty, parameters, ordering, holdings: (replica) => harness.holdings(replica) }),
   ];
   const observers = switchedByIntruder(harness, all, log);
   return { log, model, votes, views, amplification, members, genuine, applications, observers };
+}
+
+/** The oracles for what must be durable, and when. */
+function diskOracles(harness: Harness): Observer[] {
+  const { faulty, world } = harness;
+  return [
+    new Counters({ faulty, durable: (...slot) => harness.durableProposals(...slot) }),
+    new Durability(
+      (replica) => world.host(replica).disk,
+      (replica) => harness.hasEmbeddedSigner(replica),
+    ),
+    new Restarts(faulty, (replica) => world.host(replica)),
+  ];
 }
 
 /** Where an intruder can get a signer of its own, all oracles but the log stop watching at that moment. */

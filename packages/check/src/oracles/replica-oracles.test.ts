@@ -30,7 +30,7 @@ test("S9: a counter that certifies two messages at one value, or goes back, is t
 });
 
 test("S9: a continuing certificate names the value before it", () => {
-  const oracle = new Counters({ faulty: NONE, durable: () => [] });
+  const oracle = new Counters({ faulty: NONE, durable: () => null });
   oracle.signed(signed(0, slot(1, 0, 5, A)));
   expect(trippedBy(() => oracle.signed(signed(0, departure(1), { view: 0, seq: 5 })))).toBeNull();
   expect(trippedBy(() => oracle.signed(signed(0, departure(2), { view: 0, seq: 5 })))).toBe(
@@ -39,18 +39,21 @@ test("S9: a continuing certificate names the value before it", () => {
 });
 
 test("S9: a slot is certified only when its proposal is durable, or a checkpoint covers it", () => {
-  const certify: Effect = { type: "certify", job: { instance: 1, ticket: 1 }, claim: slot(1, 0, 5, A) };
+  const released = signed(0, slot(1, 0, 5, A));
   const opened = (durable: readonly string[] | null): Counters =>
     new Counters({ faulty: NONE, durable: () => durable });
-  expect(trippedBy(() => opened([]).left(0, certify))).toBe("S9 trusted counter");
-  expect(trippedBy(() => opened([B]).left(0, certify))).toBe("S9 trusted counter");
-  expect(trippedBy(() => opened([A]).left(0, certify))).toBeNull();
-  expect(trippedBy(() => opened(null).left(0, certify))).toBeNull();
+  expect(trippedBy(() => opened([]).signed(released))).toBe("S9 trusted counter");
+  expect(trippedBy(() => opened([B]).signed(released))).toBe("S9 trusted counter");
+  expect(trippedBy(() => opened([A]).signed(released))).toBeNull();
+  expect(trippedBy(() => opened(null).signed(released))).toBeNull();
 });
 
 test("S9: nothing that follows a persist leaves before it is durable", () => {
   const disk = { position: 0, durablePosition: 0, barrier: () => disk.position };
-  const oracle = new Durability(() => disk);
+  const oracle = new Durability(
+    () => disk,
+    () => false,
+  );
   const vote = new Vote({
     kind: MessageKind.CommitSig,
     view: 0,

@@ -21,6 +21,7 @@ export type OracleName =
   | "S17 event stream"
   | "S18 transactions"
   | "S19 call order"
+  | "S20 restart"
   | "E1 one end"
   | "E2 authorised change"
   | "E3 votes in their epoch"

@@ -17,7 +17,7 @@ export function describeDecision(decision: Decision): string {
       const { boundary, kept } = decision;
       const where =
         boundary === null ? "" : ` ${boundary.side} effect ${boundary.count} of kind ${boundary.effect}`;
-      const synced = kept > 0 ? `, up to ${kept} unacknowledged writes durable` : "";
+      const synced = kept > 0 ? ", and unacknowledged writes may survive" : "";
       return `${at(decision.at)} replica ${decision.replica} crashes${where} for ${span(decision.downMicros)}${synced}`;
     }
     case "pause":

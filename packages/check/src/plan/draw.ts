@@ -6,7 +6,7 @@ import { type Decision, faultyIn, type KeyedOperation } from "./decisions.ts";
 import { drawFaulty, drawLosses, drawMemory } from "./draw-faulty.ts";
 import { drawNetwork } from "./draw-network.ts";
 import { drawProcess } from "./draw-process.ts";
-import type { DrawContext, DrawOptions, Plan } from "./plan.ts";
+import { type DrawContext, type DrawOptions, type LogPlan, oneOf, type Plan } from "./plan.ts";
 
 const SECOND: Micros = 1_000_000;
 const TROUBLE_MAX: Micros = 10 * SECOND;
@@ -38,7 +38,28 @@ export function drawPlan(options: DrawOptions): Plan {
     ...drawClientTable(random.fork(9), homes.length),
     slowReplicas: slow,
   };
-  return { protocol, n, seed, ...shape, parameters, retryMicros: SECOND, homes, troubleMicros, decisions };
+  const log = drawLog(random.fork(10));
+  return {
+    protocol,
+    n,
+    seed,
+    ...shape,
+    parameters,
+    log,
+    retryMicros: SECOND,
+    homes,
+    troubleMicros,
+    decisions,
+  };
+}
+
+/** Tiny segments and sectors, so that a few commands fill segments, and a crash can tear a small group. */
+function drawLog(random: Random): LogPlan {
+  return {
+    segmentBytes: oneOf([256, 2_048, 16_384], random),
+    sectorBytes: oneOf([16, 32, 128], random),
+    hasCounters: random.chance(0.6),
+  };
 }
 
 function pick(random: Random | undefined): Random {

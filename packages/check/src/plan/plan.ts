@@ -2,6 +2,7 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
 import type { Parameters } from "@destiny/core/parameters";
+import type { LogSizes } from "@destiny/simulator/disk/logged-disk";
 import type { Delays } from "@destiny/simulator/machine/fixed-delays";
 import type { Decision } from "./decisions.ts";
 
@@ -20,6 +21,8 @@ export interface Plan {
   readonly latency: { readonly min: Micros; readonly max: Micros };
   /** Slots of each instance below the watermark that disks keep for peers who come late: others must transfer the state. */
   readonly historySlots: number;
+  /** Present if replicas keep their records in the node's log. Otherwise they have a lighter model of it. */
+  readonly log?: LogPlan;
   /** Whether every receiver gets its own copy of a message, made of bytes, instead of the sender's object. */
   readonly overTheWire: boolean;
   /** How long clients wait before they do more; doubles. */
@@ -37,6 +40,12 @@ export interface Plan {
   readonly signers?: "external";
   /** A low limit on the replies that replicas keep. */
   readonly keptBytesMax?: number;
+}
+
+/** How the replicas of a run keep their logs. */
+export interface LogPlan extends LogSizes {
+  /** Whether correct replicas have embedded signers, unless the plan says that signers are external. */
+  readonly hasCounters: boolean;
 }
 
 /** What a seed is to be a plan for. */

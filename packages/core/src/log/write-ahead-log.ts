@@ -86,6 +86,11 @@ export class WriteAheadLog {
     return this.#pendingBytes;
   }
 
+  /** Whether records wait that no {@link hold} keeps from the device. */
+  get hasWritable(): boolean {
+    return (this.#holds[0] ?? this.#position) > this.durablePosition;
+  }
+
   /** What is durable. Callers may only read from the index. */
   get index(): LogIndex {
     return this.#index;

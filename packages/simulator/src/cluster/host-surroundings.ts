@@ -1,5 +1,5 @@
 import type { Outbox } from "@destiny/core/effects/port";
-import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
@@ -9,9 +9,9 @@ import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Trace } from "../engine/trace.ts";
 import type { Instant, Machine } from "../machine/machine.ts";
-import type { Server } from "../machine/processors.ts";
 import type { Network } from "../network/network.ts";
 import type { Sizes } from "../network/shipment.ts";
+import type { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import type { ClusterTrust } from "../trust/trust.ts";
 import type { HostProbe } from "./probe.ts";
 import type { TimerName } from "./timers.ts";
@@ -31,15 +31,12 @@ export interface HostSurroundings {
   readonly trust: ClusterTrust;
   /** The host's existing trusted subsystem. If absent, a new one is made with the keys of the genesis. */
   readonly subsystem?: ThreshSign;
-  /** The host's existing disk. If absent, a new one is made. */
-  readonly disk?: SimulatedDisk | undefined;
+  readonly disk: SimulatedDisk;
+  /** Called at each start. Returns null if the host's signer is external, and so keeps its counters in a crash. */
+  readonly embed: (subsystem: ThreshSign) => EmbeddedSigner | null;
   readonly sizes: Sizes;
   readonly machine: Machine;
   readonly probe?: HostProbe | undefined;
-  /** How long a write takes to become durable. */
-  readonly diskMicros: Micros;
-  /** The disk's queue, if several replicas share the disk ({@link DiskOptions}). */
-  readonly sharedDisk: Server | undefined;
   /**
    * Whether a replica's effects wait until its records are durable. If not, the disk keeps only checkpoints,
    * costs no time, and the replica cannot restart after a crash.

@@ -5,15 +5,13 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { EffectGate } from "@destiny/core/log/effect-gate";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { StatePages } from "@destiny/core/wire/state-transfer";
-import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Instant } from "../machine/machine.ts";
-
+import type { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import type { Errands } from "./errands.ts";
 import type { HostSurroundings } from "./host-surroundings.ts";
 import type { Timers } from "./timers.ts";
 
 export interface PerformerOptions extends HostSurroundings {
-  readonly disk: SimulatedDisk;
   readonly timers: Timers;
   /** Called just before an effect is carried out. Returns false if the machine has crashed. */
   readonly leaving: (effect: Effect) => boolean;
@@ -26,13 +24,23 @@ export interface PerformerOptions extends HostSurroundings {
  */
 export class Performer {
   readonly #options: PerformerOptions;
-  readonly #gate: EffectGate;
+  #gate: EffectGate;
+  /** Null if the signer is external. */
+  #embedded: EmbeddedSigner | null = null;
+  /** The position of the latest `persist`. */
+  #persisted = 0;
   /** The earliest instant at which the present effect may leave the machine. */
   #at: Instant = 0;
 
   constructor(options: PerformerOptions) {
     this.#options = options;
     this.#gate = new EffectGate(options.disk, (effect) => this.#leave(effect));
+  }
+
+  /** Called at each start of the replica. */
+  start(embedded: EmbeddedSigner | null): void {
+    this.#embedded = embedded;
+    this.#gate = new EffectGate(this.#options.disk, (effect) => this.#leave(effect), embedded !== null);
   }
 
   perform(effect: Effect, at: Instant): void {
@@ -42,11 +50,12 @@ export class Performer {
     switch (effect.type) {
       case "persist":
         if (!durable) return;
-        disk.append(effect.record);
+        disk.append(effect.record, true);
+        this.#persisted = disk.barrier();
         probe?.persist(effect.record, disk);
         return this.#gate.close();
       case "note":
-        return durable ? disk.append(effect.record) : undefined;
+        return durable ? disk.append(effect.record, false) : undefined;
       case "save-checkpoint":
         return disk.saveCheckpoint(effect.checkpoint);
       case "retire":
@@ -70,11 +79,13 @@ export class Performer {
   open(): void {
     this.#at = this.#options.engine.now;
     this.#options.probe?.durable(this.#options.disk);
+    this.#embedded?.release();
     this.#gate.open();
   }
 
   /** Drops the held effects after a crash. See {@link EffectGate.clear}. */
   clear(reached: number): Effect[] {
+    this.#embedded?.crash(reached);
     return this.#gate.clear(reached);
   }
 
@@ -131,10 +142,8 @@ export class Performer {
   ask(effect: Effect): void {
     const { machine, engine, certify, trust, errands, probe } = this.#options;
     if (effect.type === "certify") {
-      const result = certify(effect);
-      const end = machine.certify(effect.claim, engine.now);
-      probe?.ask(effect, end);
-      errands.done(end, effect.job, result);
+      if (this.#embedded === null) this.#answer(effect, certify(effect));
+      else this.#embedded.certify(effect.claim, this.#persisted, (result) => this.#answer(effect, result));
     } else if (effect.type === "combine") {
       const { job, claim, shares } = effect;
       const result = trust.combine(claim, shares);
@@ -142,6 +151,13 @@ export class Performer {
       probe?.ask(effect, end);
       errands.done(end, job, result);
     }
+  }
+
+  #answer(effect: Effect & { type: "certify" }, result: JobResult): void {
+    const { machine, engine, errands, probe } = this.#options;
+    const end = machine.certify(effect.claim, engine.now);
+    probe?.ask(effect, end);
+    errands.done(end, effect.job, result);
   }
 
   #serveHistory({ instance, to, first, last }: HistoryRequest): void {

@@ -12,7 +12,7 @@ import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { applyVerdicts, hasSubject } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
-import { SimulatedDisk } from "../disk/disk.ts";
+import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Instant } from "../machine/machine.ts";
 import type { Address } from "../network/latency.ts";
 import type { Shipment } from "../network/shipment.ts";
@@ -71,14 +71,12 @@ export class ReplicaHost {
   #paused: (() => void)[] | null = null;
 
   constructor(options: ReplicaHostOptions) {
-    const { self, engine, trust, diskMicros, isBackground } = options;
+    const { self, engine, trust, isBackground } = options;
     this.self = self;
     this.#options = options;
     this.#early = !options.durable && options.tap === undefined;
     this.#subsystem = options.subsystem ?? trust.createSubsystem(self);
-    this.disk =
-      options.disk ??
-      new SimulatedDisk(engine, { delay: diskMicros, shared: options.sharedDisk, durable() {} });
+    this.disk = options.disk;
     this.#timers = new Timers(engine, (name) => this.#onExpiry(name), isBackground);
     this.#errands = new Errands(engine, {
       ready: (shipment, from) => this.#receive(shipment, from),
@@ -91,7 +89,6 @@ export class ReplicaHost {
       certify: ({ claim }) => trust.certify(self, this.#subsystem, claim),
       errands: this.#errands,
       ...options,
-      disk: this.disk,
     });
   }
 
@@ -130,6 +127,7 @@ export class ReplicaHost {
     const effects: Effect[] = [];
     this.#effects = effects;
     this.disk.attach(() => this.#performer.open());
+    this.#performer.start(this.#options.embed(this.#subsystem));
     const outbox: Outbox = { push: (effect) => void effects.push(effect), nodes: this.disk.nodes };
     const identities = this.#options.trust.identities?.(this.self, this.#subsystem);
     const driven = this.#options.create(this.self, outbox, identities);
@@ -150,7 +148,7 @@ export class ReplicaHost {
   }
 
   /**
-   * Loses everything except the durable writes and the trusted subsystem's memory. For `kept`, see {@link
+   * Loses everything except the durable writes and an external signer's memory. For `kept`, see {@link
    * SimulatedDisk.crash}.
    */
   crash(kept = 0): void {
@@ -160,10 +158,9 @@ export class ReplicaHost {
     this.#driven = null;
     this.#paused = null;
     this.#life += 1;
-    const unsaid = this.#performer.clear(this.disk.durablePosition + kept);
+    const unsaid = this.#performer.clear(this.disk.crash(kept));
     this.#timers.clear();
     this.#errands.drop();
-    this.disk.crash(kept);
     for (const effect of unsaid) this.#options.tap?.unsaid?.(effect);
     machine.crash(engine.now);
     network.crash(this.self);

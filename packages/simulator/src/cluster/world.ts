@@ -1,11 +1,13 @@
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { present } from "@destiny/core/kernel/invariant";
+import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Random } from "@destiny/core/kernel/random";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "../disk/disk.ts";
+import { LightDisk } from "../disk/light-disk.ts";
+import { LoggedDisk } from "../disk/logged-disk.ts";
 import { Engine } from "../engine/engine.ts";
 import { Trace } from "../engine/trace.ts";
 import { type Delays, FixedDelays } from "../machine/fixed-delays.ts";
@@ -16,6 +18,7 @@ import { type Address, constantLatency, type LatencyModel } from "../network/lat
 import type { Links } from "../network/links.ts";
 import { Network } from "../network/network.ts";
 import { type Deliver, type Shipment, type Sizes, WEIGHTLESS } from "../network/shipment.ts";
+import { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import { type ClusterTrust, Trust } from "../trust/trust.ts";
 import type { CreateDriven } from "./host-surroundings.ts";
 import type { Probe } from "./probe.ts";
@@ -69,6 +72,10 @@ export interface WorldOptions {
   readonly timeline?: Pick<World, "engine" | "trace">;
   /** By replica: the disks of machines that outlive this world. */
   readonly disks?: readonly SimulatedDisk[];
+  /** Creates the disk of a host that brings none. A {@link LightDisk} is made if absent. */
+  readonly createDisk?: (engine: Engine, self: ReplicaId) => SimulatedDisk;
+  /** Whether a member that starts now has an embedded signer. Needs a {@link LoggedDisk}, and model cryptography. */
+  readonly hasEmbeddedSigner?: (self: ReplicaId) => boolean;
 }
 
 /** The options that may differ between hosts. */
@@ -164,17 +171,22 @@ export class World {
     );
   }
 
-  #createHost(self: ReplicaId, { create, tap, subsystem, disk }: HostTraits): ReplicaHost {
+  #createHost(self: ReplicaId, { create, tap, subsystem, disk: brought }: HostTraits): ReplicaHost {
     const options = this.#options;
     const { trace, trust, network } = this;
     const delays = { ...DELAYS, ...options.delays };
     const probe = this.probe?.host(self);
     const machine = options.machine?.(self) ?? new FixedDelays(delays);
+    const engine = network.engineOf(self);
+    const disk =
+      brought ??
+      options.createDisk?.(engine, self) ??
+      new LightDisk(engine, { delay: delays.diskMicros, shared: this.#sharedDisk, durable() {} });
     // The spreads come last. Otherwise V8 gives each host's options their own hidden class, and every access
     // is slow.
     return new ReplicaHost({
       self,
-      engine: network.engineOf(self),
+      engine,
       trace,
       trust,
       network,
@@ -185,8 +197,7 @@ export class World {
       n: this.#n,
       sizes: this.#sizes,
       machine: probe?.machine(machine) ?? machine,
-      diskMicros: delays.diskMicros,
-      sharedDisk: this.#sharedDisk,
+      embed: (signer) => this.#embed(self, signer, disk),
       durable: options.durable ?? true,
       isBackground: options.isBackground ?? (() => false),
       reply: (from, reply, at) => this.#reply(from, reply, at),
@@ -194,6 +205,13 @@ export class World {
       ...(tap !== undefined && { tap }),
       ...(subsystem !== undefined && { subsystem }),
     });
+  }
+
+  #embed(self: ReplicaId, subsystem: ThreshSign, disk: SimulatedDisk): EmbeddedSigner | null {
+    const { trust } = this;
+    if (self >= this.#n || this.#options.hasEmbeddedSigner?.(self) !== true) return null;
+    invariant(disk instanceof LoggedDisk && trust instanceof Trust, "a log and keys for an embedded signer");
+    return new EmbeddedSigner({ self, trust, subsystem, disk });
   }
 
   /**

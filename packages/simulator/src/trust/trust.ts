@@ -16,7 +16,7 @@ import type { SubsystemIdentity } from "@destiny/core/wire/subsystem-identity";
 import { hasSubject } from "@destiny/core/wire/verdicts";
 import { ModelScheme, modelShare } from "@destiny/crypto/certificates/model";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { requestOfClaim } from "@destiny/signer/counters/request";
+import { type CertifyOutcome, type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
 import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { ModelAdministrators, NO_EVIDENCE } from "./administrators.ts";
 import { ModelKeys } from "./model-keys.ts";
@@ -193,14 +193,24 @@ export class Trust {
 
   /** Signs a claim for a replica, with its trusted subsystem if the claim requires that. */
   certify(replica: ReplicaId, subsystem: ThreshSign, claim: Claim): JobResult {
-    const result = this.#sign(replica, subsystem, claim);
-    const bootEpoch = bootEpochOf(subsystem);
-    if (result.type === "certified")
-      for (const watcher of this.#watchers) watcher({ replica, bootEpoch, claim, result });
+    const result = this.sign(replica, claim, (request) => subsystem.certify(request));
+    this.announce(replica, subsystem, claim, result);
     return result;
   }
 
-  #sign(replica: ReplicaId, subsystem: ThreshSign, claim: Claim): JobResult {
+  /** Tells the watchers of a result of {@link sign}. */
+  announce(replica: ReplicaId, subsystem: ThreshSign, claim: Claim, result: JobResult): void {
+    const bootEpoch = bootEpochOf(subsystem);
+    if (result.type === "certified")
+      for (const watcher of this.#watchers) watcher({ replica, bootEpoch, claim, result });
+  }
+
+  /** Signs a claim without telling the watchers. `askSubsystem` gets the claims that need the trusted subsystem. */
+  sign(
+    replica: ReplicaId,
+    claim: Claim,
+    askSubsystem: (request: CertifyRequest) => CertifyOutcome,
+  ): JobResult {
     if (claim.type === "request") {
       const certificate = this.#keys.signer(this.hostKey(this.#signers.name(replica)))(
         this.#statement(claim),
@@ -211,7 +221,7 @@ export class Trust {
       const share = modelShare(this.#scheme(claim).secret(replica), this.#statement(claim));
       return { type: "certified", share, certificate: NOTHING };
     }
-    const outcome = subsystem.certify(requestOfClaim(claim));
+    const outcome = askSubsystem(requestOfClaim(claim));
     if (!outcome.ok) return { type: "refused" };
     const { share = NOTHING, certificate, old } = outcome;
     return { type: "certified", share, certificate, ...(old !== undefined && { old }) };

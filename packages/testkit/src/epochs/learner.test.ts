@@ -13,7 +13,7 @@ import { Milestones } from "@destiny/core/wire/milestones";
 import { FetchNodes, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { Simulation } from "@destiny/simulator/cluster/simulation";
-import { SimulatedDisk } from "@destiny/simulator/disk/disk";
+import { LightDisk } from "@destiny/simulator/disk/light-disk";
 import { expect, test } from "vitest";
 
 const N = 3;
@@ -34,7 +34,7 @@ class Stage {
       leave: () => {},
     },
   });
-  readonly disk = new SimulatedDisk(this.simulation.world.engine, { delay: 1, durable() {} });
+  readonly disk = new LightDisk(this.simulation.world.engine, { delay: 1, durable() {} });
   /** All effects of the learners. */
   readonly effects: Effect[] = [];
   readonly #inbox: [number, Message][] = [];

@@ -9,6 +9,7 @@ import { EMBEDDED_SIGNER_BUGS } from "./bugs/embedded-signer.ts";
 import { EPOCH_BUGS } from "./bugs/epochs.ts";
 import { HOTSTUFF_BUGS } from "./bugs/hotstuff.ts";
 import { HYBSTER_BUGS } from "./bugs/hybster.ts";
+import { LOG_BUGS } from "./bugs/log.ts";
 import { MIRBFT_BUGS } from "./bugs/mirbft.ts";
 import { ONCE_FOUND_BUGS } from "./bugs/once-found.ts";
 import { ORDERING_BUGS } from "./bugs/ordering.ts";
@@ -29,6 +30,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 /** Every planted bug, in the order of findings.md. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TRUST_BUGS,
+  ...LOG_BUGS,
   ...READMISSION_BUGS,
   ...APPROVAL_BUGS,
   ...EMBEDDED_SIGNER_BUGS,

@@ -4,7 +4,7 @@ import type { Piece } from "@destiny/core/wire/state-transfer";
 import { expect, test } from "vitest";
 import { Engine } from "../engine/engine.ts";
 import { Server } from "../machine/processors.ts";
-import { SimulatedDisk } from "./disk.ts";
+import { LightDisk } from "./light-disk.ts";
 
 const record = (seq: number, instance = 0): LogRecord => ({
   instance,
@@ -15,10 +15,10 @@ const page = (index: number, byte: number): { index: number; bytes: Uint8Array }
   return { index, bytes: Uint8Array.of(byte) };
 };
 
-function open(): { engine: Engine; disk: SimulatedDisk; durable: number[] } {
+function open(): { engine: Engine; disk: LightDisk; durable: number[] } {
   const engine = new Engine();
   const durable: number[] = [];
-  const disk = new SimulatedDisk(engine, {
+  const disk = new LightDisk(engine, {
     delay: 100,
     durable: () => void durable.push(disk.durablePosition),
   });
@@ -57,9 +57,9 @@ test("a disk that replicas share serves one of them at a time, with all that it 
   const engine = new Engine();
   const shared = new Server();
   const durable: [string, number, number][] = [];
-  const open = (name: string): SimulatedDisk => {
+  const open = (name: string): LightDisk => {
     const tell = (): void => void durable.push([name, engine.now, disk.durablePosition]);
-    const disk = new SimulatedDisk(engine, { delay: 100, shared, durable: tell });
+    const disk = new LightDisk(engine, { delay: 100, shared, durable: tell });
     return disk;
   };
   const [one, other] = [open("one"), open("other")];
