@@ -1,11 +1,25 @@
+import { execFileSync } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Load } from "../support/load.ts";
 import { TestCluster } from "../support/test-cluster.ts";
+import { pause, until } from "../support/until.ts";
+import { endOfLog, expectSoundCounters, storeOf } from "../support/written-log.ts";
+
+const POWER_CUT = new URL("../support/power-cut.mjs", import.meta.url).href;
+const WRITTEN_SECTORS = ["all but the last", "all but the first", "all but a middle one"];
+const ROUNDS = IS_FULL_RUN ? 5 : 1;
 
 let cluster: TestCluster;
+let ids: ReplicaId[];
 
 beforeEach(async () => {
-  cluster = await TestCluster.start();
+  cluster = await TestCluster.start({ runtimeOptions: ["--import", POWER_CUT] });
+  ids = [...cluster.local.processes.keys()];
 });
 afterEach(() => cluster.close());
 
@@ -24,17 +38,52 @@ test("SIGKILL of one replica and its restart under load loses no acknowledged wr
   expect(await load.verify()).toBeGreaterThan(500);
 });
 
-test("SIGKILL of all replicas at once and their restart loses no acknowledged write", async () => {
-  const load = await Load.start(cluster);
-  await load.more(500);
-  const ids = [...cluster.local.processes.keys()];
-  await Promise.all(ids.map((id) => cluster.local.kill(id)));
-  const before = load.acknowledged.size;
-  await Promise.all(ids.map((id) => cluster.local.startReplica(id)));
-  await load.more(300);
-  await load.sealed();
-  await load.stop();
-  expect(load.failures).toEqual([]);
-  await cluster.converged();
-  expect(await load.verify()).toBeGreaterThan(before + 300);
-});
+test(
+  "SIGKILL of all replicas, torn last writes and full disks lose no acknowledged write, and no counter value is certified twice",
+  async () => {
+    const load = await Load.start(cluster, { valueBytes: 1_200 });
+    await load.more(200);
+    for (let round = 0; round < ROUNDS; round += 1) {
+      for (const harm of [() => pause(randomInt(200)), () => cutPower(round), fillDisks]) {
+        await harm();
+        await killAll();
+        await Promise.all(ids.map((id) => cluster.local.startReplica(id)));
+        await load.more(100, 60_000);
+      }
+    }
+    await load.sealed();
+    await load.stop();
+    expect(load.failures).toEqual([]);
+    await cluster.converged();
+    expect(await load.verify()).toBeGreaterThan(200 + 300 * ROUNDS);
+    await Promise.all(ids.map((id) => cluster.local.stopReplica(id)));
+    expectSoundCounters(cluster);
+  },
+  ROUNDS * 180_000,
+);
+
+async function killAll(): Promise<void> {
+  await Promise.all([...cluster.local.processes.keys()].map((id) => cluster.local.kill(id)));
+  for (const id of ids)
+    for (const name of ["power-cut", "power-cut.done"])
+      rmSync(join(storeOf(cluster, id), name), { force: true });
+}
+
+/** Tears the next group of each log. A minority may have nothing more to write once the others have stopped. */
+async function cutPower(round: number): Promise<void> {
+  const orderOf = (id: ReplicaId): string => join(storeOf(cluster, id), "power-cut");
+  for (const id of ids) writeFileSync(orderOf(id), WRITTEN_SECTORS[(id + round) % 3] ?? "");
+  const torn = (): number => ids.filter((id) => existsSync(`${orderOf(id)}.done`)).length;
+  await until("a majority has torn a group", () => 2 * torn() > cluster.n);
+}
+
+/** Lets no file grow beyond a place in the log's next groups. The replicas must stop by themselves, and say why. */
+async function fillDisks(): Promise<void> {
+  for (const id of ids) {
+    const bytes = Math.max(100_000, endOfLog(cluster, id) + randomInt(20_000, 40_000));
+    execFileSync("prlimit", ["--pid", `${cluster.pid(id)}`, `--fsize=${bytes}`]);
+  }
+  await until("a majority has stopped", () => 2 * cluster.local.processes.size < cluster.n);
+  await killAll();
+  for (const report of cluster.takeLost()) expect(report).toMatch(/EFBIG|too large/i);
+}

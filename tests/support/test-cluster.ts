@@ -155,6 +155,11 @@ export class TestCluster {
     return sum;
   }
 
+  /** The exit and the log's end of each replica that has ended by itself. {@link close} no longer objects to these. */
+  takeLost(): string[] {
+    return this.#lost.splice(0);
+  }
+
   /** Ends everything. Rejects if a replica had ended that nobody had killed: no input may do that. */
   async close(): Promise<void> {
     for (const client of this.#clients) await client.close();
