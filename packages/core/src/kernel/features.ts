@@ -43,6 +43,8 @@ const FIRST_LEVEL = {
   programDigests: 4,
   /** New clusters get the parameter `checkpointBytes` and a longer checkpoint period. Earlier versions refuse that parameter. */
   checkpointsByWork: 4,
+  /** The digest of a long batch is computed from the digests of its requests, so a replica hashes each command once. */
+  batchSummaries: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

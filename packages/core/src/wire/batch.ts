@@ -1,6 +1,7 @@
+import { DIGEST_BYTES } from "../kernel/ids.ts";
 import { LIMITS } from "./limits.ts";
 import { DecodeError, Reader, unlessMalformed } from "./reader.ts";
-import { Request } from "./request.ts";
+import { Request, SIGNATURE_BYTES } from "./request.ts";
 import { type Hash, Value } from "./value.ts";
 import { Writer } from "./writer.ts";
 
@@ -14,6 +15,13 @@ class Batch {
     this.wellFormed = wellFormed;
   }
 }
+
+/** A shorter batch has no summary, because hashing the batch itself takes no longer. */
+const SUMMARISED_BYTES_MIN = 1_024;
+/** The first four bytes of a summary or an escaped value, which a {@link Tag} follows. No batch has this many requests. */
+const MARK = 0xffff_ffff;
+const Tag = { Summary: 0, Escaped: 1 } as const;
+const TAG_BYTES = 5;
 
 /** The no-op value, cached per hash function because every instance needs it. */
 const NOOPS = new WeakMap<Hash, Value>();
@@ -34,9 +42,44 @@ export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
   for (const request of requests) size += 4 + request.bytes.length;
   const out = new Writer(size).u32(requests.length);
   for (const request of requests) out.bytes(request.bytes);
-  const value = Value.of(out.finish(), hash);
+  const bytes = out.finish();
+  const isSummarised = hash.toValue !== undefined && bytes.length >= SUMMARISED_BYTES_MIN;
+  const value = isSummarised ? summarised(bytes, requests, hash) : Value.of(bytes, hash);
   value.meaning = new Batch(requests, true);
   return value;
+}
+
+/**
+ * Returns `hash` with the digests of values of feature level 4. The digest of a long batch is the hash of a
+ * summary, which lists the digest and the signature of each request. A replica needs the requests' digests
+ * anyway, so it hashes the commands once instead of twice.
+ *
+ * Two values never have the same bytes hashed. A summary determines its batch, because a batch has only one
+ * encoding. A value that could be mistaken for a summary is replaced by its hash, after a tag of its own.
+ */
+export function hashingRequestsOnce(hash: Hash): Hash {
+  const toValue = (bytes: Uint8Array): Value => {
+    const batch = bytes.length >= SUMMARISED_BYTES_MIN ? parse(bytes, hash) : null;
+    if (batch?.wellFormed !== true) return Value.withDigest(bytes, hash(escaped(bytes, hash)));
+    const value = summarised(bytes, batch.requests, hash);
+    value.meaning = batch;
+    return value;
+  };
+  return Object.assign(hash.bind(null), { toValue });
+}
+
+/** Makes the value of a batch, with the hash of the batch's summary as its digest. */
+function summarised(bytes: Uint8Array, requests: readonly Request[], hash: Hash): Value {
+  const out = Writer.pooled(TAG_BYTES + requests.length * (DIGEST_BYTES + SIGNATURE_BYTES));
+  out.u32(MARK).u8(Tag.Summary);
+  for (const { digest, signature } of requests) out.digest(digest).raw(signature);
+  return Value.withDigest(bytes, hash(out.finish()));
+}
+
+/** The bytes that are hashed for a value without a summary. They never begin as a summary does. */
+function escaped(bytes: Uint8Array, hash: Hash): Uint8Array {
+  if (bytes.length < TAG_BYTES || new Reader(bytes).u32() !== MARK) return bytes;
+  return new Writer(TAG_BYTES + DIGEST_BYTES).u32(MARK).u8(Tag.Escaped).digest(hash(bytes)).finish();
 }
 
 /** The requests in a batch, parsed once and cached. A malformed batch has no requests. */

@@ -6,7 +6,8 @@ import { DecodeError, Reader } from "./reader.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-const SIGNATURE_BYTES = 64;
+/** The size of the signature that ends a request. */
+export const SIGNATURE_BYTES = 64;
 const HEADER_BYTES = 32 + 6 + 4;
 
 /**

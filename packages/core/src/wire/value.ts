@@ -1,7 +1,11 @@
 import type { Digest } from "../kernel/ids.ts";
 
 /** Computes SHA-256. The core contains no cryptography, so the driver supplies this function. */
-export type Hash = (bytes: Uint8Array) => Digest;
+export interface Hash {
+  (bytes: Uint8Array): Digest;
+  /** Makes the values, if a value's digest is not simply the hash of its bytes. See `hashingRequestsOnce`. */
+  readonly toValue?: (bytes: Uint8Array) => Value;
+}
 
 /**
  * A value that an agreement protocol decides: opaque bytes and their digest. The layer above interprets the
@@ -19,6 +23,11 @@ export class Value {
   }
 
   static of(bytes: Uint8Array, hash: Hash): Value {
-    return new Value(bytes, hash(bytes));
+    return hash.toValue?.(bytes) ?? new Value(bytes, hash(bytes));
+  }
+
+  /** A value whose digest the caller has computed or verified. */
+  static withDigest(bytes: Uint8Array, digest: Digest): Value {
+    return new Value(bytes, digest);
   }
 }

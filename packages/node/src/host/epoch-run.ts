@@ -34,7 +34,7 @@ import { ExportServer } from "./export/export-server.ts";
 import type { LocalClients } from "./local-clients.ts";
 import type { Role } from "./running-replica.ts";
 import type { Disk } from "./setup/disk.ts";
-import { executionOptionsOf, type KeysAndVerifier, openVerifier } from "./setup/from-genesis.ts";
+import { executionOptionsOf, hashOf, type KeysAndVerifier, openVerifier } from "./setup/from-genesis.ts";
 import type { HostOptions } from "./setup/host-options.ts";
 import { confirmSigner, refusalOfOldFolder } from "./setup/old-folder.ts";
 import { openClientServer } from "./setup/open-client-server.ts";
@@ -309,7 +309,7 @@ export class EpochRun {
     const { configuration, epoch } = this;
     const { disk, backend, recorder, refusals, localClients, fail } = this.shared;
     return new ReplicaDriver({
-      ...{ self, create, verifier, recorder, store: disk.store, failed: fail },
+      ...{ self, create, verifier, recorder, store: disk.store, hash: hashOf(epoch), failed: fail },
       signerSharesLog: configuration.externalSigner === undefined,
       separateCertificates: hasFeature(parametersOf(epoch), "separateCertificates"),
       links: {

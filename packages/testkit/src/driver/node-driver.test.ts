@@ -102,6 +102,7 @@ class NodeBench implements DriverBench {
       create: (outbox) => this.#watched(create(outbox)),
       store: this.#disk.store,
       separateCertificates: true,
+      hash: digestOf,
       ...this.#trust,
       recorder: createMetrics({ processMetrics: false }),
       links: {

@@ -2,6 +2,7 @@ import { encodeFrame } from "@destiny/core/frames";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Check } from "@destiny/core/wire/check";
 import { Pull } from "@destiny/core/wire/messages";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import { FrameCache } from "./frames.ts";
@@ -36,6 +37,7 @@ function open(
     verifier: { verify } as unknown as Verifier,
     recorder: { verified: () => undefined } as unknown as HostRecorder,
     frames: new FrameCache(),
+    hash: digestOf,
     admits,
     checks: () => needed,
     deliver: (from) => void witness.done.push(from),

@@ -5,7 +5,7 @@ import { type Check, isLater } from "@destiny/core/wire/check";
 import type { Message } from "@destiny/core/wire/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { applyVerdicts, type Verdicts } from "@destiny/core/wire/verdicts";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Hash } from "@destiny/core/wire/value";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import { FairQueue } from "./fair-queue.ts";
@@ -45,6 +45,7 @@ export interface IngressOptions {
   readonly verifier: Verifier;
   readonly recorder: HostRecorder;
   readonly frames: FrameCache;
+  readonly hash: Hash;
   /** Whether a message should be verified at all. Other messages are dropped silently. */
   readonly admits: (from: ReplicaId, instance: InstanceId, message: Message) => boolean;
   readonly checks: (instance: InstanceId, message: Message) => readonly Check[] | null;
@@ -135,7 +136,7 @@ export class Ingress {
   /** The message in a frame, with the checks that it needs; null if the frame is dropped. */
   #decode(from: ReplicaId, bytes: Uint8Array, startMillis: number): UnverifiedMessage | null {
     const { admits, report, frames } = this.#options;
-    const frame = tryDecodeFrame(bytes);
+    const frame = tryDecodeFrame(bytes, this.#options.hash);
     if (frame === null) report(from, Misbehaviour.BadFrame);
     if (frame === null || !admits(from, frame.instance, frame.message)) return null;
     const { instance, message } = frame;
@@ -190,9 +191,9 @@ export class Ingress {
   }
 }
 
-function tryDecodeFrame(bytes: Uint8Array): ReturnType<typeof decodeFrame> | null {
+function tryDecodeFrame(bytes: Uint8Array, hash: Hash): ReturnType<typeof decodeFrame> | null {
   try {
-    return decodeFrame(bytes, digestOf);
+    return decodeFrame(bytes, hash);
   } catch (error) {
     if (error instanceof DecodeError) return null;
     throw error;

@@ -3,18 +3,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeFrame } from "@destiny/core/frames";
 import { MessageKind, NOTHING, Proposal } from "@destiny/core/wire/messages";
-import { Value } from "@destiny/core/wire/value";
+import { Request } from "@destiny/core/wire/request";
+import { encodeBatch, hashingRequestsOnce } from "@destiny/core/wire/batch";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, onTestFinished, test } from "vitest";
 import { Store } from "../../store/store.ts";
 import { FrameCache } from "./frames.ts";
 import { MessageLog } from "./message-log.ts";
 
+const HASH = hashingRequestsOnce(digestOf);
 const INSTANCE = 2;
 const SEQ = 5;
 
 function draftOf(fill: number, view = 0): Proposal {
-  const value = Value.of(new Uint8Array(50_000).fill(fill), digestOf);
+  const fields = { client: "c".repeat(32), timestamp: 1, operations: [new Uint8Array(50_000).fill(fill)] };
+  const value = encodeBatch([Request.create(fields, HASH, () => new Uint8Array(64))], HASH);
   const header = { kind: MessageKind.Prepare, view, seq: SEQ, digest: value.digest, extension: 0 };
   return new Proposal({ ...header, value, certificate: NOTHING, share: NOTHING, evidence: [] });
 }
@@ -33,12 +36,12 @@ async function logged(prepares: readonly Proposal[], separatesCertificates = tru
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   const options = { dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 1 << 26, failed: () => {} };
   const first = await Store.open(options);
-  const writer = new MessageLog(first, new FrameCache(), separatesCertificates);
+  const writer = new MessageLog(first, new FrameCache(), separatesCertificates, HASH);
   for (const message of prepares) writer.append({ instance: INSTANCE, seq: SEQ, message }, false);
   const bytes = first.statistics().pendingBytes;
   await first.close();
   const second = await Store.open(options);
-  const reader = new MessageLog(second, new FrameCache(), separatesCertificates);
+  const reader = new MessageLog(second, new FrameCache(), separatesCertificates, HASH);
   const recovered = [...reader.records()].map(({ instance, message }) => encodeFrame(instance, message));
   const served = [...reader.history({ instance: INSTANCE, to: 1, first: SEQ, last: SEQ })];
   await second.close();

@@ -2,7 +2,7 @@ import type { HistoryRequest, LogRecord, Watermark } from "@destiny/core/effects
 import { decodeFrame, encodeFrame, SERVED_KINDS } from "@destiny/core/frames";
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { Hash } from "@destiny/core/wire/value";
 import type { Store } from "../../store/store.ts";
 import type { FrameCache } from "./frames.ts";
 
@@ -24,13 +24,15 @@ type LogStore = Pick<Store, "append" | "records" | "range" | "retire">;
 export class MessageLog {
   readonly #store: LogStore;
   readonly #frames: FrameCache;
+  readonly #hash: Hash;
   readonly #separatesCertificates: boolean;
   /** The headers of large drafts that are the newest Prepare record of their slot. */
   readonly #drafts = new Map<InstanceId, Map<SequenceNumber, Proposal>>();
 
-  constructor(store: LogStore, frames: FrameCache, separatesCertificates: boolean) {
+  constructor(store: LogStore, frames: FrameCache, separatesCertificates: boolean, hash: Hash) {
     this.#store = store;
     this.#frames = frames;
+    this.#hash = hash;
     this.#separatesCertificates = separatesCertificates;
   }
 
@@ -47,10 +49,10 @@ export class MessageLog {
   *records(): Generator<LogRecord> {
     for (const { key, value } of this.#store.records()) {
       if (key.kind === MessageKind.PrepareCertificate) continue;
-      const { instance, message } = decodeFrame(value, digestOf);
+      const { instance, message } = decodeFrame(value, this.#hash);
       const certified =
         key.kind === MessageKind.Prepare
-          ? joined(value, this.#certificates(instance, key.seq, key.seq).get(key.seq))
+          ? joined(value, this.#certificates(instance, key.seq, key.seq).get(key.seq), this.#hash)
           : null;
       yield { instance, seq: key.seq, message: certified ?? message };
     }
@@ -62,7 +64,7 @@ export class MessageLog {
       const records = this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX);
       const certificates = this.#certificates(instance, first, kind === MessageKind.Prepare ? last : -1);
       for (const { seq, value } of records) {
-        const certified = joined(value, certificates.get(seq));
+        const certified = joined(value, certificates.get(seq), this.#hash);
         yield certified === null ? value : encodeFrame(instance, certified);
       }
     }
@@ -107,10 +109,10 @@ export class MessageLog {
 }
 
 /** A stored draft joined with its separate certificate; null if there is no certificate for this frame. */
-function joined(frame: Uint8Array, certificate: Uint8Array | undefined): Proposal | null {
+function joined(frame: Uint8Array, certificate: Uint8Array | undefined, hash: Hash): Proposal | null {
   if (certificate === undefined) return null;
-  const header = decodeFrame(certificate, digestOf).message;
-  const draft = decodeFrame(frame, digestOf).message;
+  const header = decodeFrame(certificate, hash).message;
+  const draft = decodeFrame(frame, hash).message;
   if (!isPrepare(header) || !isPrepare(draft) || !certifies(header, draft)) return null;
   return new Proposal({ ...header, value: draft.value });
 }

@@ -114,6 +114,7 @@ class Bench {
       void setImmediate(() => this.drivers[to]?.onFrame(self, frame));
     const driver = new ReplicaDriver({
       self,
+      hash: digestOf,
       create: (outbox) =>
         new Replica({
           replies: "proven",

@@ -20,6 +20,7 @@ import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
+import type { Hash } from "@destiny/core/wire/value";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
@@ -70,6 +71,8 @@ export interface ReplicaDriverOptions<R extends Driven> {
   /** Makes the replica that is driven. */
   readonly create: (outbox: Outbox) => R;
   readonly store: DriverStore;
+  /** The hash function of the replica, with which values are decoded. */
+  readonly hash: Hash;
   /**
    * Whether the cluster's feature level lets the log store a Prepare's certificate in a separate record (see
    * `MessageLog`).
@@ -130,7 +133,7 @@ export class ReplicaDriver<R extends Driven> {
       this.#step(() => this.#gate.open());
       this.#ingress.wake();
     });
-    this.#log = new MessageLog(store, this.#frames, options.separateCertificates);
+    this.#log = new MessageLog(store, this.#frames, options.separateCertificates, options.hash);
     this.#pages = new PageReader(store);
     this.#timers = new Timers((instance, timer) => this.#step(() => this.replica.expire(instance, timer)));
     this.#jobs = new JobRunner({
@@ -143,6 +146,7 @@ export class ReplicaDriver<R extends Driven> {
       verifier,
       recorder: options.recorder,
       frames: this.#frames,
+      hash: options.hash,
       admits: (from, instance, message) => this.#admits(from, instance, message),
       checks: (instance, message) => this.replica.checks(instance, message),
       deliver: (from, instance, message) => this.#step(() => this.replica.receive(from, instance, message)),

@@ -1,6 +1,7 @@
 import { CATALOGUE } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { noop, requestsOf } from "@destiny/core/wire/batch";
+import { encodeBatch, hashingRequestsOnce, noop, requestsOf } from "@destiny/core/wire/batch";
+import { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { Cluster, Ledger } from "@destiny/testkit/cluster";
 import { expect, test } from "vitest";
@@ -8,7 +9,7 @@ import { Replay } from "../../operator/history/replay.ts";
 import { ScratchNodes } from "../../operator/history/scratch-nodes.ts";
 import { bodyAt, frameEnd } from "../../store/audit/frame.ts";
 import { Recorder } from "./recorder.ts";
-import { decodeRecord, type HistoryRecord } from "./records.ts";
+import { decodeRecord, encodeRecord, type HistoryRecord } from "./records.ts";
 
 const SECOND = 1_000_000;
 
@@ -128,4 +129,17 @@ test("a replica that has fetched the state records a hole, and then the same slo
   const after = [...whole.slots].filter(([slot]) => slot > (late.skipped[0] ?? 0));
   expect(after.length).toBeGreaterThan(0);
   expect([...late.slots]).toEqual(after);
+});
+
+test.each([
+  ["below level 4", digestOf],
+  ["from level 4 on", hashingRequestsOnce(digestOf)],
+])("a long batch is read back with its digest %s, and a changed byte is noticed", (_, hash) => {
+  const fields = { client: "c".repeat(32), timestamp: 1, operations: [new Uint8Array(2_000)] };
+  const value = encodeBatch([Request.create(fields, hash, () => new Uint8Array(64))], hash);
+  const place = { seq: 1, entry: 0, coordinator: 0, root: null, checksums: new Uint8Array(0) };
+  const frame = Buffer.concat(encodeRecord({ type: "entry", ...place, value }));
+  expect(decodeRecord(bodyAt(frame, 0) as Buffer)).toMatchObject({ value: { digest: value.digest } });
+  frame[frame.length - 1] = 1;
+  expect(bodyAt(frame, 0)).toBe("damaged");
 });

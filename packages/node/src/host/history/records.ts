@@ -5,7 +5,6 @@ import type { AssignRequest } from "@destiny/core/wire/messages";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Value } from "@destiny/core/wire/value";
 import { Writer } from "@destiny/core/wire/writer";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import { frameOf, frameWith } from "../../store/audit/frame.ts";
 import { CHECKPOINT_KIND } from "../../store/audit/segments.ts";
 
@@ -97,8 +96,8 @@ export function decodeRecord(body: Uint8Array): HistoryRecord {
     case RecordKind.Entry: {
       const [entry, coordinator, root] = [input.u16(), input.u16(), input.flag() ? input.digest() : null];
       const checksums = input.bytes(body.length);
-      input.digest(); // The digest of the batch, which the frame has verified.
-      return { type: "entry", seq, entry, coordinator, root, checksums, value: Value.of(rest(), digestOf) };
+      const digest = input.digest(); // The frame has verified this digest of the batch.
+      return { type: "entry", seq, entry, coordinator, root, checksums, value: Value.withDigest(rest(), digest) };
     }
     case RecordKind.Assignment:
       return { type: "assignment", seq, request: ASSIGNMENT.read(input) };

@@ -2,6 +2,8 @@ import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { ExecutionStateOptions } from "@destiny/core/replica/execution-state";
 import type { ClientPolicy } from "@destiny/core/replica/executor";
+import { hashingRequestsOnce } from "@destiny/core/wire/batch";
+import type { Hash } from "@destiny/core/wire/value";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
@@ -36,9 +38,14 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
     parameters,
     clientPolicy: clientPolicyOf(genesis),
     explainsFailures: hasFeature(parameters, "failureTexts"),
-    hash: digestOf,
+    hash: hashOf(genesis),
     hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(fromHex(hostKey))),
   };
+}
+
+/** The hash function with which an epoch's replicas make and decode values. */
+export function hashOf(genesis: Genesis): Hash {
+  return hasFeature(parametersOf(genesis), "batchSummaries") ? hashingRequestsOnce(digestOf) : digestOf;
 }
 
 /** Who may submit, in the form that the core takes. */

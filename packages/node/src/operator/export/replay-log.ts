@@ -23,7 +23,7 @@ import { anchorIn } from "../../host/export/stored-state.ts";
 import type { StoredTree } from "../../host/export/tree-frames.ts";
 import { ReplayCheck } from "../../host/replay/replay-check.ts";
 import { StateChecksums } from "../../host/replay/state-checksums.ts";
-import { executionOptionsOf, openVerifier } from "../../host/setup/from-genesis.ts";
+import { executionOptionsOf, hashOf, openVerifier } from "../../host/setup/from-genesis.ts";
 import { identitiesWithoutSigner } from "../../host/setup/subsystems.ts";
 import { ResultLog } from "../../store/log/result-log.ts";
 import type { Store } from "../../store/store.ts";
@@ -148,7 +148,7 @@ async function recover(replica: Replica, genesis: Genesis, store: Store): Promis
   const signatures = new SignatureVerifier(openEd25519());
   try {
     const { verifier } = await openVerifier(genesis, backend, signatures);
-    for (const record of new MessageLog(store, new FrameCache(), false).records()) {
+    for (const record of new MessageLog(store, new FrameCache(), false, hashOf(genesis)).records()) {
       const checks = replica.checks(record.instance, record.message) ?? [];
       applyVerdicts(checks, await verifier.verifyClients(checks));
       replica.recover(record);

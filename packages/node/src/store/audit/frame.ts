@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
-import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
-import type { Value } from "@destiny/core/wire/value";
+import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
+import { hashingRequestsOnce } from "@destiny/core/wire/batch";
+import { Value } from "@destiny/core/wire/value";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
@@ -10,6 +11,8 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
  * batch are the frame's body.
  */
 export const FRAME_HEAD_BYTES = 12;
+
+const SUMMARISING_HASH = hashingRequestsOnce(digestOf);
 
 /** Puts fields, which are given in parts, into a frame without a batch. The parts are not copied. */
 export function frameOf(...fields: readonly Uint8Array[]): Uint8Array[] {
@@ -46,8 +49,13 @@ export function bodyAt(bytes: Buffer, offset: number): Buffer | "short" | "damag
   // valid empty frames.
   if (length === 0 || crc32(fields, batch.length) !== bytes.readUInt32LE(offset + 8)) return "damaged";
   const isIntact =
-    batch.length === 0 || digestOf(batch) === fields.subarray(-DIGEST_BYTES).toString("latin1");
+    batch.length === 0 || hasDigest(batch, fields.subarray(-DIGEST_BYTES).toString("latin1"));
   return isIntact ? body : "damaged";
+}
+
+/** Whether this is a batch's digest at any feature level. A frame does not say the level of its epoch. */
+function hasDigest(batch: Uint8Array, digest: Digest): boolean {
+  return Value.of(batch, SUMMARISING_HASH).digest === digest || digestOf(batch) === digest;
 }
 
 /** The offset at which a frame ends, according to its head. */
