@@ -7,7 +7,7 @@ import { DecodeError, Reader } from "../wire/reader.ts";
 import { OUTCOME_BYTES_MAX } from "../wire/reply.ts";
 import { Writer } from "../wire/writer.ts";
 import { chooseEviction } from "./client-eviction.ts";
-import { CLIENT_BYTES_MAX, KeptReplies, type KeptReply, resultBytes } from "./kept-replies.ts";
+import { CLIENT_BYTES_MAX, KeptReplies, type KeptReply, type QueuedReply, queued } from "./kept-replies.ts";
 
 interface ClientRecord {
   /** Timestamp of the last executed request. No request at or below it executes again. Never decreases. */
@@ -17,7 +17,7 @@ interface ClientRecord {
   /** Nonce of the last executed assignment. Never decreases. */
   nonce: number;
   /** The kept replies to the client's latest requests, oldest first. */
-  replies: KeptReply[];
+  replies: QueuedReply[];
   /** Total size of the results in `replies`. */
   bytes: number;
 }
@@ -91,7 +91,7 @@ export class ClientTable implements PagedState {
   }
 
   reply(client: Digest, timestamp: number): KeptReply | undefined {
-    return this.#find(client)?.replies.find((reply) => reply.timestamp === timestamp);
+    return this.#find(client)?.replies.find(({ reply }) => reply.timestamp === timestamp)?.reply;
   }
 
   /**
@@ -102,7 +102,7 @@ export class ClientTable implements PagedState {
     const record = this.#find(client);
     if (record === undefined || timestamp > record.last) return false;
     const [oldest] = record.replies;
-    return oldest === undefined || timestamp < oldest.timestamp;
+    return oldest === undefined || timestamp < oldest.reply.timestamp;
   }
 
   /**
@@ -136,7 +136,7 @@ export class ClientTable implements PagedState {
   }
 
   #remove(client: Digest): void {
-    for (const reply of this.#recordFor(client).replies) this.#keptReplies.forget(reply);
+    for (const entry of this.#recordFor(client).replies) this.#keptReplies.forget(entry);
     this.#pages[pageOf(client)]?.delete(client);
     this.#size -= 1;
   }
@@ -146,34 +146,27 @@ export class ClientTable implements PagedState {
     const record = this.#recordFor(client);
     invariant(reply.timestamp > record.last, "a client's requests execute in the order of their timestamps");
     record.last = reply.timestamp;
-    record.replies.push(reply);
-    this.#keptReplies.add(client, reply);
-    record.bytes += resultBytes(reply);
+    const entry = queued(client, reply);
+    record.replies.push(entry);
+    record.bytes += entry.resultBytes;
+    this.#keptReplies.add(entry);
     while (
       record.replies.length > this.#repliesMax ||
       (record.bytes > CLIENT_BYTES_MAX && record.replies.length > 1)
-    ) {
-      const forgotten = record.replies.shift();
-      if (forgotten === undefined) break;
-      record.bytes -= resultBytes(forgotten);
-      this.#keptReplies.forget(forgotten);
+    )
+      this.#forgetOldest(record);
+    for (let excess = this.#keptReplies.excess; excess !== null; excess = this.#keptReplies.excess) {
+      const owner = this.#recordFor(excess.client);
+      invariant(owner.replies[0] === excess, "the oldest of all replies is its client's oldest");
+      this.#forgetOldest(owner);
     }
-    this.#forgetOldest();
   }
 
-  /** Evicts the oldest replies of all clients until the total size is within its limit. */
-  #forgetOldest(): void {
-    for (
-      let oldest = this.#keptReplies.takeExcess();
-      oldest !== null;
-      oldest = this.#keptReplies.takeExcess()
-    ) {
-      const { client, reply } = oldest;
-      const record = this.#recordFor(client);
-      invariant(record.replies[0] === reply, "the oldest of all replies is its client's oldest");
-      record.replies.shift();
-      record.bytes -= resultBytes(reply);
-    }
+  /** Forgets the oldest reply of a client that has one. */
+  #forgetOldest(record: ClientRecord): void {
+    const oldest = record.replies.shift() as QueuedReply;
+    record.bytes -= oldest.resultBytes;
+    this.#keptReplies.forget(oldest);
   }
 
   /** Applies an assignment. Returns false and changes nothing if its nonce is stale. */
@@ -202,7 +195,7 @@ export class ClientTable implements PagedState {
     const records = clients.map((client): readonly [Digest, Uint8Array | null] => {
       const record = this.#find(client);
       if (record === undefined) return [client, null];
-      const out = Writer.pooled(256);
+      const out = Writer.pooled(256 * (record.replies.length + 1) + record.bytes);
       writeRecord(client, record, out);
       return [client, out.finish()];
     });
@@ -265,9 +258,8 @@ export class ClientTable implements PagedState {
     this.#advisedTimestamp = input.u48();
   }
 
-  #allReplies(): { readonly client: Digest; readonly reply: KeptReply }[] {
-    const all = this.#pages.flatMap((page) => [...page]);
-    return all.flatMap(([client, { replies }]) => replies.map((reply) => ({ client, reply })));
+  #allReplies(): QueuedReply[] {
+    return this.#pages.flatMap((page) => [...page.values()].flatMap(({ replies }) => replies));
   }
 
   #find(client: Digest): ClientRecord | undefined {
@@ -300,7 +292,7 @@ function pageOf(client: Digest): number {
 function writeRecord(client: Digest, record: ClientRecord, out: Writer): void {
   out.digest(client).u48(record.last).u48(record.nonce);
   out.u16(record.coordinator === null ? 0xffff : record.coordinator).u32(record.replies.length);
-  for (const reply of record.replies) {
+  for (const { reply } of record.replies) {
     out.u48(reply.timestamp).digest(reply.request).u48(reply.seq).u16(reply.entry);
     out.u32(reply.index).u32(reply.count).u8(reply.path.length);
     for (const digest of reply.path) out.digest(digest);
@@ -325,8 +317,8 @@ function readRecord(input: Reader): readonly [Digest, ClientRecord] {
   const nonce = input.u48();
   const assigned = input.u16();
   const coordinator = assigned === 0xffff ? null : assigned;
-  const replies = readReplies(input);
-  const bytes = replies.reduce((sum, reply) => sum + resultBytes(reply), 0);
+  const replies = readReplies(input).map((reply) => queued(client, reply));
+  const bytes = replies.reduce((sum, { resultBytes }) => sum + resultBytes, 0);
   return [client, { last, nonce, coordinator, replies, bytes }];
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ClientTable } from "./client-table.ts";
 import type { KeptReply } from "./kept-replies.ts";
-import { KEPT_BYTES_MAX, KeptReplies } from "./kept-replies.ts";
+import { KEPT_BYTES_MAX, KeptReplies, queued } from "./kept-replies.ts";
 
 const client = (number: number): string => String.fromCharCode(number % 256, number >>> 8) + "c".repeat(30);
 
@@ -54,20 +54,19 @@ test("a page from which a reply was forgotten is saved anew", () => {
 test("however many clients there are, what is kept of their replies has one bound", () => {
   const replies = new KeptReplies();
   for (let number = 0; number < (3 * KEPT_BYTES_MAX) / 1_000_000; number += 1) {
-    replies.add(client(number), reply(1, number, 1_000_000));
-    while (replies.takeExcess() !== null);
+    replies.add(queued(client(number), reply(1, number, 1_000_000)));
+    while (replies.excess !== null) replies.forget(replies.excess);
     expect(replies.bytes).toBeLessThanOrEqual(KEPT_BYTES_MAX);
   }
 });
 
-test("replies that made way for their clients' newer ones take up no memory", () => {
-  const replies = new KeptReplies();
-  let before: KeptReply | null = null;
-  for (let seq = 1; seq <= 50_000; seq += 1) {
-    const next = reply(seq, seq);
-    replies.add(client(1), next);
-    if (before !== null) replies.forget(before);
-    before = next;
-  }
-  expect(replies.turns).toBeLessThan(100);
+test("the other replies keep their order when the oldest, the newest or one between them is forgotten", () => {
+  const replies = new KeptReplies(0);
+  const entries = Array.from({ length: 7 }, (_, seq) => queued(client(seq), reply(1, seq)));
+  for (const entry of entries.slice(0, 6)) replies.add(entry);
+  for (const entry of entries) if ([0, 3, 5].includes(entry.reply.seq)) replies.forget(entry);
+  for (const entry of entries.slice(6)) replies.add(entry);
+  const evicted: number[] = [];
+  for (; replies.excess !== null; replies.forget(replies.excess)) evicted.push(replies.excess.reply.seq);
+  expect(evicted).toEqual([1, 2, 4]);
 });

@@ -8,8 +8,6 @@ export const KEPT_BYTES_MAX = 268_435_456;
 const REPLY_BYTES = 256;
 const DIGEST_BYTES = 32;
 const RESULT_BYTES = 64;
-/** The queue is compacted when its dead entries outnumber its live entries by more than this. */
-const DEAD_ENTRIES_MAX = 64;
 
 /** An executed request's answer, kept for a client that did not get it. */
 export interface KeptReply {
@@ -24,29 +22,26 @@ export interface KeptReply {
   readonly results: readonly Uint8Array[];
 }
 
-interface ClientReply {
+/** A kept reply with its place in the eviction queue, which is a doubly linked list. */
+export interface QueuedReply {
   readonly client: Digest;
   readonly reply: KeptReply;
+  /** The total size of the reply's results. */
+  readonly resultBytes: number;
+  older: QueuedReply | null;
+  newer: QueuedReply | null;
 }
 
-/** An entry of the eviction queue. */
-interface QueueEntry {
-  readonly client: Digest;
-  /** Null once the reply is forgotten. */
-  reply: KeptReply | null;
-}
-
-/** Bytes of the results of a reply. */
-export function resultBytes({ results }: KeptReply): number {
-  let bytes = 0;
-  for (const result of results) bytes += result.length;
-  return bytes;
+/** Prepares a reply for {@link KeptReplies.add}. */
+export function queued(client: Digest, reply: KeptReply): QueuedReply {
+  let resultBytes = 0;
+  for (const result of reply.results) resultBytes += result.length;
+  return { client, reply, resultBytes, older: null, newer: null };
 }
 
 /** Estimated memory size of a reply, including overhead. */
-function bytesOf(reply: KeptReply): number {
-  const { path, results } = reply;
-  return REPLY_BYTES + path.length * DIGEST_BYTES + results.length * RESULT_BYTES + resultBytes(reply);
+function bytesOf({ reply: { path, results }, resultBytes }: QueuedReply): number {
+  return REPLY_BYTES + path.length * DIGEST_BYTES + results.length * RESULT_BYTES + resultBytes;
 }
 
 /**
@@ -55,10 +50,8 @@ function bytesOf(reply: KeptReply): number {
  */
 export class KeptReplies {
   readonly #bytesMax: number;
-  /** The kept replies in the order of execution. */
-  #queue: QueueEntry[] = [];
-  #queueHead = 0;
-  readonly #entryByReply = new Map<KeptReply, QueueEntry>();
+  #oldest: QueuedReply | null = null;
+  #newest: QueuedReply | null = null;
   #bytes = 0;
 
   constructor(bytesMax: number = KEPT_BYTES_MAX) {
@@ -69,58 +62,41 @@ export class KeptReplies {
     return this.#bytes;
   }
 
-  /** Length of the queue, including the entries of forgotten replies. */
-  get turns(): number {
-    return this.#queue.length;
+  /** The oldest reply if the size limit is exceeded, otherwise null. The newest reply is never in excess. */
+  get excess(): QueuedReply | null {
+    return this.#bytes > this.#bytesMax && this.#oldest !== this.#newest ? this.#oldest : null;
   }
 
   /** Appends the most recently executed reply. */
-  add(client: Digest, reply: KeptReply): void {
-    const entry: QueueEntry = { client, reply };
-    this.#queue.push(entry);
-    this.#entryByReply.set(reply, entry);
-    this.#bytes += bytesOf(reply);
+  add(entry: QueuedReply): void {
+    entry.older = this.#newest;
+    if (this.#newest === null) this.#oldest = entry;
+    else this.#newest.newer = entry;
+    this.#newest = entry;
+    this.#bytes += bytesOf(entry);
   }
 
-  /**
-   * Removes a reply. Most replies are removed before they reach the head, displaced by newer ones of their
-   * client.
-   */
-  forget(reply: KeptReply): void {
-    const entry = this.#entryByReply.get(reply);
-    if (entry === undefined) return;
-    entry.reply = null;
-    this.#entryByReply.delete(reply);
-    this.#bytes -= bytesOf(reply);
-    if (this.#queue.length <= 2 * this.#entryByReply.size + DEAD_ENTRIES_MAX) return;
-    this.#queue = this.#queue.filter((each) => each.reply !== null);
-    this.#queueHead = 0;
+  /** Removes a reply, which must be in the queue. */
+  forget(entry: QueuedReply): void {
+    const { older, newer } = entry;
+    if (older === null) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === null) this.#newest = older;
+    else newer.older = older;
+    // A dead entry in the old generation would otherwise keep younger entries alive.
+    entry.newer = null;
+    this.#bytes -= bytesOf(entry);
   }
 
-  /**
-   * Removes and returns the oldest reply if the size limit is exceeded. The newest reply is never removed.
-   */
-  takeExcess(): ClientReply | null {
-    while (this.#bytes > this.#bytesMax && this.#queueHead < this.#queue.length - 1) {
-      const { client, reply } = this.#queue[this.#queueHead] as QueueEntry;
-      this.#queueHead += 1;
-      if (reply === null) continue;
-      this.forget(reply);
-      return { client, reply };
-    }
-    return null;
-  }
-
-  /** Rebuilds the queue from all replies of a loaded state, given in any order. */
-  load(kept: readonly ClientReply[]): void {
-    this.#entryByReply.clear();
+  /** Replaces the queue by the replies of a loaded state, given in any order. */
+  load(entries: readonly QueuedReply[]): void {
+    this.#oldest = null;
+    this.#newest = null;
     this.#bytes = 0;
-    this.#queue = [];
-    this.#queueHead = 0;
-    for (const { client, reply } of [...kept].sort(inOrderOfExecution)) this.add(client, reply);
+    for (const entry of entries.toSorted(inOrderOfExecution)) this.add(entry);
   }
 }
 
-function inOrderOfExecution({ reply: a }: ClientReply, { reply: b }: ClientReply): number {
+function inOrderOfExecution({ reply: a }: QueuedReply, { reply: b }: QueuedReply): number {
   return a.seq - b.seq || a.entry - b.entry || a.index - b.index;
 }

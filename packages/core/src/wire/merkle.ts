@@ -1,7 +1,6 @@
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "./value.ts";
-import { Writer } from "./writer.ts";
 
 /** Tags for domain separation: a leaf cannot be confused with an inner node or with another kind of leaf. */
 export const Leaf = { Node: 0, Request: 1, Result: 2, Page: 3, TreePage: 4, TreeBranch: 5 } as const;
@@ -10,7 +9,7 @@ export const Leaf = { Node: 0, Request: 1, Result: 2, Page: 3, TreePage: 4, Tree
 export const PATH_MAX = 32;
 
 /** Scratch buffer for the bytes of an inner node, reused for every hash. */
-const NODE: Uint8Array = new Uint8Array(1 + 2 * DIGEST_BYTES);
+const NODE: Uint8Array = new Uint8Array(1 + 2 * DIGEST_BYTES).fill(Leaf.Node);
 
 /**
  * The Merkle root of the leaves. An unpaired node at the end of a level moves up unchanged. The root of no
@@ -93,5 +92,10 @@ function parents(level: readonly Digest[], hash: Hash): Digest[] {
 }
 
 function node(left: Digest, right: Digest, hash: Hash): Digest {
-  return hash(new Writer(NODE).u8(Leaf.Node).digest(left).digest(right).finish());
+  invariant(left.length === DIGEST_BYTES && right.length === DIGEST_BYTES, "a digest has 32 bytes");
+  for (let i = 0; i < DIGEST_BYTES; i += 1) {
+    NODE[1 + i] = left.charCodeAt(i);
+    NODE[1 + DIGEST_BYTES + i] = right.charCodeAt(i);
+  }
+  return hash(NODE);
 }

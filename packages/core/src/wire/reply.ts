@@ -139,6 +139,15 @@ export function encodeOutcome(outcome: Outcome): Uint8Array {
   return new Writer(STAMP_BYTES + bytes.length).u8(STAMPED).digest(operation).u48(time).raw(bytes).finish();
 }
 
+/** Whether {@link encodeOutcome} gives these bytes for the outcome. A plain result is compared without being encoded. */
+export function isEncodingOf(bytes: Uint8Array, outcome: Outcome): boolean {
+  if (!outcome.ok || outcome.stamp !== undefined) return sameBytes(bytes, encodeOutcome(outcome));
+  const { result } = outcome;
+  if (bytes[0] !== OK || bytes.length !== 1 + result.length) return false;
+  for (let i = 0; i < result.length; i += 1) if (bytes[1 + i] !== result[i]) return false;
+  return true;
+}
+
 function encodeUnstamped(outcome: Outcome): Uint8Array {
   if (!outcome.ok) return Uint8Array.of(FAILED, outcome.code, ...encodeUtf8(outcome.text ?? ""));
   const bytes = new Uint8Array(outcome.result.length + 1);
@@ -172,14 +181,15 @@ function textIn(bytes: Uint8Array): string {
   }
 }
 
+/** The leaf that was computed last, with a copy of its result. Most writes have the same result as the write before. */
+let lastLeaf: { readonly hash: Hash; readonly result: Uint8Array; readonly leaf: Digest } | null = null;
+
 /** The Merkle leaf of one command's result, in the tree over the results of its request. */
 export function resultLeaf(result: Uint8Array, hash: Hash): Digest {
-  return hash(
-    Writer.pooled(1 + result.length)
-      .u8(Leaf.Result)
-      .raw(result)
-      .finish(),
-  );
+  if (lastLeaf?.hash === hash && sameBytes(lastLeaf.result, result)) return lastLeaf.leaf;
+  const input = Writer.pooled(1 + result.length).u8(Leaf.Result).raw(result).finish();
+  lastLeaf = { hash, result: input.subarray(1), leaf: hash(input) };
+  return lastLeaf.leaf;
 }
 
 /**
@@ -191,12 +201,8 @@ export function requestLeaf(
   results: readonly Uint8Array[],
   hash: Hash,
 ): Digest {
-  // Most results in a bundle of writes are identical, so a repeated result reuses the previous leaf.
-  let last: { readonly result: Uint8Array; readonly leaf: Digest } | null = null;
-  const leaves = results.map((result) => {
-    if (last === null || !sameBytes(last.result, result)) last = { result, leaf: resultLeaf(result, hash) };
-    return last.leaf;
-  });
+  const leaves: Digest[] = [];
+  for (const result of results) leaves.push(resultLeaf(result, hash));
   const out = Writer.pooled(75)
     .u8(Leaf.Request)
     .digest(request.client)

@@ -4,7 +4,7 @@ import { OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { LIMITS } from "../../wire/limits.ts";
-import { encodeOutcome, type Outcome, OutcomeCode, sameBytes } from "../../wire/reply.ts";
+import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import { failureText } from "../failure-text.ts";
 import { type InvocationOptions, type Occasion, RunningInvocation } from "./running-invocation.ts";
 
@@ -28,6 +28,7 @@ export class OperationRunner {
   readonly #options: OperationRunnerOptions;
   /** The invocation that the service gets with each operation; undefined below feature level 3. */
   readonly #invocation: RunningInvocation | undefined;
+  #lastEncoded: Uint8Array = new Uint8Array(0);
 
   constructor(options: OperationRunnerOptions) {
     this.#options = options;
@@ -43,18 +44,23 @@ export class OperationRunner {
   run(operations: readonly Uint8Array[], occasion: Occasion, results: Uint8Array[]): boolean {
     let room: number = LIMITS.requestResultsBytesMax;
     for (const result of results) room -= result.length;
-    let last: Uint8Array | undefined;
     for (let index = results.length; index < operations.length; index += 1) {
       const outcome = this.runOne(operations[index] as Uint8Array, occasion, index);
       if (outcome === null) return false;
-      const bytes = encodeOutcome(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
+      const bytes = this.#encode(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
       room -= bytes.length;
-      // Consecutive equal results share one array. Results are kept for a long time, a small array has
-      // hundreds of bytes of overhead, and the results of a bundle of writes are mostly equal.
-      if (last === undefined || !sameBytes(last, bytes)) last = bytes;
-      results.push(last);
+      results.push(bytes);
     }
     return true;
+  }
+
+  /**
+   * Encodes an outcome. Consecutive equal outcomes share one array: results are kept for a long time, a small
+   * array has hundreds of bytes of overhead, and the results of writes are mostly equal.
+   */
+  #encode(outcome: Outcome): Uint8Array {
+    if (!isEncodingOf(this.#lastEncoded, outcome)) this.#lastEncoded = encodeOutcome(outcome);
+    return this.#lastEncoded;
   }
 
   /** Runs one operation. Returns null if the operation must wait for the agreed time; nothing has changed then. */
