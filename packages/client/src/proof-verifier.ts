@@ -5,6 +5,7 @@ import { statementOf } from "@destiny/core/wire/claim";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import type { CheckpointProof } from "@destiny/core/wire/messages";
 import { subjectOf } from "@destiny/core/wire/read-messages";
+import { sameBytes } from "@destiny/core/wire/reply";
 import {
   checkpointStatement,
   executionStatement,
@@ -22,6 +23,19 @@ import { isValidCertificate } from "./epochs/chain-cryptography.ts";
 /** Maximum number of cached proven statements, about 200 bytes each. The oldest is evicted first. */
 const PROVEN_STATEMENTS_MAX = 4096;
 
+/** The position of an entry in the global order. */
+interface EntryPlace {
+  readonly seq: SequenceNumber;
+  readonly entry: number;
+}
+
+/** The arguments and the result of a call of `prove`. */
+interface AskedProof extends EntryPlace {
+  readonly root: Digest;
+  readonly aggregate: Uint8Array;
+  readonly answer: Promise<Uint8Array | null>;
+}
+
 /**
  * Verifies execution certificates and caches the proven statements. All requests of an entry share one
  * statement, so the clients of a process save work by sharing one verifier.
@@ -30,6 +44,8 @@ export class ProofVerifier {
   readonly #scheme: CertificateScheme;
   readonly #preamble: Preamble;
   readonly #provenStatements = new BoundedMap<string, Uint8Array>(PROVEN_STATEMENTS_MAX);
+  /** The newest call of {@link prove}. The replies of one entry arrive together, and ask the same question. */
+  #lastProof: AskedProof | null = null;
   readonly #runningChecks = new Map<string, Promise<boolean>>();
 
   constructor(scheme: CertificateScheme, preamble: Preamble) {
@@ -41,11 +57,22 @@ export class ProofVerifier {
    * Returns a certificate that proves the results of an entry: a cached certificate for the same statement,
    * or else `aggregate` if it is valid. Returns null if there is neither.
    */
-  async prove(
-    at: { readonly seq: SequenceNumber; readonly entry: number },
-    root: Digest,
-    aggregate: Uint8Array,
-  ): Promise<Uint8Array | null> {
+  prove(at: EntryPlace, root: Digest, aggregate: Uint8Array): Promise<Uint8Array | null> {
+    const { seq, entry } = at;
+    const last = this.#lastProof;
+    const isSameEntry = last?.root === root && last.seq === seq && last.entry === entry;
+    if (isSameEntry && sameBytes(last.aggregate, aggregate)) return last.answer;
+    const answer = this.#prove(at, root, aggregate);
+    this.#lastProof = { seq, entry, root, aggregate: new Uint8Array(aggregate), answer };
+    // Only a running check is shared: a later call may find the statement proven by another certificate.
+    const forget = (): void => {
+      if (this.#lastProof?.answer === answer) this.#lastProof = null;
+    };
+    answer.then(forget, forget);
+    return answer;
+  }
+
+  async #prove(at: EntryPlace, root: Digest, aggregate: Uint8Array): Promise<Uint8Array | null> {
     const statement = executionStatement(this.#preamble, at, root);
     const name = mapKeyOf(statement);
     const known = this.#provenStatements.get(name);

@@ -5,8 +5,8 @@ import {
   decodeValue,
   encodeDelete,
   encodeGet,
-  encodePut,
 } from "@destiny/core/service/key-value";
+import { encodePutCommand } from "@destiny/core/service/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
@@ -50,7 +50,7 @@ export class Connection extends Store {
   /** Sets a key's value; text is stored as UTF-8. Gives whether the key had a value before. */
   put(key: string, value: string | Uint8Array, options?: PutOptions): Call<boolean> {
     if (options?.lease !== undefined) return this.putWithLease(key, value, options);
-    return this.#write(() => encodePut(key, bytesOf(value)), options);
+    return this.#write(() => encodePutCommand(key, bytesOf(value)), options);
   }
 
   /** A key's value as text, undefined if it has none. It is as new as the call: all that was answered before is in it. */
@@ -65,7 +65,7 @@ export class Connection extends Store {
 
   /** Removes a key. Gives whether it had a value. */
   delete(key: string, options?: CallOptions): Call<boolean> {
-    return this.#write(() => encodeDelete(key), options);
+    return this.#write(() => encodeOperation(OperationKind.Command, encodeDelete(key)), options);
   }
 
   /**
@@ -101,7 +101,7 @@ export class Connection extends Store {
 
   #write(encode: () => Uint8Array, options: CallOptions | undefined): Call<boolean> {
     const prepare = (): Operation => ({
-      bytes: encodeOperation(OperationKind.Command, encode()),
+      bytes: encode(),
       resultBytesMax: FLAG_RESULT_BYTES,
     });
     return this.execute(prepare, existed, options);

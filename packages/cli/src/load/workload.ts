@@ -1,6 +1,5 @@
 import { randomFillSync, randomInt } from "node:crypto";
-import { encodePut } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodePutCommand } from "@destiny/core/service/key-value/plain-operations";
 
 /** How many values are generated in advance, so that generating them is not measured. */
 const VALUES = 256;
@@ -28,6 +27,6 @@ export class Workload {
     const number = this.#next;
     this.#next += 1;
     const value = this.#values[number % VALUES] ?? new Uint8Array();
-    return encodeOperation(OperationKind.Command, encodePut(`load-${number % this.#keys}`, value));
+    return encodePutCommand(`load-${number % this.#keys}`, value);
   }
 }

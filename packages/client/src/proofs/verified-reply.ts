@@ -48,6 +48,11 @@ export interface Executed {
  */
 export function toVerifiedReply(reply: ProvenReply | PlainReply, proof: ReplyProof | null): VerifiedReply {
   const { client, timestamp, seq, entry } = reply;
-  const outcomes = reply.results.map((result) => decodeOutcome(Uint8Array.from(result)));
+  const outcomes = reply.results.map(decodeCopy);
   return { client, timestamp, seq, entry, outcomes, proof };
+}
+
+function decodeCopy(bytes: Uint8Array): Outcome {
+  const outcome = decodeOutcome(bytes);
+  return outcome.ok ? { ...outcome, result: new Uint8Array(outcome.result) } : outcome;
 }

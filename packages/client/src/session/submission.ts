@@ -28,9 +28,11 @@ export class Submission {
   proofsUnderWay = 0;
   /** The replicas whose refusals prove that the signed request never executes; null while the request may execute. */
   skippedBy: readonly ReplicaId[] | null = null;
-  readonly #refusals = new Map<ReplicaId, RefusalCode>();
-  readonly #plainReplyDigests = new Map<ReplicaId, Digest>();
-  readonly #proofCounts = new Map<ReplicaId, number>();
+  /** The two maps are null while they are empty, as they stay for most submissions. */
+  #refusals: Map<ReplicaId, RefusalCode> | null = null;
+  #plainReplyDigests: Map<ReplicaId, Digest> | null = null;
+  /** The sender of each admitted proof. */
+  #provers: ReplicaId[] = [];
 
   constructor(ticket: number, operations: readonly Uint8Array[], deadline: Micros) {
     this.ticket = ticket;
@@ -55,20 +57,21 @@ export class Submission {
 
   /** Discards the replicas' responses, which count only for one request and in one epoch. */
   forgetResponses(): void {
-    this.#refusals.clear();
-    this.#plainReplyDigests.clear();
-    this.#proofCounts.clear();
+    this.#refusals = null;
+    this.#plainReplyDigests = null;
+    this.#provers = [];
   }
 
   /** Records a replica's latest refusal. Returns all replicas whose latest refusal has the same code. */
   refuse(from: ReplicaId, code: RefusalCode): ReplicaId[] {
+    this.#refusals ??= new Map();
     this.#refusals.set(from, code);
     return [...this.#refusals].filter(([, other]) => other === code).map(([replica]) => replica);
   }
 
   /** Each replica's latest refusal. */
   get refusals(): ReadonlyMap<ReplicaId, RefusalCode> {
-    return this.#refusals;
+    return this.#refusals ?? new Map();
   }
 
   /**
@@ -76,6 +79,7 @@ export class Submission {
    * this replica sent a different reply before.
    */
   reply(from: ReplicaId, digest: Digest): number {
+    this.#plainReplyDigests ??= new Map();
     if (!this.#plainReplyDigests.has(from)) this.#plainReplyDigests.set(from, digest);
     let count = 0;
     for (const other of this.#plainReplyDigests.values()) if (other === digest) count += 1;
@@ -88,16 +92,16 @@ export class Submission {
    * replica may forward a faulty collector's forged certificate before making a valid one itself.
    */
   admitProof(from: ReplicaId): boolean {
-    const count = this.#proofCounts.get(from) ?? 0;
+    const count = this.#provers.filter((prover) => prover === from).length;
     if (count > 1 || (count === 1 && !this.operations.some(([kind]) => kind === OperationKind.Receipt)))
       return false;
-    this.#proofCounts.set(from, count + 1);
+    this.#provers.push(from);
     return true;
   }
 
   /** Forgets a proof that could not be verified, so that the replica's next proof is admitted. */
   forgetProof(from: ReplicaId): void {
     this.proofsUnderWay -= 1;
-    this.#proofCounts.delete(from);
+    this.#provers = this.#provers.filter((prover) => prover !== from);
   }
 }

@@ -1,6 +1,7 @@
 import { DecodeError, Reader } from "../../wire/reader.ts";
 import { checkUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
+import { OperationKind } from "../operation.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./limits.ts";
 import { checkedValue, encodeKey } from "./requests.ts";
 
@@ -20,6 +21,14 @@ export function encodePut(key: string, value: Uint8Array): Uint8Array {
   return writeTagAndKey(PlainTag.Put, key, 4 + checkedValue(value).length)
     .bytes(value)
     .finish();
+}
+
+/** Encodes a put as a whole operation, like `encodeOperation` around {@link encodePut}, with one copy of the value. */
+export function encodePutCommand(key: string, value: Uint8Array): Uint8Array {
+  const { length } = checkedValue(value);
+  const name = encodeKey(key);
+  const out = new Writer(10 + name.length + length).u8(OperationKind.Command).u8(PlainTag.Put);
+  return out.bytes(name).bytes(value).finish();
 }
 
 /** Asks for a key's value. */
