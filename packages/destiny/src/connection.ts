@@ -1,11 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { checkOptionNames } from "@destiny/core/kernel/options";
-import {
-  decodeExisted,
-  decodeValue,
-  encodeDelete,
-  encodeGet,
-} from "@destiny/core/service/key-value";
+import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/service/key-value";
 import { encodePutCommand } from "@destiny/core/service/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { DecodeError } from "@destiny/core/wire/reader";

@@ -33,7 +33,9 @@ test("the proposer and the receiver of a batch compute the same digest, at every
 
 test("the digest of a long batch is fixed, and below level 4 it is the hash of the bytes", () => {
   const requests = [request(1, 600), request(2, 600)];
-  expect(toHex(encodeBatch(requests, hash).digest)).toMatchInlineSnapshot();
+  expect(toHex(encodeBatch(requests, hash).digest)).toBe(
+    "6ddf1d78504b1f3666209a69f1f47b202562222cafd116c1f7cd20b7a19f0dfb",
+  );
   const earlier = encodeBatch(requests, digestOf);
   expect(earlier.digest).toBe(digestOf(earlier.bytes));
 });

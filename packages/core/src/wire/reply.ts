@@ -187,7 +187,10 @@ let lastLeaf: { readonly hash: Hash; readonly result: Uint8Array; readonly leaf:
 /** The Merkle leaf of one command's result, in the tree over the results of its request. */
 export function resultLeaf(result: Uint8Array, hash: Hash): Digest {
   if (lastLeaf?.hash === hash && sameBytes(lastLeaf.result, result)) return lastLeaf.leaf;
-  const input = Writer.pooled(1 + result.length).u8(Leaf.Result).raw(result).finish();
+  const input = Writer.pooled(1 + result.length)
+    .u8(Leaf.Result)
+    .raw(result)
+    .finish();
   lastLeaf = { hash, result: input.subarray(1), leaf: hash(input) };
   return lastLeaf.leaf;
 }

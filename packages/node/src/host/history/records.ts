@@ -97,7 +97,15 @@ export function decodeRecord(body: Uint8Array): HistoryRecord {
       const [entry, coordinator, root] = [input.u16(), input.u16(), input.flag() ? input.digest() : null];
       const checksums = input.bytes(body.length);
       const digest = input.digest(); // The frame has verified this digest of the batch.
-      return { type: "entry", seq, entry, coordinator, root, checksums, value: Value.withDigest(rest(), digest) };
+      return {
+        type: "entry",
+        seq,
+        entry,
+        coordinator,
+        root,
+        checksums,
+        value: Value.withDigest(rest(), digest),
+      };
     }
     case RecordKind.Assignment:
       return { type: "assignment", seq, request: ASSIGNMENT.read(input) };

@@ -48,8 +48,7 @@ export function bodyAt(bytes: Buffer, offset: number): Buffer | "short" | "damag
   // Every frame has fields. Without this check, the zeroes that a power failure can leave would pass for
   // valid empty frames.
   if (length === 0 || crc32(fields, batch.length) !== bytes.readUInt32LE(offset + 8)) return "damaged";
-  const isIntact =
-    batch.length === 0 || hasDigest(batch, fields.subarray(-DIGEST_BYTES).toString("latin1"));
+  const isIntact = batch.length === 0 || hasDigest(batch, fields.subarray(-DIGEST_BYTES).toString("latin1"));
   return isIntact ? body : "damaged";
 }
 
