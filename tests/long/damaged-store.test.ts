@@ -1,8 +1,8 @@
-import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { sampleOf } from "@destiny/testkit/test-scope";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { runUntilItEnds } from "../support/run-replica.ts";
 import { TestCluster } from "../support/test-cluster.ts";
 
@@ -46,15 +46,20 @@ test.each(sampleOf([0, 0.1, 0.5, 0.9], 4))(
   },
 );
 
-test("a flipped bit in every copy of a value is refused, never executed", async () => {
-  const bytes = Buffer.from(intact);
+test("a flipped bit in every copy of a value in the log is refused, never executed", async () => {
+  writeFileSync(file, intact);
+  const log = join(dirname(file), "log");
+  const segment = join(log, readdirSync(log).sort().at(-1) ?? "");
+  const sound = readFileSync(segment);
+  onTestFinished(() => writeFileSync(segment, sound));
+  const bytes = Buffer.from(sound);
   let found = 0;
   for (let at = bytes.indexOf(MARK); at >= 0; at = bytes.indexOf(MARK, at + 1)) {
     bytes[at + 3] = (bytes[at + 3] ?? 0) ^ 1;
     found += 1;
   }
   expect(found).toBeGreaterThan(0);
-  writeFileSync(file, bytes);
+  writeFileSync(segment, bytes);
   expect(await refusal()).toMatch(/damaged/);
 });
 

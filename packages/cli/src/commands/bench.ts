@@ -36,7 +36,7 @@ Examples:
   destiny bench --replicas 7 --wan azure --clients 10
 
 A bundle is what one client signs at once: --bundle 1 is one signature per command, --bundle 200 one per 200 commands.
-All replicas, their signers and the clients share this machine; their stores are in the system's temporary folder
+All replicas and clients share this machine; their stores are in the system's temporary folder
 (TMPDIR), which ought to be on a disk. With --wan, replicas and clients are in the regions that they have in destiny sim.`;
 
 interface BenchOptions extends LoadOptions {

@@ -69,8 +69,8 @@ export interface ReplicaProcessOptions {
 
 /**
  * A replica running as a child process. The child leads its own process group, so that a Ctrl-C for this
- * process does not reach the replica.
- * The child exits when its standard input closes, and thus when this process ends.
+ * process does not reach the replica. The child exits when its standard input closes, and thus when this
+ * process ends.
  */
 export class ReplicaProcess {
   /** The member number, which differs from the position only after a member has been removed. */
@@ -116,7 +116,7 @@ export class ReplicaProcess {
     return this.#child.pid ?? 0;
   }
 
-  /** Suspends the replica and its signer until {@link resume}. Their connections stay open. */
+  /** Suspends the replica until {@link resume}. Its connections stay open. */
   freeze(): void {
     this.#signalGroup("SIGSTOP");
   }
@@ -135,7 +135,7 @@ export class ReplicaProcess {
     return exit;
   }
 
-  /** Kills the replica and its signer immediately, without any cleanup. */
+  /** Kills the replica immediately, without any cleanup. */
   async kill(): Promise<Exit> {
     this.#killGroup();
     return this.exited;
