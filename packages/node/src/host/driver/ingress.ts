@@ -1,3 +1,4 @@
+import { performance } from "node:perf_hooks";
 import { decodeFrame } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";

@@ -1,3 +1,4 @@
+import { performance } from "node:perf_hooks";
 import type { Effect, Job, JobResult } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
 import {
