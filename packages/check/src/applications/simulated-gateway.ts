@@ -23,6 +23,9 @@ const WAITING_MAX = 8;
 const GATHERING: Micros = 500;
 /** The chance that a key is read when a client submits a write to it. */
 const RACES = 0.5;
+/** The chance that the reply to a barrier is late. It then arrives directly after the next write's reply. */
+const LATE = 0.5;
+const LATE_MAX: Micros = 300_000;
 
 export interface SimulatedGatewayOptions {
   /** Gives the harness of the newest epoch. */
@@ -44,6 +47,8 @@ export class SimulatedGateway {
   readonly #reads: StateReads;
   /** The client's calls that are barriers. */
   readonly #barriers = new Map<ClientCall, OnOrdered>();
+  /** The late replies to barriers. */
+  readonly #lateReplies: (() => void)[] = [];
   /** The epoch in which the gateway's replica runs, which may have ended. */
   #harness: Harness;
   #running: { readonly replica: Replica; readonly source: QuerySource | null } | null = null;
@@ -70,7 +75,8 @@ export class SimulatedGateway {
   }
 
   #onSubmitted(call: ClientCall, isOwn: boolean): void {
-    const done = isOwn ? this.#reads.barriers.onWrite() : null;
+    const isWrite = isOwn && call.operations[0]?.[0] !== OperationKind.Barrier;
+    const done = isWrite ? this.#reads.barriers.onWrite() : null;
     if (done !== null) {
       this.#barriers.set(call, done);
       this.#options.tally.add("writes as barriers");
@@ -82,13 +88,23 @@ export class SimulatedGateway {
   }
 
   #onSettled(call: ClientCall): void {
-    const { answer, failure } = call;
     const key = writtenKeyOf(call);
-    this.#barriers.get(call)?.(answer?.position ?? new Error(failure ?? ""));
+    if (key !== undefined && call.answer !== null) {
+      this.#read(key, null);
+      this.#read(key, call.answer.position);
+      this.#deliverLateReplies();
+    }
+    const done = this.#barriers.get(call);
+    if (done === undefined) return;
     this.#barriers.delete(call);
-    if (key === undefined || answer === null) return;
-    this.#read(key, null);
-    this.#read(key, answer.position);
+    const deliver = (): void => done(call.answer?.position ?? new Error(call.failure ?? ""));
+    if (!this.#random.chance(LATE)) return deliver();
+    this.#lateReplies.push(deliver);
+    this.#after(LATE_MAX, () => this.#deliverLateReplies());
+  }
+
+  #deliverLateReplies(): void {
+    for (const deliver of this.#lateReplies.splice(0)) deliver();
   }
 
   #read(key: string, localAfter: OrderPosition | null): void {
