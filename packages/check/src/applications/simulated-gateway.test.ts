@@ -49,3 +49,23 @@ test.each([
   },
   60_000,
 );
+
+test("a read does not use an earlier barrier that a replica executed just before it was cut off", () => {
+  const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0, applications: true });
+  const blocked = [0, 2].flatMap((other) => [[CUT_OFF, other] as const, [other, CUT_OFF] as const]);
+  const rounds = Array.from({ length: 12 }, (_, round): Decision[] => {
+    const from = round * SECOND + SECOND / 10;
+    const put = (at: number): Decision => {
+      return { kind: "command", at, client: 0, operations: [{ type: "put", key: 0, value: at }] };
+    };
+    const cut = { blocked, flapMicros: 0, from, until: from + SECOND / 10 };
+    return [put(round * SECOND), put(from), { kind: "partition", shape: "isolated", ...cut }];
+  });
+  const gateway: Decision = { kind: "gateway", home: CUT_OFF, client: 1, seed: 1 };
+  const setup = { homes: [0, 0], troubleMicros: 12 * SECOND, latency: { min: 500, max: 1_000 } };
+  const parameters = { replies: "proven" } as const;
+  const plan = { ...planOf(subject, 1), ...setup, parameters, decisions: [...rounds.flat(), gateway] };
+  const { finding, tally } = run({ plan, protocol: subject.protocol });
+  expect(finding).toBeNull();
+  expect(tally.get("linearizable reads: answered")).toBeGreaterThan(12);
+}, 60_000);

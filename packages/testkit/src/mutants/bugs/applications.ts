@@ -120,7 +120,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/replica/reads/read-barriers.ts",
     find: "const reads = this.#take();\n    this.#options.submit(BARRIER, (result) => {",
     replace: "this.#options.submit(BARRIER, (result) => { const reads = this.#take();",
-    oracle: "S12 linearizability",
+    test: ["packages/check/src/applications/simulated-gateway.test.ts", "a read does not use an earlier"],
   },
   "applications-read-before-barrier": {
     title: "answers a read when its barrier is answered, although the replica has not executed the barrier",
