@@ -1,0 +1,71 @@
+// The clients of the benchmarks. All of them use replica 0, which clients also choose by themselves among equally near replicas.
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { Agent, type IncomingMessage, request } from "node:http";
+import { Workload } from "@destiny/cli/load/workload";
+import { seedFor } from "@destiny/client/calls/nearest";
+import { openClient } from "@destiny/client/calls/open-client";
+import { LinkPool } from "@destiny/client/links/link-pool";
+import { openProofVerifier } from "@destiny/client/proof-verifier";
+import type { BenchCluster } from "./bench-cluster.ts";
+
+export const VALUE_BYTES = 512;
+const KEYS = 10_000;
+
+/** The HTTP calls of the benchmarks. All use one key, as the load on etcd does. */
+export const HTTP_CALLS = {
+  put: { method: "PUT", path: "/kv/load-0" },
+  get: { method: "GET", path: "/kv/load-0" },
+  "local-get": { method: "GET", path: "/kv/load-0?consistency=local" },
+} as const;
+
+export type HttpCall = keyof typeof HTTP_CALLS;
+
+/** Connected clients. */
+export interface Clients {
+  /** For each client, a function that sends one request and waits for the answer. It rejects unless the request has succeeded. */
+  readonly senders: readonly (() => Promise<void>)[];
+  close(): Promise<void>;
+}
+
+/** Clients as in `destiny load`: each has its own key and signs `bundle` puts at once, and all share their connections. */
+export async function signingClients(cluster: BenchCluster, count: number, bundle: number): Promise<Clients> {
+  const { description } = cluster;
+  const { proofs, close } = await openProofVerifier(description, () => undefined);
+  const shared = { cluster: description, links: new LinkPool(description), ...(proofs && { proofs }) };
+  const clients = await Promise.all(
+    Array.from({ length: count }, () =>
+      openClient({ ...shared, pipeline: 1, coordinator: "assigned", seed: seedFor(0, description.faults.n) }),
+    ),
+  );
+  const workload = new Workload({ payloadBytes: VALUE_BYTES, keys: KEYS, bundle });
+  return {
+    senders: clients.map((client) => async () => {
+      const { outcomes } = await client.submit(workload.request());
+      if (!outcomes.every(({ ok }) => ok)) throw new Error("the cluster has refused a put");
+    }),
+    async close() {
+      await Promise.all(clients.map((client) => client.close()));
+      await close();
+    },
+  };
+}
+
+/** Clients of the gateway, each with one HTTP/1.1 connection. Writes the key first, so that reads find a value. */
+export async function httpClients(cluster: BenchCluster, count: number, call: HttpCall): Promise<Clients> {
+  const { gateway } = cluster;
+  const agent = new Agent({ keepAlive: true });
+  const value = randomBytes(VALUE_BYTES);
+  const send = async ({ method, path }: (typeof HTTP_CALLS)[HttpCall]): Promise<void> => {
+    const sent = request(gateway + path, { method, agent }).end(method === "PUT" ? value : undefined);
+    const [answer] = (await once(sent, "response")) as [IncomingMessage];
+    const body = Buffer.concat(await answer.toArray());
+    const { statusCode = 0 } = answer;
+    if (statusCode >= 300) throw new Error(`${method} ${path} got the status ${statusCode}: ${body}`);
+  };
+  await send(HTTP_CALLS.put);
+  return {
+    senders: Array.from({ length: count }, () => () => send(HTTP_CALLS[call])),
+    close: async () => agent.destroy(),
+  };
+}

@@ -1,0 +1,156 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import type { Profiler } from "node:inspector";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
+import type { Clients } from "../cluster/clients.ts";
+import { type InputOutput, inputOutputOf } from "../cluster/processes.ts";
+import { sumOf } from "../cluster/statistics.ts";
+import type { Load } from "./loads.ts";
+
+/** The work of all replicas together. Calls are those of their main threads; the other counts include all threads and the signers. */
+export interface Work extends InputOutput {
+  readonly calls: number;
+}
+
+/** How often one function was called. */
+export interface FunctionCalls {
+  readonly file: string;
+  readonly name: string;
+  readonly calls: number;
+}
+
+/** What one load has cost. */
+export interface Counts {
+  readonly commands: number;
+  readonly seconds: number;
+  /** The slots that replica 0 has executed. */
+  readonly slots: number;
+  /** The work for one command. */
+  readonly all: Work;
+  /** The same without the work that an idle cluster does in the same time. It depends little on the machine's speed. */
+  readonly withoutIdle: Work;
+  /** The calls for one command at replica 0. */
+  readonly coordinator: readonly FunctionCalls[];
+  /** The calls for one command at the last replica. */
+  readonly backup: readonly FunctionCalls[];
+  /** How many different functions the backup calls in at least every second round of the clients. */
+  readonly backupFunctions: number;
+}
+
+/** The output of `bench:counts --json`. */
+export interface CountsRecord {
+  readonly node: string;
+  readonly idlePerSecond: Work;
+  readonly loads: readonly (Omit<Counts, "coordinator" | "backup"> & { readonly load: string })[];
+}
+
+interface Period {
+  readonly seconds: number;
+  readonly work: Work;
+  readonly replicas: readonly (readonly FunctionCalls[])[];
+}
+
+const PROBE = new URL("./probe.mjs", import.meta.url).href;
+const PROBE_MILLIS_MAX = 60_000;
+/** The time that backups get for their work after the last reply. */
+const SETTLE_MILLIS = 250;
+/** A whole number of the replicas' periods of one second. */
+const IDLE_MILLIS = 2_000;
+/** The part of a load's rounds that runs before the count, so that the count has no first use of a client or a connection. */
+const WARMUP_SHARE = 1 / 4;
+
+/** A cluster whose replicas count every call of a JavaScript function. Counting makes them several times slower. Linux only. */
+export class CountedCluster {
+  readonly #cluster: BenchCluster;
+  #idle: Work | undefined;
+
+  private constructor(cluster: BenchCluster) {
+    this.#cluster = cluster;
+  }
+
+  static async start(plan: ClusterPlan): Promise<CountedCluster> {
+    return new CountedCluster(await BenchCluster.start({ ...plan, nodeOptions: ["--import", PROBE] }));
+  }
+
+  /** Counts the work while each client of the load sends `rounds` requests. */
+  async count(load: Load, rounds: number = load.rounds): Promise<Counts> {
+    const clients = await load.connect(this.#cluster);
+    try {
+      await send(clients, Math.ceil(rounds * WARMUP_SHARE));
+      const idle = await this.idleWork();
+      const before = await this.#cluster.status();
+      const { seconds, work, replicas } = await this.#during(() => send(clients, rounds));
+      const slots = (await this.#cluster.status()).executed - before.executed;
+      const commands = clients.senders.length * rounds * load.bundle;
+      const [coordinator = [], backup = []] = [replicas[0], replicas.at(-1)];
+      const perCommand = (each: FunctionCalls): FunctionCalls => ({ ...each, calls: each.calls / commands });
+      return {
+        ...{ commands, seconds, slots },
+        all: workOf((count) => work[count] / commands),
+        withoutIdle: workOf((count) => (work[count] - idle[count] * seconds) / commands),
+        coordinator: coordinator.map(perCommand),
+        backup: backup.map(perCommand),
+        backupFunctions: backup.filter(({ calls }) => calls >= rounds / 2).length,
+      };
+    } finally {
+      await clients.close();
+    }
+  }
+
+  /** The work in one second without load: timers and status messages. It is measured at the first call. */
+  async idleWork(): Promise<Work> {
+    if (this.#idle !== undefined) return this.#idle;
+    const { seconds, work } = await this.#during(() => sleep(IDLE_MILLIS));
+    this.#idle = workOf((count) => work[count] / seconds);
+    return this.#idle;
+  }
+
+  stop(): void {
+    this.#cluster.stop();
+  }
+
+  async #during(action: () => Promise<void>): Promise<Period> {
+    const { replicaPids, serverPids } = this.#cluster;
+    const takeCalls = () => Promise.all(replicaPids.map((pid) => this.#takeCalls(pid)));
+    await takeCalls();
+    const [start, before] = [performance.now(), inputOutputOf(serverPids)];
+    await action();
+    const [seconds, after] = [(performance.now() - start) / 1_000, inputOutputOf(serverPids)];
+    const replicas = await takeCalls();
+    const calls = sumOf(replicas.flat().map((each) => each.calls));
+    const work = workOf((count) => (count === "calls" ? calls : after[count] - before[count]));
+    return { seconds, work, replicas };
+  }
+
+  /** Returns a replica's calls since the last time, without those of the probe. */
+  async #takeCalls(pid: number): Promise<FunctionCalls[]> {
+    const path = join(this.#cluster.folder, `calls-${pid}`);
+    process.kill(pid, "SIGUSR2");
+    for (const end = performance.now() + PROBE_MILLIS_MAX; !existsSync(path); await sleep(5))
+      if (performance.now() > end) throw new Error(`the replica with process id ${pid} wrote no counts`);
+    const scripts = JSON.parse(readFileSync(path, "utf8")) as Profiler.ScriptCoverage[];
+    rmSync(path);
+    return scripts.filter(({ url }) => url !== PROBE && url !== "node:inspector").flatMap(callsIn);
+  }
+}
+
+async function send({ senders }: Clients, rounds: number): Promise<void> {
+  await Promise.all(
+    senders.map(async (sendOne) => {
+      for (let round = 0; round < rounds; round += 1) await sendOne();
+    }),
+  );
+  await sleep(SETTLE_MILLIS);
+}
+
+function callsIn({ url, functions }: Profiler.ScriptCoverage): FunctionCalls[] {
+  const file = url.replace(/.*\/(packages|node_modules)\//, "").replace("/dist/", "/");
+  return functions
+    .map(({ functionName, ranges }) => ({ file, name: functionName, calls: ranges[0]?.count ?? 0 }))
+    .filter(({ calls }) => calls > 0);
+}
+
+function workOf(of: (count: keyof Work) => number): Work {
+  return { calls: of("calls"), reads: of("reads"), writes: of("writes"), bytesWritten: of("bytesWritten") };
+}

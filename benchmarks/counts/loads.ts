@@ -1,0 +1,33 @@
+import type { BenchCluster } from "../cluster/bench-cluster.ts";
+import { type Clients, HTTP_CALLS, type HttpCall, httpClients, signingClients } from "../cluster/clients.ts";
+
+/** A closed-loop load: each client sends its next request when it has the answer. */
+export interface Load {
+  readonly name: string;
+  /** The commands in each request. */
+  readonly bundle: number;
+  /** The requests of each client that take a few seconds together. */
+  readonly rounds: number;
+  connect(cluster: BenchCluster): Promise<Clients>;
+}
+
+/** Parses `CLIENTSxBUNDLE`, such as `16x200`, or `CALL-CONNECTIONS` for the gateway, such as `put-64`. */
+export function parseLoad(name: string): Load {
+  const [, clients, commands] = /^([1-9]\d*)x([1-9]\d*)$/.exec(name) ?? [];
+  if (clients !== undefined) {
+    const [count, bundle] = [Number(clients), Number(commands)];
+    const rounds = roundsOf(count * bundle);
+    return { name, bundle, rounds, connect: (cluster) => signingClients(cluster, count, bundle) };
+  }
+  const [, call = "", connections] = /^(.+)-([1-9]\d*)$/.exec(name) ?? [];
+  if (!Object.hasOwn(HTTP_CALLS, call))
+    throw new Error(`${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1`);
+  const count = Number(connections);
+  const connect: Load["connect"] = (cluster) => httpClients(cluster, count, call as HttpCall);
+  return { name, bundle: 1, rounds: roundsOf(count), connect };
+}
+
+function roundsOf(commandsPerRound: number): number {
+  if (commandsPerRound < 16) return 256;
+  return commandsPerRound < 1_000 ? 64 : 8;
+}

@@ -1,0 +1,96 @@
+// Counts the work of a cluster for one command. Usage: npm run bench:counts -- --help
+import { whole } from "@destiny/cli/commands/options";
+import { formatTable, printJson, printLine } from "@destiny/cli/output/print";
+import { Command } from "commander";
+import { rounded, sumOf } from "../cluster/statistics.ts";
+import { CountedCluster, type Counts, type CountsRecord, type FunctionCalls, type Work } from "./counted-cluster.ts";
+import { parseLoad } from "./loads.ts";
+
+const ABOUT = `
+A load is CLIENTSxBUNDLE, or CALL-CONNECTIONS for the gateway: 1x1, 64x1, 16x200, put-64, get-64, local-get-1. Values have 512 bytes.
+The loads run one after the other on one new cluster. Counts are for one command, and for all replicas together.
+Calls are those of the replicas' main threads. Reads, writes and bytes include all threads and the signers' processes.
+Timers and status messages add more to each command on a slower machine, so each load also has a row without them.
+With many clients, a busy machine changes the size of the batches: compare the column "slots" too. Linux only.`;
+
+interface Options {
+  readonly protocol: string;
+  readonly replicas: number;
+  readonly externalSigners?: true;
+  readonly build?: string;
+  readonly rounds?: number;
+  readonly top: number;
+  readonly json?: true;
+}
+
+const command: Command = new Command("bench:counts")
+  .description("count JavaScript calls, system calls and written bytes for one command")
+  .argument("[loads...]", "the loads to count", ["1x1"])
+  .option("--protocol <name>", "the cluster's protocol", "destiny")
+  .option("--replicas <n>", "how many replicas", whole(2, 16), 3)
+  .option("--external-signers", "give each replica an external signer")
+  .option("--build <folder>", "count the replicas of another built checkout")
+  .option("--rounds <n>", "requests of each client (default: 256, 64 or 8, by the load)", whole(1, 1e6))
+  .option("--top <n>", "list the files and the functions with the most calls", whole(0, 1e4), 0)
+  .option("--json", "one JSON value instead of tables")
+  .addHelpText("after", ABOUT)
+  .action(run);
+process.on("SIGINT", () => process.exit(1)).on("SIGTERM", () => process.exit(1));
+await command.parseAsync().catch((error: Error) => command.error(`error: ${error.message}`));
+
+async function run(names: readonly string[], options: Options): Promise<void> {
+  const loads = names.map(parseLoad);
+  const { protocol, replicas, externalSigners: hasExternalSigners, build: checkout } = options;
+  const cluster = await CountedCluster.start({ protocol, replicas, hasExternalSigners, checkout });
+  const counted = new Map<string, Counts>();
+  for (const load of loads) counted.set(load.name, await cluster.count(load, options.rounds));
+  const idlePerSecond = await cluster.idleWork();
+  cluster.stop();
+
+  if (options.json) return printJson(recordOf(counted, idlePerSecond));
+  if (options.top > 0) for (const [name, counts] of counted) printCallers(name, counts, options.top);
+  printLine(summaryOf(counted, idlePerSecond));
+}
+
+function recordOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): CountsRecord {
+  const loads = [...counted].map(([load, { coordinator: _, backup: __, ...sums }]) => ({ load, ...sums }));
+  return { node: process.version, idlePerSecond, loads };
+}
+
+function summaryOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): string {
+  const cellsOf = (work: Work) => [work.calls, work.reads, work.writes, work.bytesWritten].map(rounded);
+  const work = [...counted].flatMap(([name, { all, withoutIdle }]) => [
+    [name, ...cellsOf(all)],
+    ["  without idle work", ...cellsOf(withoutIdle)],
+  ]);
+  work.push(["an idle second", ...cellsOf(idlePerSecond)]);
+  const details = [...counted].map(([name, counts]) => [
+    ...[name, counts.commands, counts.slots, rounded(counts.seconds)],
+    ...[callsOf(counts.coordinator), callsOf(counts.backup), counts.backupFunctions],
+  ]);
+  const replicas = ["coordinator's calls", "backup's calls", "backup's functions"];
+  return [
+    formatTable(["load", "commands", "slots", "seconds", ...replicas], details),
+    formatTable(["for one command", "calls", "reads", "writes", "bytes written"], work),
+  ].join("\n\n");
+}
+
+function printCallers(load: string, counts: Counts, top: number): void {
+  const groupings = {
+    file: ({ file }: FunctionCalls) => file,
+    function: ({ file, name }: FunctionCalls) => `${file} ${name || "(anonymous)"}`,
+  };
+  for (const role of ["coordinator", "backup"] as const) {
+    for (const [grouping, keyOf] of Object.entries(groupings)) {
+      const sums = new Map<string, number>();
+      for (const each of counts[role]) sums.set(keyOf(each), (sums.get(keyOf(each)) ?? 0) + each.calls);
+      const most = [...sums].sort(([, a], [, b]) => b - a).slice(0, top);
+      const rows = most.map(([key, calls]) => [rounded(calls), key]);
+      printLine(`${formatTable(["calls", `${load}, ${role}, by ${grouping}`], rows)}\n`);
+    }
+  }
+}
+
+function callsOf(functions: readonly FunctionCalls[]): number {
+  return rounded(sumOf(functions.map(({ calls }) => calls)));
+}
