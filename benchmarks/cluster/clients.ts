@@ -10,7 +10,8 @@ import { openProofVerifier } from "@destiny/client/proof-verifier";
 import type { BenchCluster } from "./bench-cluster.ts";
 
 export const VALUE_BYTES = 512;
-const KEYS = 10_000;
+export const KEYS = 10_000;
+const VALUE = randomBytes(VALUE_BYTES);
 
 /** The HTTP calls of the benchmarks. All use one key, as the load on etcd does. */
 export const HTTP_CALLS = {
@@ -51,21 +52,27 @@ export async function signingClients(cluster: BenchCluster, count: number, bundl
   };
 }
 
-/** Clients of the gateway, each with one HTTP/1.1 connection. Writes the key first, so that reads find a value. */
+/** Clients of the gateway, each with one HTTP/1.1 connection. */
 export async function httpClients(cluster: BenchCluster, count: number, call: HttpCall): Promise<Clients> {
+  await writeHttpKey(cluster);
   const { gateway } = cluster;
   const agent = new Agent({ keepAlive: true });
-  const value = randomBytes(VALUE_BYTES);
-  const send = async ({ method, path }: (typeof HTTP_CALLS)[HttpCall]): Promise<void> => {
-    const sent = request(gateway + path, { method, agent }).end(method === "PUT" ? value : undefined);
-    const [answer] = (await once(sent, "response")) as [IncomingMessage];
-    const body = Buffer.concat(await answer.toArray());
-    const { statusCode = 0 } = answer;
-    if (statusCode >= 300) throw new Error(`${method} ${path} got the status ${statusCode}: ${body}`);
-  };
-  await send(HTTP_CALLS.put);
   return {
-    senders: Array.from({ length: count }, () => () => send(HTTP_CALLS[call])),
+    senders: Array.from({ length: count }, () => () => callGateway(gateway, call, agent)),
     close: async () => agent.destroy(),
   };
+}
+
+/** Writes the key of {@link HTTP_CALLS}, so that reads find a value. */
+export function writeHttpKey({ gateway }: BenchCluster): Promise<void> {
+  return callGateway(gateway, "put", false);
+}
+
+async function callGateway(gateway: string, call: HttpCall, agent: Agent | false): Promise<void> {
+  const { method, path } = HTTP_CALLS[call];
+  const sent = request(gateway + path, { method, agent }).end(method === "PUT" ? VALUE : undefined);
+  const [answer] = (await once(sent, "response")) as [IncomingMessage];
+  const body = Buffer.concat(await answer.toArray());
+  const { statusCode = 0 } = answer;
+  if (statusCode >= 300) throw new Error(`${method} ${path} got the status ${statusCode}: ${body}`);
 }

@@ -13,3 +13,8 @@ export function median(values: readonly number[]): number {
 export function rounded(value: number): number {
   return Number(value.toPrecision(3));
 }
+
+/** Three significant digits, with commas between thousands; empty for NaN. */
+export function numberText(value: number): string {
+  return Number.isNaN(value) ? "" : value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
+}

@@ -6,6 +6,7 @@ import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
 import type { Clients } from "../cluster/clients.ts";
 import { type InputOutput, inputOutputOf } from "../cluster/processes.ts";
 import { sumOf } from "../cluster/statistics.ts";
+import { sourceAt } from "../parts/code-map.ts";
 import type { Load } from "./loads.ts";
 
 /** The work of all replicas together. Calls are those of their main threads; the other counts include all threads and the signers. */
@@ -55,10 +56,13 @@ const PROBE = new URL("./probe.mjs", import.meta.url).href;
 const PROBE_MILLIS_MAX = 60_000;
 /** The time that backups get for their work after the last reply. */
 const SETTLE_MILLIS = 250;
-/** A whole number of the replicas' periods of one second. */
-const IDLE_MILLIS = 2_000;
+/** The period of the replicas' status messages. */
+const IDLE_MILLIS = 1_000;
 /** The part of a load's rounds that runs before the count, so that the count has no first use of a client or a connection. */
 const WARMUP_SHARE = 1 / 4;
+
+/** The offsets at which the lines of each built script begin. */
+const lineStarts = new Map<string, readonly number[]>();
 
 /** A cluster whose replicas count every call of a JavaScript function. Counting makes them several times slower. Linux only. */
 export class CountedCluster {
@@ -101,8 +105,10 @@ export class CountedCluster {
   /** The work in one second without load: timers and status messages. It is measured at the first call. */
   async idleWork(): Promise<Work> {
     if (this.#idle !== undefined) return this.#idle;
-    const { seconds, work } = await this.#during(() => sleep(IDLE_MILLIS));
-    this.#idle = workOf((count) => work[count] / seconds);
+    // The lesser of two periods counts, because one may hold work that an earlier load has left, such as a checkpoint.
+    const rest = () => this.#during(() => sleep(IDLE_MILLIS));
+    const periods = [await rest(), await rest()];
+    this.#idle = workOf((count) => Math.min(...periods.map(({ seconds, work }) => work[count] / seconds)));
     return this.#idle;
   }
 
@@ -145,10 +151,21 @@ async function send({ senders }: Clients, rounds: number): Promise<void> {
 }
 
 function callsIn({ url, functions }: Profiler.ScriptCoverage): FunctionCalls[] {
-  const file = url.replace(/.*\/(packages|node_modules)\//, "").replace("/dist/", "/");
-  return functions
-    .map(({ functionName, ranges }) => ({ file, name: functionName, calls: ranges[0]?.count ?? 0 }))
-    .filter(({ calls }) => calls > 0);
+  return functions.flatMap(({ functionName: name, ranges: [range] }) =>
+    range?.count ? [{ file: fileAt(url, range.startOffset), name, calls: range.count }] : [],
+  );
+}
+
+/** The source file of a place in a script. The build merges many source files into one script. */
+function fileAt(url: string, offset: number): string {
+  if (!url.startsWith("file:") || url.includes("/node_modules/"))
+    return url.replace(/.*\/node_modules\//, "");
+  const starts =
+    lineStarts.get(url) ??
+    Array.from(readFileSync(new URL(url), "utf8").matchAll(/^/gm), ({ index }) => index);
+  lineStarts.set(url, starts);
+  const row = starts.findLastIndex((start) => start <= offset);
+  return sourceAt(url, row, offset - (starts[row] ?? 0)) ?? url.replace(/.*\/packages\//, "");
 }
 
 function workOf(of: (count: keyof Work) => number): Work {

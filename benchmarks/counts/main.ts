@@ -3,7 +3,13 @@ import { whole } from "@destiny/cli/commands/options";
 import { formatTable, printJson, printLine } from "@destiny/cli/output/print";
 import { Command } from "commander";
 import { rounded, sumOf } from "../cluster/statistics.ts";
-import { CountedCluster, type Counts, type CountsRecord, type FunctionCalls, type Work } from "./counted-cluster.ts";
+import {
+  CountedCluster,
+  type Counts,
+  type CountsRecord,
+  type FunctionCalls,
+  type Work,
+} from "./counted-cluster.ts";
 import { parseLoad } from "./loads.ts";
 
 const ABOUT = `

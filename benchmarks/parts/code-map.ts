@@ -46,7 +46,7 @@ export class CodeMap {
 }
 
 /** The source of a position in a built file, relative to `packages/`. */
-function sourceAt(url: string, row: number, column: number): string | undefined {
+export function sourceAt(url: string, row: number, column: number): string | undefined {
   if (!url.startsWith("file:") || !url.includes("/dist/")) return undefined;
   const path = `${fileURLToPath(url)}.map`;
   if (!sourceMaps.has(path))

@@ -8,8 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const MEMBERS = 3;
 const START_MILLIS = 60_000;
-const MISSING =
-  "etcd and h2load must be on the PATH. Debian: apt-get install etcd-server nghttp2-client; others: https://etcd.io and https://nghttp2.org";
+const MISSING = "etcd must be on the PATH. Debian: apt-get install etcd-server; others: https://etcd.io";
 
 /** The part of a member's status that is used here. */
 interface Status {
@@ -17,10 +16,9 @@ interface Status {
   readonly leader: string;
 }
 
-/** The version of the etcd on the PATH. Throws, with what to do, if etcd or its client is missing. */
+/** The version of the etcd on the PATH. Throws, with what to do, if etcd is missing. */
 export function etcdVersion(): string {
   try {
-    execFileSync("h2load", ["--version"]);
     const [line = ""] = execFileSync("etcd", ["--version"], { encoding: "utf8" }).split("\n");
     return line.replace("etcd Version: ", "");
   } catch {
@@ -38,6 +36,7 @@ export class EtcdCluster {
   private constructor(folder: string, members: readonly ChildProcess[]) {
     this.folder = folder;
     this.#members = members;
+    process.on("exit", this.stop);
   }
 
   get pids(): readonly number[] {
@@ -64,7 +63,7 @@ export class EtcdCluster {
       return cluster;
     } catch (error) {
       const log = readFileSync(join(folder, "member-0.log"), "utf8").slice(-1000);
-      await cluster.stop();
+      cluster.stop();
       throw new Error(`etcd did not start. The end of its log:\n${log}`, { cause: error });
     }
   }
@@ -74,15 +73,12 @@ export class EtcdCluster {
     return Number((await statusOf(this.leader)).header.revision);
   }
 
-  async stop(): Promise<void> {
-    const running = this.#members.filter(
-      ({ exitCode, signalCode }) => exitCode === null && signalCode === null,
-    );
-    const exits = running.map((member) => once(member, "exit"));
-    for (const member of running) member.kill("SIGKILL");
-    await Promise.all(exits);
-    rmSync(this.folder, { recursive: true, force: true });
-  }
+  /** Kills the members, and deletes the folder. */
+  readonly stop = (): void => {
+    process.off("exit", this.stop);
+    for (const member of this.#members) member.kill("SIGKILL");
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
+  };
 }
 
 function launch(path: string, args: readonly string[]): ChildProcess {

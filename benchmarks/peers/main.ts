@@ -1,149 +1,124 @@
 // Compares Destiny with etcd, with its own skeleton, and with another build on this machine. Usage: npm run bench:peers -- --help
-import { resolve } from "node:path";
-import { formatTable, note, printJson, printLine } from "@destiny/cli/output/print";
-import { Command, InvalidArgumentError, Option } from "commander";
+import { writeFileSync } from "node:fs";
+import { availableParallelism, cpus } from "node:os";
+import { decimal, whole } from "@destiny/cli/commands/options";
+import { formatTable, note, printLine } from "@destiny/cli/output/print";
+import { VERSION } from "@destiny/cli/version";
+import { Command, Option } from "commander";
+import type { ClusterPlan } from "../cluster/bench-cluster.ts";
+import { HTTP_CALLS } from "../cluster/clients.ts";
+import { startDestiny } from "./destiny-system.ts";
 import { etcdVersion } from "./etcd-cluster.ts";
-import { runDestiny } from "./run-destiny.ts";
-import { runEtcd } from "./run-etcd.ts";
-import { runLibrary } from "./run-library.ts";
-import { runSkeleton } from "./run-skeleton.ts";
-import { median, type Result, type Workload } from "./workload.ts";
+import { startEtcd } from "./etcd-system.ts";
+import { expectH2load } from "./h2load.ts";
+import { LOADS, type Load } from "./loads.ts";
+import { ARRANGEMENTS, detailsTable, ofOtherBuild, type PeersRecord, ratiosTable } from "./record.ts";
+import { SkeletonSystem } from "./skeleton-system.ts";
+import type { System } from "./turn.ts";
 
 const ABOUT = `
-Three replicas or members, 512-byte values, servers and clients on this machine (Linux). A load is clients x commands.
-  destiny   with its defaults: TLS, a synced log, signed commands, a signer process for each replica
-  skeleton  the same TLS, syncs, signatures and hashes, and nothing else: the least that Destiny can cost
-  etcd      with its defaults (a synced log, no TLS, no signatures), under the native client h2load
-4x16 is four connect() clients with 16 calls under way each. "cold" is second 2 to 7 of a new cluster.
-The systems take turns, so that all see the same machine. Figures are medians over the rounds.`;
+Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about eight minutes.
+  default   three replicas as destiny init makes them: TLS, a synced log, signed commands, proven replies
+  external  the same with three external signers, over TLS
+  dqpbft    four replicas of dqpbft, with proven replies
+  etcd      three members with its defaults: a synced log, no TLS, no signatures
+  skeleton  TLS, syncs, signatures, hashes and signer processes, and nothing else
+Each cluster starts once and is warmed up once. Under each load the systems take turns, so that all see the same machine.
+The native client h2load calls etcd and the gateways. Figures are medians over the rounds, and a ratio is the median of the rounds' ratios.
+A turn that fails is reported and left out, and the exit status is then 1.`;
 
 interface Options {
   readonly rounds: number;
   readonly seconds: number;
   readonly warmup: number;
   readonly loads: readonly string[];
-  readonly systems?: readonly string[];
-  readonly against?: string;
-  readonly json?: true;
+  readonly systems: readonly string[];
+  readonly build?: string;
+  readonly out?: string;
 }
 
-type System = (workload: Workload) => Promise<Result>;
-
-interface Load extends Pick<Workload, "clients" | "bundle"> {
-  /** The systems that take this load, by their names in the table. */
-  readonly systems: Readonly<Record<string, System>>;
-}
-
-interface Row extends Result {
-  readonly scene: string;
-  readonly system: string;
-}
-
-const HERE = resolve(import.meta.dirname, "../..");
-const VALUE_BYTES = 512;
-
-function build(checkout: string, protocol = "destiny", replicas = 3): System {
-  return (workload) => runDestiny({ checkout, protocol, replicas }, workload);
-}
-
-const destiny = build(HERE);
-const ALL = { destiny, skeleton: runSkeleton, etcd: runEtcd };
-const cold: System = (workload) => destiny({ ...workload, warmupSeconds: 2, seconds: 5 });
-
-const LOADS: Readonly<Record<string, Load>> = {
-  "1x1": { clients: 1, bundle: 1, systems: ALL },
-  "64x1": { clients: 64, bundle: 1, systems: { ...ALL, cold, dqpbft: build(HERE, "dqpbft", 4) } },
-  "256x1": { clients: 256, bundle: 1, systems: ALL },
-  "4x16": { clients: 64, bundle: 1, systems: { destiny: (load) => runLibrary(4, load), etcd: runEtcd } },
-  "16x200": { clients: 16, bundle: 200, systems: { destiny, skeleton: runSkeleton } },
-};
-
-function positive(text: string): number {
-  const value = Number(text);
-  if (!(value > 0)) throw new InvalidArgumentError("It must be a number above 0.");
-  return value;
-}
+type Systems = ReadonlyMap<string, System>;
 
 function namesOption(flags: string, description: string, names: readonly string[]): Option {
-  return new Option(flags, description).choices([...new Set(names)]);
+  return new Option(flags, description).choices(names).default(names, "all");
 }
 
-const SYSTEM_NAMES = Object.values(LOADS).flatMap(({ systems }) => Object.keys(systems));
+const LOAD_NAMES = LOADS.map(({ name }) => name);
+const SYSTEM_NAMES = [...Object.keys(ARRANGEMENTS), "etcd", "skeleton"];
 
-await new Command("bench:peers")
-  .description("compare Destiny with etcd and with the least work that it must do, on this machine")
-  .option("--rounds <n>", "turns of each system", positive, 3)
-  .option("--seconds <n>", "measured time of each turn", positive, 6)
-  .option("--warmup <n>", "seconds of load before that: V8 compiles for so long", positive, 20)
-  .addOption(
-    namesOption("--loads <names...>", "only these loads", Object.keys(LOADS)).default(
-      Object.keys(LOADS),
-      "all",
-    ),
-  )
+const command: Command = new Command("bench:peers")
+  .description("compare three arrangements of Destiny with etcd and with a skeleton, on this machine")
+  .option("--rounds <n>", "turns of each system under each load", whole(1, 100), 3)
+  .option("--seconds <n>", "measured time of each turn", decimal(0.1, 3_600), 3)
+  .option("--warmup <n>", "seconds of load on each cluster before its first turn", decimal(0.1, 3_600), 24)
+  .addOption(namesOption("--loads <names...>", "only these loads", LOAD_NAMES))
   .addOption(namesOption("--systems <names...>", "only these systems", SYSTEM_NAMES))
-  .option("--against <folder>", "a built checkout of another commit, measured too")
-  .option("--json", "one JSON value instead of a table")
+  .option("--build <folder>", "also run each arrangement from this built checkout, under the same clients")
+  .option("--out <file>", "write the record as JSON, after every turn")
   .addHelpText("after", ABOUT)
-  .action(run)
-  .parseAsync();
+  .action(run);
+// The clusters end in handlers of "exit".
+process.on("SIGINT", () => process.exit(1)).on("SIGTERM", () => process.exit(1));
+await command.parseAsync().catch((error: Error) => command.error(`error: ${error.message}`));
 
 async function run(options: Options): Promise<void> {
-  const etcd = options.systems?.includes("etcd") === false ? "" : `etcd ${etcdVersion()}, `;
-  note(`${etcd}Node ${process.version}`);
-  const rows: Row[] = [];
-  for (const [name, load] of Object.entries(LOADS)) {
-    if (options.loads.includes(name)) rows.push(...(await play(name, load, options)));
-  }
-  if (options.json) printJson(rows);
-  else printLine(tableOf(rows));
+  const loads = LOADS.filter(({ name }) => options.loads.includes(name));
+  const record = newRecord(options);
+  if (record.etcd !== null || loads.some(({ way }) => way in HTTP_CALLS)) expectH2load();
+  const systems = await startSystems(loads, options);
+  for (const load of loads) await takeTurns(systems, load, record, options.out);
+  for (const system of systems.values()) system.stop();
+
+  printLine(`${formatTable(...detailsTable(record))}\n\n${formatTable(...ratiosTable(record))}`);
+  if (record.failures.length > 0) throw new Error(`turns have failed:\n${record.failures.join("\n")}`);
 }
 
-function systemsOf({ systems }: Load, options: Options): [string, System][] {
-  const chosen = Object.entries(systems).filter(([name]) => options.systems?.includes(name) ?? true);
-  // Another build takes the loads of its own `destiny bench`.
-  if (options.against === undefined || systems["destiny"] !== destiny) return chosen;
-  return [...chosen, ["other build", build(resolve(options.against))]];
-}
-
-async function play(scene: string, load: Load, options: Options): Promise<Row[]> {
-  const { rounds, seconds, warmup: warmupSeconds } = options;
-  const workload = {
-    clients: load.clients,
-    bundle: load.bundle,
-    valueBytes: VALUE_BYTES,
-    warmupSeconds,
-    seconds,
+function newRecord({ systems, rounds, seconds, warmup }: Options): PeersRecord {
+  return {
+    version: VERSION,
+    node: process.version,
+    etcd: systems.includes("etcd") ? etcdVersion() : null,
+    processor: cpus()[0]?.model ?? "unknown",
+    cores: availableParallelism(),
+    ...{ rounds, seconds, warmup, turns: [], failures: [] },
   };
-  const turns = systemsOf(load, options).map(([system, measure]) => ({
-    system,
-    measure,
-    results: [] as Result[],
-  }));
-  for (let round = 1; round <= rounds; round += 1) {
-    for (const { system, measure, results } of turns) {
-      const result = await measure(workload);
-      note(`${scene}, round ${round} of ${rounds}, ${system}: ${result.throughput.toFixed(0)} commands/s`);
-      results.push(result);
+}
+
+async function startSystems(loads: readonly Load[], options: Options): Promise<Systems> {
+  const { systems: chosen, build, warmup } = options;
+  const plans = new Map<string, ClusterPlan>();
+  for (const [name, plan] of Object.entries(ARRANGEMENTS).filter(([each]) => chosen.includes(each))) {
+    plans.set(name, plan);
+    if (build !== undefined) plans.set(ofOtherBuild(name), { ...plan, checkout: build });
+  }
+  const systems = new Map<string, System>();
+  if (chosen.includes("etcd")) systems.set("etcd", await startEtcd());
+  for (const [name, plan] of plans) {
+    note(`starting and warming up ${name}`);
+    const system = await startDestiny(plan);
+    systems.set(name, system);
+    // A load that fails here fails again in its turn, where it is reported.
+    for (const load of loads) await system.turn(load, warmup / loads.length).catch(() => undefined);
+  }
+  if (chosen.includes("skeleton")) systems.set("skeleton", new SkeletonSystem(warmup));
+  return systems;
+}
+
+async function takeTurns(systems: Systems, load: Load, record: PeersRecord, out?: string): Promise<void> {
+  const takers = [...systems].filter(([, system]) => system.takes(load));
+  for (let round = 1; round <= record.rounds; round += 1) {
+    // The order alternates, so that no system always follows the same other system.
+    for (const [name, system] of round % 2 === 1 ? takers : takers.toReversed()) {
+      const turn = `${load.name}, round ${round}, ${name}`;
+      try {
+        const figures = await system.turn(load, record.seconds);
+        record.turns.push({ load: load.name, system: name, round, ...figures });
+        note(`${turn}: ${figures.throughput} commands/s, p50 ${figures.p50} ms`);
+      } catch (error) {
+        record.failures.push(`${turn}: ${error}`);
+        note(`${turn}: ${error}`);
+      }
+      if (out !== undefined) writeFileSync(out, `${JSON.stringify(record, null, 2)}\n`);
     }
   }
-  return turns.map(({ system, results }) => {
-    const of = (figure: keyof Result): number => median(results.map((result) => result[figure]));
-    const cpu = { cpuMillis: of("cpuMillis"), clientCpuMillis: of("clientCpuMillis") };
-    return { scene, system, p50: of("p50"), throughput: of("throughput"), ...cpu };
-  });
-}
-
-/** Each system's figures, and Destiny's figures divided by them. */
-function tableOf(rows: readonly Row[]): string {
-  const figures = ["p50 ms", "commands/s", "servers' CPU ms", "clients' CPU ms"];
-  const cells = rows.map((row) => {
-    const own = rows.find(({ scene, system }) => scene === row.scene && system === "destiny");
-    const ratios = (["p50", "throughput", "cpuMillis"] as const).map((figure) =>
-      own === undefined || own === row ? "" : `${(own[figure] / row[figure]).toFixed(2)} x`,
-    );
-    const cpu = [row.cpuMillis, row.clientCpuMillis].map((millis) => millis.toPrecision(3));
-    return [row.scene, row.system, row.p50.toFixed(2), row.throughput.toFixed(0), ...cpu, ...ratios];
-  });
-  return formatTable(["load", "system", ...figures, "destiny's p50", "commands/s", "servers' CPU"], cells);
 }

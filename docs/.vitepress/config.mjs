@@ -71,7 +71,6 @@ const MAINTAINERS = [
     Protocols: "/protocols/",
     "Tests of the protocols": "/protocols/tests",
     Reliability: "/maintainers/reliability",
-    Profile: "/maintainers/profile",
     "Decision records": "/adr/",
   }),
 ];

@@ -1,0 +1,5 @@
+// Writes the tables of docs/performance.md anew from the records in benchmarks/results. Usage: npm run bench:page
+import { writeFileSync } from "node:fs";
+import { PAGE, renewedPage } from "./speed-page.ts";
+
+writeFileSync(PAGE, renewedPage());

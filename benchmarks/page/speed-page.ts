@@ -1,0 +1,49 @@
+// The parts of docs/performance.md that follow from the records in benchmarks/results.
+import { existsSync, readFileSync } from "node:fs";
+import { numberText } from "../cluster/statistics.ts";
+import type { CountsRecord } from "../counts/counted-cluster.ts";
+import { type PeersRecord, ratiosTable, speedTable, type Table } from "../peers/record.ts";
+
+export const PAGE: URL = new URL("../../docs/performance.md", import.meta.url);
+
+/** The page with its generated parts written anew. Each part stands between `<!-- NAME -->` and `<!-- /NAME -->`. */
+export function renewedPage(): string {
+  const parts = { peers: partOf("peers", peersPart), counts: partOf("counts", countsPart) };
+  let page = readFileSync(PAGE, "utf8");
+  for (const [name, text] of Object.entries(parts)) {
+    const place = new RegExp(`(?<=<!-- ${name} -->).*(?=<!-- /${name} -->)`, "s");
+    if (!place.test(page)) throw new Error(`docs/performance.md has no part ${name}`);
+    page = page.replace(place, () => `\n\n${text}\n\n`);
+  }
+  return page;
+}
+
+function partOf<T>(name: string, describe: (record: T) => string[]): string {
+  const file = new URL(`../results/${name}.json`, import.meta.url);
+  if (!existsSync(file)) return "No run is recorded for this version.";
+  return describe(JSON.parse(readFileSync(file, "utf8")) as T).join("\n\n");
+}
+
+function peersPart(record: PeersRecord): string[] {
+  const { version, node, etcd, processor, cores, rounds, seconds, warmup, failures } = record;
+  if (failures.length > 0) throw new Error(`the recorded run has failed turns:\n${failures.join("\n")}`);
+  return [
+    `Destiny ${version}, Node ${node} and etcd ${etcd} on ${cores} cores (${processor}). ` +
+      `Commands per second and median latency are medians of ${rounds} turns of ${seconds} s, after ${warmup} s of warm-up.`,
+    markdownOf(speedTable(record)),
+    markdownOf(ratiosTable(record)),
+  ];
+}
+
+function countsPart({ loads }: CountsRecord): string[] {
+  const rows = loads.map(({ load, all }) => [
+    `\`${load}\``,
+    ...[all.calls, all.reads + all.writes, all.bytesWritten].map(numberText),
+  ]);
+  return [markdownOf([["Load", "JavaScript calls", "Reads and writes", "Bytes written"], rows])];
+}
+
+function markdownOf([headings, rows]: Table): string {
+  const lineOf = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`;
+  return [lineOf(headings), `|${"---|".repeat(headings.length)}`, ...rows.map(lineOf)].join("\n");
+}

@@ -1,0 +1,98 @@
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect } from "destiny";
+import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
+import {
+  type Clients,
+  HTTP_CALLS,
+  type HttpCall,
+  KEYS,
+  signingClients,
+  VALUE_BYTES,
+  writeHttpKey,
+} from "../cluster/clients.ts";
+import { runH2load } from "./h2load.ts";
+import { isRead, type Load } from "./loads.ts";
+import { answersWithin, type Figures, LEAD_IN_MILLIS, measure, type System } from "./turn.ts";
+
+const CONNECTIONS = 4;
+
+/** Starts a cluster of Destiny, which takes every load. */
+export async function startDestiny(plan: ClusterPlan): Promise<System> {
+  const cluster = await BenchCluster.start(plan);
+  await writeHttpKey(cluster);
+  return { takes: () => true, turn: (load, seconds) => turn(cluster, load, seconds), stop: cluster.stop };
+}
+
+async function turn(cluster: BenchCluster, load: Load, seconds: number): Promise<Figures> {
+  const { way, clients, bundle } = load;
+  if (way !== "keys" && way !== "connections") return httpTurn(cluster, load, way, seconds);
+  const connected = way === "keys" ? signingClients(cluster, clients, bundle) : connections(cluster, clients);
+  return libraryTurn(cluster, load, await connected, seconds);
+}
+
+async function httpTurn(
+  cluster: BenchCluster,
+  load: Load,
+  call: HttpCall,
+  seconds: number,
+): Promise<Figures> {
+  const { method, path } = HTTP_CALLS[call];
+  const calls = {
+    url: cluster.gateway + path,
+    body: isRead(load) ? undefined : randomBytes(VALUE_BYTES),
+    options: ["--h1", "-c", `${load.clients}`, "-H", `:method: ${method}`],
+    answerBytes: isRead(load) ? VALUE_BYTES : 0,
+  };
+  // Calls that were under way at the end of the last turn execute before this put does, so their slots are not counted.
+  await writeHttpKey(cluster);
+  const { executed } = await cluster.status();
+  const figures = await measure(load, cluster.serverPids, () => runH2load(cluster.folder, calls, seconds));
+  return { ...figures, slots: (await cluster.status()).executed - executed };
+}
+
+async function libraryTurn(
+  cluster: BenchCluster,
+  load: Load,
+  clients: Clients,
+  seconds: number,
+): Promise<Figures> {
+  const latencies: number[] = [];
+  let isRunning = true;
+  const loops = clients.senders.map(async (send) => {
+    while (isRunning) {
+      const start = performance.now();
+      await send();
+      latencies.push(performance.now() - start);
+    }
+  });
+  const measuring = sleep(LEAD_IN_MILLIS)
+    .then(() => measure(load, cluster.serverPids, () => answersWithin(seconds, latencies)))
+    .finally(() => {
+      isRunning = false;
+    });
+  try {
+    const [figures] = await Promise.all([measuring, ...loops]);
+    return figures;
+  } finally {
+    await Promise.allSettled([measuring, ...loops]);
+    await clients.close();
+  }
+}
+
+/** A few `connect()` clients that share the calls, as application servers do. */
+async function connections({ description }: BenchCluster, calls: number): Promise<Clients> {
+  const all = await Promise.all(Array.from({ length: CONNECTIONS }, () => connect(description)));
+  const value = randomBytes(VALUE_BYTES);
+  let puts = 0;
+  const senders = all.map((connection) => async () => {
+    puts += 1;
+    await connection.put(`load-${puts % KEYS}`, value);
+  });
+  return {
+    senders: Array.from({ length: calls / CONNECTIONS }, () => senders).flat(),
+    async close() {
+      await Promise.all(all.map((connection) => connection.close()));
+    },
+  };
+}

@@ -1,0 +1,54 @@
+import { randomBytes } from "node:crypto";
+import { VALUE_BYTES } from "../cluster/clients.ts";
+import { EtcdCluster } from "./etcd-cluster.ts";
+import { type Calls, runH2load } from "./h2load.ts";
+import { isRead, type Load } from "./loads.ts";
+import { type Figures, measure, type System } from "./turn.ts";
+
+/** etcd is compiled ahead of time, so it needs only a short warm-up, which also writes the key. */
+const WARMUP_SECONDS = 1;
+const CONNECTIONS_MAX = 4;
+
+/** Starts etcd. The load is etcd's best case: all calls go to the leader by gRPC, and use one key. Its reads are linearizable. */
+export async function startEtcd(): Promise<System> {
+  const cluster = await EtcdCluster.start();
+  await runH2load(cluster.folder, callsOf(cluster, "Put", 64), WARMUP_SECONDS);
+  return {
+    takes: ({ bundle }) => bundle === 1,
+    turn: (load, seconds) => turn(cluster, load, seconds),
+    stop: cluster.stop,
+  };
+}
+
+async function turn(cluster: EtcdCluster, load: Load, seconds: number): Promise<Figures> {
+  const calls = callsOf(cluster, isRead(load) ? "Range" : "Put", load.clients);
+  const revision = await cluster.revision();
+  return measure(load, cluster.pids, async () => {
+    const answers = await runH2load(cluster.folder, calls, seconds);
+    // gRPC reports errors in trailers, which h2load does not read. Each successful put makes one revision.
+    const [written, puts] = [(await cluster.revision()) - revision, answers.latencies.length];
+    if (!isRead(load) && written < puts) throw new Error(`etcd wrote ${written} of ${puts} puts`);
+    return answers;
+  });
+}
+
+function callsOf({ leader }: EtcdCluster, method: "Put" | "Range", clients: number): Calls {
+  const connections = Math.min(clients, CONNECTIONS_MAX);
+  const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
+  return {
+    url: `${leader}/etcdserverpb.KV/${method}`,
+    body: requestOf(method),
+    options: ["-c", `${connections}`, "-m", `${clients / connections}`, ...headers],
+    answerBytes: method === "Range" ? VALUE_BYTES : 0,
+  };
+}
+
+/** A gRPC message whose field 1 is the key. Field 2 of a put is the value, which must have 128 to 16,383 bytes. */
+function requestOf(method: "Put" | "Range"): Buffer {
+  const key = Buffer.from("load-0");
+  const value = [Buffer.of(0x12, 0x80 | (VALUE_BYTES % 128), VALUE_BYTES >> 7), randomBytes(VALUE_BYTES)];
+  const fields = [Buffer.of(0x0a, key.length), key, ...(method === "Put" ? value : [])];
+  const message = Buffer.concat([Buffer.alloc(5), ...fields]);
+  message.writeUInt32BE(message.length - 5, 1);
+  return message;
+}

@@ -1,0 +1,148 @@
+// The record of a run, and the tables that follow from it.
+import { median, numberText } from "../cluster/statistics.ts";
+import { LOADS, type Load } from "./loads.ts";
+import type { Figures } from "./turn.ts";
+
+/** The clusters of Destiny that take every load. */
+export const ARRANGEMENTS = {
+  default: { protocol: "destiny", replicas: 3 },
+  external: { protocol: "destiny", replicas: 3, hasExternalSigners: true },
+  dqpbft: { protocol: "dqpbft", replicas: 4 },
+} as const;
+
+/** One turn of one system under one load. */
+export interface Turn extends Figures {
+  readonly load: string;
+  readonly system: string;
+  readonly round: number;
+}
+
+/** What `bench:peers` writes as JSON. */
+export interface PeersRecord {
+  readonly version: string;
+  readonly node: string;
+  readonly etcd: string | null;
+  readonly processor: string;
+  readonly cores: number;
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly warmup: number;
+  readonly turns: Turn[];
+  /** The turns that have failed, with the reasons. */
+  readonly failures: string[];
+}
+
+/** Headings, and rows of cells. */
+export type Table = readonly [readonly string[], readonly (readonly string[])[]];
+
+type Figure = keyof Figures;
+
+interface Comparison {
+  readonly load: Load;
+  readonly figure: Figure;
+  /** The system by whose figure an arrangement's figure is divided. */
+  readonly over: (arrangement: string) => string;
+  readonly overTitle: string;
+}
+
+const FIGURE_TITLES: Partial<Record<Figure, string>> = {
+  p50: "latency",
+  throughput: "throughput",
+  cpuMillis: "processor time",
+};
+
+/** The name of an arrangement that the checkout of `--build` runs. */
+export function ofOtherBuild(arrangement: string): string {
+  return `other ${arrangement}`;
+}
+
+/** The medians of all figures, with a row for each load and system. */
+export function detailsTable({ turns }: PeersRecord): Table {
+  const figures = ["p50", "throughput", "cpuMillis", "clientCpuMillis", "slots"] as const;
+  const rows = LOADS.flatMap((load) =>
+    systemsIn(turns).flatMap((system) => {
+      const own = turnsOf(turns, load, system);
+      const cells = figures.map((figure) => numberText(medianOf(own, figure)));
+      return own.length === 0 ? [] : [[load.name, system, ...cells]];
+    }),
+  );
+  return [["load", "system", "p50 ms", "commands/s", "servers' CPU ms", "clients' CPU ms", "slots"], rows];
+}
+
+/** Throughput and median latency, with the systems side by side. */
+export function speedTable({ turns }: PeersRecord): Table {
+  const systems = [...arrangementsIn(turns), "etcd"];
+  const rows = LOADS.map((load) => [
+    load.title,
+    ...systems.map((system) => {
+      const own = turnsOf(turns, load, system);
+      const [throughput, p50] = [medianOf(own, "throughput"), medianOf(own, "p50")].map(numberText);
+      return own.length === 0 ? "" : `${throughput}/s, ${p50} ms`;
+    }),
+  ]);
+  return [["Load", ...systems], rows.filter(hasFigures)];
+}
+
+/** Each arrangement's figures over those of its yardsticks: the median of the rounds' ratios. */
+export function ratiosTable({ turns }: PeersRecord): Table {
+  const arrangements = arrangementsIn(turns);
+  const rows = comparisons().map((comparison) => [
+    `${comparison.load.title}: ${FIGURE_TITLES[comparison.figure]} over ${comparison.overTitle}`,
+    ...arrangements.map((arrangement) => ratioText(turns, comparison, arrangement)),
+  ]);
+  const slots = LOADS.filter(({ way }) => way === "local-get").map((load) => [
+    `${load.title}: slots written`,
+    ...arrangements.map((arrangement) => {
+      const counts = turnsOf(turns, load, arrangement).map((turn) => turn.slots ?? Number.NaN);
+      return counts.length === 0 ? "" : numberText(Math.max(...counts));
+    }),
+  ]);
+  return [["Ratio", ...arrangements], [...rows, ...slots].filter(hasFigures)];
+}
+
+function comparisons(): Comparison[] {
+  const mainFigure = (load: Load): Figure => (load.clients === 1 ? "p50" : "throughput");
+  const against = (load: Load, system: string, overTitle: string, figure = mainFigure(load)): Comparison => ({
+    ...{ load, figure, overTitle },
+    over: () => system,
+  });
+  return [
+    ...LOADS.map((load) =>
+      load.bundle === 1
+        ? against(load, "etcd", "etcd's")
+        : against(load, "skeleton", "the skeleton's", "cpuMillis"),
+    ),
+    ...LOADS.filter(({ name }) => name === "64x1").map((load) => against(load, "default", "the default's")),
+    ...LOADS.map((load) => ({ ...against(load, "", "the other build's"), over: ofOtherBuild })),
+  ];
+}
+
+function ratioText(turns: readonly Turn[], { load, figure, over }: Comparison, arrangement: string): string {
+  const yardsticks = turnsOf(turns, load, over(arrangement));
+  const ratios = turnsOf(turns, load, arrangement)
+    .map(
+      (turn) => Number(turn[figure]) / Number(yardsticks.find(({ round }) => round === turn.round)?.[figure]),
+    )
+    .filter(Number.isFinite);
+  return ratios.length === 0 ? "" : median(ratios).toFixed(2);
+}
+
+function systemsIn(turns: readonly Turn[]): string[] {
+  return [...new Set(turns.map(({ system }) => system))];
+}
+
+function arrangementsIn(turns: readonly Turn[]): string[] {
+  return Object.keys(ARRANGEMENTS).filter((name) => systemsIn(turns).includes(name));
+}
+
+function turnsOf(turns: readonly Turn[], { name }: Load, system: string): Turn[] {
+  return turns.filter((turn) => turn.load === name && turn.system === system);
+}
+
+function medianOf(turns: readonly Turn[], figure: Figure): number {
+  return median(turns.flatMap((turn) => turn[figure] ?? []));
+}
+
+function hasFigures([, ...cells]: readonly string[]): boolean {
+  return cells.some((cell) => cell !== "");
+}

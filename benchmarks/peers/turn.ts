@@ -1,0 +1,69 @@
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { cpuMillisOf } from "../cluster/processes.ts";
+import { median, rounded, sumOf } from "../cluster/statistics.ts";
+import type { Load } from "./loads.ts";
+
+/** What one turn has measured. */
+export interface Figures {
+  /** Milliseconds from a request to its answer, at the median. */
+  readonly p50: number;
+  /** Commands per second. */
+  readonly throughput: number;
+  /** Processor time of all servers, in milliseconds for each command. */
+  readonly cpuMillis: number;
+  /** Processor time of the clients, in milliseconds for each command. */
+  readonly clientCpuMillis: number;
+  /** The slots that Destiny has executed in the turn. */
+  readonly slots?: number;
+}
+
+/** Running servers that take turns under the loads. */
+export interface System {
+  takes(load: Load): boolean;
+  turn(load: Load, seconds: number): Promise<Figures>;
+  stop(): void;
+}
+
+/** The answers of a period. */
+export interface Answers {
+  readonly seconds: number;
+  /** The milliseconds that each request has taken. */
+  readonly latencies: readonly number[];
+}
+
+const MILLIS_PER_TICK = 10;
+/** The time in which new clients connect and register, before a turn is measured. */
+export const LEAD_IN_MILLIS = 400;
+
+/** Measures the period in which `run` runs. `servers` are the ids of the servers' processes. */
+export async function measure(
+  load: Load,
+  servers: readonly number[],
+  run: () => Promise<Answers>,
+): Promise<Figures> {
+  const [serversBefore, clientsBefore] = [cpuMillisOf(servers), cpuMillisOfClients()];
+  const { seconds, latencies } = await run();
+  const commands = latencies.length * load.bundle;
+  if (commands === 0) throw new Error("no request was answered");
+  return {
+    cpuMillis: rounded((cpuMillisOf(servers) - serversBefore) / commands),
+    clientCpuMillis: rounded((cpuMillisOfClients() - clientsBefore) / commands),
+    p50: rounded(median(latencies)),
+    throughput: rounded(commands / seconds),
+  };
+}
+
+/** Waits, and returns the latencies that clients in this process have added to the list meanwhile. */
+export async function answersWithin(seconds: number, latencies: readonly number[]): Promise<Answers> {
+  const [start, first] = [performance.now(), latencies.length];
+  await sleep(seconds * 1_000);
+  return { seconds: (performance.now() - start) / 1_000, latencies: latencies.slice(first) };
+}
+
+/** The processor time of this process and of its ended children: fields 14 to 17 of proc(5). */
+function cpuMillisOfClients(): number {
+  const stat = readFileSync("/proc/self/stat", "utf8");
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return sumOf(fields.slice(11, 15).map(Number)) * MILLIS_PER_TICK;
+}

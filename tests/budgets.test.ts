@@ -1,0 +1,41 @@
+import { readFileSync } from "node:fs";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { rounded } from "../benchmarks/cluster/statistics.ts";
+import { CountedCluster } from "../benchmarks/counts/counted-cluster.ts";
+import { parseLoad } from "../benchmarks/counts/loads.ts";
+import { PAGE, renewedPage } from "../benchmarks/page/speed-page.ts";
+
+// The most work that three replicas together may do for one command, without the work of an idle cluster. The margins are wider with
+// many clients, because a busy machine changes the size of the batches. `npm run bench:counts -- LOAD --top 30` shows where the calls are.
+const BUDGETS = [
+  { load: "1x1", rounds: 64, calls: 12_500, readsAndWrites: 36, bytesWritten: 14_000 },
+  { load: "64x1", rounds: 24, calls: 1_800, readsAndWrites: 3, bytesWritten: 10_000 },
+  { load: "put-64", rounds: 16, calls: 2_000, readsAndWrites: 6, bytesWritten: 7_000 },
+  { load: "get-64", rounds: 16, calls: 1_700, readsAndWrites: 5, bytesWritten: 2_000 },
+];
+
+describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
+  let cluster: CountedCluster | undefined;
+  beforeAll(async () => {
+    cluster = await CountedCluster.start({ protocol: "destiny", replicas: 3 });
+  });
+  afterAll(() => cluster?.stop());
+
+  test.for(BUDGETS)("stays within its budgets under the load $load", async (budget, { annotate }) => {
+    if (cluster === undefined) throw new Error("the cluster has not started");
+    const { all, withoutIdle } = await cluster.count(parseLoad(budget.load), budget.rounds);
+    const { calls, reads, writes, bytesWritten } = withoutIdle;
+    const counts = { calls, readsAndWrites: reads + writes, bytesWritten };
+    await annotate(
+      JSON.stringify(counts, (_, value) => (typeof value === "number" ? rounded(value) : value)),
+    );
+
+    expect(Math.min(...Object.values(all)), "the least count").toBeGreaterThan(0);
+    for (const name of ["calls", "readsAndWrites", "bytesWritten"] as const)
+      expect.soft(counts[name], name).toBeLessThanOrEqual(budget[name]);
+  });
+});
+
+test("the page on speed shows the recorded runs: npm run bench:page writes it anew", () => {
+  expect(readFileSync(PAGE, "utf8")).toBe(renewedPage());
+});
