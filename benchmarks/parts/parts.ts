@@ -9,7 +9,6 @@ export interface Frame {
 
 /** One sample of a server's thread. */
 export interface Sample {
-  readonly role: "replica" | "signer";
   readonly isMainThread: boolean;
   /** Innermost first. */
   readonly frames: readonly Frame[];
@@ -17,33 +16,33 @@ export interface Sample {
 
 /** The parts, with the source files of each. The first match counts. Helpers, such as readers and hashes, count for their caller. */
 const PARTS_BY_SOURCE: readonly (readonly [string, RegExp])[] = [
-  ["metrics and live page", /^node\/src\/(observability|gateway|process)\//],
+  ["metrics and live page", /^node\/src\/(observability|live|gateway|process)\//],
   [
     "verification and signing",
-    /^crypto\/src\/(signatures|certificates|bls)\/|host\/.*(verifi|request-verdicts|key-tables)/,
+    /^crypto\/src\/(signatures|certificates|bls)\/|host\/(verifi|request-verdicts|key-tables)/,
   ],
+  ["signer: counters and guard", /^signer\/src\/|host\/signer\//],
   [
     "checkpoints and the state's files",
     /store\/state\/|replica\/(checkpoint|anchors|state-transfer|tree-parts)|state-tree\/(sealing|page-difference|garbage)/,
   ],
-  ["log", /^node\/src\/store\/|^crypto\/src\/trusted\/|host\/.*(message-log|replay-check)/],
+  ["log", /^node\/src\/store\/|^core\/src\/log\/|host\/.*(message-log|replay-check)/],
   ["service and state tree", /^core\/src\/(state-tree|service)\/|replica\/tree-form/],
   ["execution, client table and replies", /^core\/src\/replica\/(?!replica\.ts)/],
   ["agreement instances", /^core\/src\/agreement\//],
   ["composition", /^core\/src\/ordering\//],
   [
     "links, frames and codec",
-    /^node\/src\/transport\/|^core\/src\/(frames|wire\/(batch|request|common-codecs))\.ts/,
+    /^node\/src\/(mesh|clients)\/|^core\/src\/(frames|wire\/(batch|request|common-codecs))\.ts/,
   ],
   ["driver and effects", /^node\/src\/host\/|^core\/src\/(effects\/|replica\/replica\.ts)/],
 ];
 
 /** The part of the system whose work a sample shows. */
-export function partOf({ role, isMainThread, frames }: Sample): string {
+export function partOf({ isMainThread, frames }: Sample): string {
   const has = (symbols: RegExp): boolean => frames.some(({ symbol }) => symbols.test(symbol));
   if (has(/compiler::/)) return "V8's optimising compiler";
   if (has(/CollectGarbage|Scaveng|Marking|Sweep|Evacuat/)) return "V8's garbage collector";
-  if (role === "signer") return "signer: journal and signatures";
   if (!isMainThread) return partOfThread(frames);
   for (const { source = "" } of frames) {
     const found = PARTS_BY_SOURCE.find(([, sources]) => sources.test(source));

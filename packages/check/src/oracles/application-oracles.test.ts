@@ -86,7 +86,7 @@ test("S18: no operation runs before one of a call that was answered before its o
     operations: [],
     timestamps: [timestamp],
     submittedAt: 10 * timestamp,
-    answer: { at: 10 * timestamp + 5, timestamp, results: [] },
+    answer: { at: 10 * timestamp + 5, timestamp, position: { seq: timestamp, entry: 0 }, results: [] },
     failure: null,
   }));
   const check =

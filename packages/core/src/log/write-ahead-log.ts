@@ -17,7 +17,7 @@ import { recoverLog } from "./recovery.ts";
 /** The size after which the next group begins a new segment: 4 MiB. */
 export const SEGMENT_BYTES = 4_194_304;
 /** The most bytes of values in a group, unless one value has more: 16 MiB. Larger groups only add latency. */
-const GROUP_BYTES_MAX = 16_777_216;
+export const GROUP_BYTES_MAX = 16_777_216;
 
 export interface WriteAheadLogOptions extends SaltedDevice {
   /** Kinds whose sequence number is no slot. Such records are never retired, only replaced. */

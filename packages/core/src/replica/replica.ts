@@ -1,4 +1,4 @@
-import type { Effect, Job, JobResult, LogRecord } from "../effects/effects.ts";
+import type { Job, JobResult, LogRecord } from "../effects/effects.ts";
 import { Jobs } from "../effects/jobs.ts";
 import { type Outbox, Port } from "../effects/port.ts";
 import {
@@ -124,7 +124,7 @@ export class Replica {
     this.#work = new CheckpointWork(parameters.checkpointBytes);
     const handler: RequestHandler = new RequestHandler({
       ...{ self, orderer, parameters, clients, executor, time, epoch, port: this.#port, proofs },
-      reply: (reply) => this.#pushEffect({ type: "reply", reply }),
+      reply: (reply) => outbox.push({ type: "reply", reply }),
     });
     this.#handler = handler;
     const isBehind = (): boolean => checkpointer.behind;
@@ -141,7 +141,7 @@ export class Replica {
     this.#epochs = new Epochs({
       ...{ ...common, epoch, checkpointer, handler, hostKeys: given.hostKeys, leavers: given.leavers },
       awaitsProofs: () => proofs.waiting,
-      tell: (news) => this.#pushEffect({ type: "epoch", news }),
+      tell: (news) => outbox.push({ type: "epoch", news }),
     });
     this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
     this.queries = new StateQueries({ ...options, state, orderer, checkpointer });
@@ -298,7 +298,7 @@ export class Replica {
       ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...this.#state, ...common },
       orderer: () => this.#orderer,
       finalSeq: () => (epoch.finalSlot ?? Number.POSITIVE_INFINITY) - epoch.slotsBefore,
-      push: (effect) => this.#pushEffect(effect),
+      push: (effect) => this.#options.outbox.push(effect),
       covered: (seq) => this.#proofs.retire(epoch.slotsBefore + seq - parameters.checkpointPeriod),
       installed: (seq) => this.#onInstalled(epoch.slotsBefore + seq),
     });
@@ -323,7 +323,7 @@ export class Replica {
   #stateHooks(): StateHooks {
     return {
       isPartitioned: () => this.#orderer.routing.partitioned,
-      push: (effect) => this.#pushEffect(effect),
+      push: (effect) => this.#options.outbox.push(effect),
       evicted: (moved) => this.#handler.onEvicted(moved),
       taken: (client, timestamp) => this.#handler.onTaken(client, timestamp),
     };
@@ -377,10 +377,7 @@ export class Replica {
     if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));
   }
 
-  /**
-   * Called after a state transfer up to slot `seq`. Clients that retry are answered from the new client
-   * table.
-   */
+  /** Called after a state transfer up to slot `seq`. Clients that retry are answered from the new table. */
   #onInstalled(seq: SequenceNumber): void {
     this.#transferCount += 1;
     this.#work.reset();
@@ -406,9 +403,5 @@ export class Replica {
     else if (timer === READ_TIMER) this.reads.tick();
     else if (timer === TIME_TIMER) this.#clock.tick();
     else this.#batches.onTimer();
-  }
-
-  #pushEffect(effect: Effect): void {
-    this.#options.outbox.push(effect);
   }
 }

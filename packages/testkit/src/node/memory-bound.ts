@@ -5,7 +5,7 @@ import { CLIENT_BYTES_MAX, KEPT_BYTES_MAX } from "@destiny/core/replica/kept-rep
 import { LIMITS } from "@destiny/core/wire/limits";
 import type { ReplicaLimits } from "@destiny/node/configuration/replica-settings";
 import { UNVERIFIED_BYTES_MAX } from "@destiny/node/host/driver/ingress";
-import { GROUP_BYTES_MAX } from "@destiny/node/store/log/group-commit";
+import { GROUP_BYTES_MAX } from "@destiny/core/log/write-ahead-log";
 import { DEFAULT_CLIENT_LIMITS } from "@destiny/node/transport/clients/options";
 
 /** What a replica's memory depends on. */

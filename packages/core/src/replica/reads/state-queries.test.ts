@@ -26,8 +26,8 @@ const probe = defineService({
   queries: {
     caller: (_state, _args, context) => context.caller,
     now: (_state, _args, context) => context.now,
-    id: (_state, _args, context) => context.id,
-    random: (_state, _args, context) => context.random(),
+    id: (_state, _args, context) => Reflect.get(context, "id"),
+    random: (_state, _args, context) => Reflect.get(context, "random").call(context),
     write: (state) => Object.assign(state, { count: 1 }),
   },
 });
