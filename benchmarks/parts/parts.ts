@@ -16,10 +16,10 @@ export interface Sample {
 
 /** The parts, with the source files of each. The first match counts. Helpers, such as readers and hashes, count for their caller. */
 const PARTS_BY_SOURCE: readonly (readonly [string, RegExp])[] = [
-  ["metrics and live page", /^node\/src\/(observability|live|gateway|process)\//],
+  ["metrics and live page", /^node\/src\/(observability|gateway|process)\//],
   [
     "verification and signing",
-    /^crypto\/src\/(signatures|certificates|bls)\/|host\/(verifi|request-verdicts|key-tables)/,
+    /^crypto\/src\/(signatures|certificates|bls)\/|host\/.*(verifi|request-verdicts|key-tables)/,
   ],
   ["signer: counters and guard", /^signer\/src\/|host\/signer\//],
   [
@@ -33,7 +33,7 @@ const PARTS_BY_SOURCE: readonly (readonly [string, RegExp])[] = [
   ["composition", /^core\/src\/ordering\//],
   [
     "links, frames and codec",
-    /^node\/src\/(mesh|clients)\/|^core\/src\/(frames|wire\/(batch|request|common-codecs))\.ts/,
+    /^node\/src\/transport\/|^core\/src\/(frames|wire\/(batch|request|common-codecs))\.ts/,
   ],
   ["driver and effects", /^node\/src\/host\/|^core\/src\/(effects\/|replica\/replica\.ts)/],
 ];
