@@ -47,7 +47,8 @@ class Stage {
       ...{ self, instance: 0, home: 0, faults: FaultModel.hybrid(n), port, hash: () => "n".repeat(32) },
       ...{ parameters: { window: 8, pullDelay: 10 }, superior: { committed: ignore } },
     } as unknown as AgreementContext;
-    const position = { baseView, primary: (view: View) => view % n, active: false } as ViewPosition;
+    const primary = (view: View): ReplicaId => view % n;
+    const position = { baseView, basePrimary: primary(baseView), primary, active: false } as ViewPosition;
     this.phase = new CommitPhase(context, position);
     this.ordering = new Ordering(context, position, this.phase, {
       ...{ behind: ignore, value: ignore, idle: ignore },
