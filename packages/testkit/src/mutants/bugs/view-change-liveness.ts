@@ -5,10 +5,35 @@ const DEPARTING = "packages/core/src/agreement/shared/trusted/view-change-builde
 const LINEAGE = "packages/core/src/agreement/shared/trusted/new-view-store.ts";
 const CHANGER = "packages/core/src/agreement/shared/trusted/view-changer.ts";
 const DEPARTURES = "packages/core/src/agreement/shared/trusted/view-change-store.ts";
+const ORDERING = "packages/core/src/agreement/shared/trusted/ordering.ts";
+const LOST_LOG = "packages/testkit/src/faults/lost-log.test.ts";
 const VIEW_CHANGE_MOMENTS = "packages/testkit/src/agreement/view-change-moments.test.ts";
 
 /** What makes a correct replica's departures invalid for good, or a view change end nowhere: the liveness variants. */
 export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-linear-hybster", 3, {
+  "lost-prepares-not-pulled": {
+    title: "a replica that lost its log never completes its ViewChange",
+    source: "hybster.md 10.3",
+    file: CHANGER,
+    find: "    this.#viewChangeBuilder.recoverLostPrepares();\n",
+    test: [LOST_LOG, "values arrive without their Prepares"],
+  },
+  "lost-prepares-behind-draft": {
+    title: "a primary that lost its log keeps a refused draft in place of its certified Prepare",
+    source: "hybster.md 10.3",
+    file: ORDERING,
+    find: "if (!slot.certified && (known.digest",
+    replace: "if (false && (known.digest",
+    test: [LOST_LOG, "replaces its draft by the Prepare"],
+  },
+  "lost-prepares-dropped": {
+    title: "a primary that lost its log drops its Prepares that arrive before its NewView",
+    source: "hybster.md 10.3",
+    file: ORDERING,
+    find: "=== this.context.self) this.refused();\n    const wanted",
+    replace: "=== this.context.self) return this.refused();\n    const wanted",
+    test: [LOST_LOG, "keeps its Prepares that arrive before its NewView"],
+  },
   "view-set-back": {
     title: "an older NewView sets its view back",
     source: "hybster.md 14, view set back by an older NewView",

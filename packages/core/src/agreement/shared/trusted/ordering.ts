@@ -181,7 +181,8 @@ export class Ordering<Slot extends TrustedSlot> {
    */
   #onLater(from: ReplicaId, slot: Slot, proposal: Proposal): void {
     this.#events.ahead(proposal.view, from);
-    if (this.position.primary(proposal.view) === this.context.self) return this.refused();
+    // This replica certified the Prepare and has lost its log. It keeps the Prepare for its ViewChange.
+    if (this.position.primary(proposal.view) === this.context.self) this.refused();
     const wanted = slot.commit !== null && slot.commit.digest === proposal.digest;
     // After its view is entered, the Prepare is treated as if the primary had sent it. So a relayed Prepare
     // that is judged faulty is dropped here too (dqbft.md H29).
@@ -203,6 +204,11 @@ export class Ordering<Slot extends TrustedSlot> {
   }
 
   #onKnownProposal(from: ReplicaId, slot: Slot, known: Proposal, proposal: Proposal): void {
+    if (!slot.certified && (known.digest !== proposal.digest || this.position.signerRefused)) {
+      // This replica lost its log and drafted a slot again. Its ViewChange must list the certified Prepare.
+      slot.signing = false;
+      return this.#onProposal(from, slot, proposal);
+    }
     if (known.digest !== proposal.digest) return this.#onContradiction(known, proposal);
     if (known.value === null) slot.proposal = proposal;
     this.phase.onProposal(from, slot, proposal);

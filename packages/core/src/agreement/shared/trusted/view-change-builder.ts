@@ -1,11 +1,12 @@
 import type { JobResult } from "../../../effects/effects.ts";
 import type { SequenceNumber, View } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import { NOTHING } from "../../../wire/messages.ts";
+import { NOTHING, Pull } from "../../../wire/messages.ts";
 import { tableOf } from "../configurations.ts";
 import { departureClaim } from "./claims.ts";
 import { CHAIN_MAX, type CounterStep, FIRST_VIEW_DIGEST, ViewChange, type ViewState } from "./messages.ts";
 import { VIEW_TICKET } from "./tickets.ts";
+import { lowIn } from "./validity.ts";
 import type { Views } from "./views.ts";
 
 const UNKNOWN_COUNTER = { view: 0, seq: 0 } as const;
@@ -52,10 +53,26 @@ export class ViewChangeBuilder {
     return own.certificate.length > 0 ? own : null;
   }
 
-  /** Issues the ViewChange again, because a checkpoint has since removed slots that it lists. */
+  /** Issues the ViewChange again, because the slots that it must list have changed. */
   renew(): void {
     this.#isOutdated = true;
     this.proceed();
+  }
+
+  /**
+   * Completes a ViewChange that is invalid because it omits Prepares that this replica certified before it lost
+   * its log. Pulls the Prepares, and issues the ViewChange again once all are here (hybster.md 10.3).
+   */
+  recoverLostPrepares(): void {
+    const own = this.current;
+    if (own === null) return;
+    const { position, ordering, context } = this.#views;
+    const listed = lowIn(position.validityRules, own.anchor) + own.prepares.length;
+    if (listed >= own.oLast) return;
+
+    const held = position.stable + ordering.held.headers(position.stable + 1, own.oLast).length;
+    if (held >= own.oLast) this.renew();
+    else context.port.broadcast(new Pull(held + 1, own.oLast, true));
   }
 
   /** Drafts and certifies a ViewChange if one is needed and {@link current} is null. */

@@ -287,6 +287,7 @@ export class ViewChanger {
   }
 
   #resend(): void {
+    this.#viewChangeBuilder.recoverLostPrepares();
     const { current } = this.#viewChangeBuilder;
     if (!this.#position.active && current !== null) this.#context.port.broadcast(current);
     this.#acker.repeat();
