@@ -15,6 +15,7 @@ export function inProcessSigner(
   identity: IdentitySigner,
 ): TrustedSubsystem {
   let own: SubsystemDescription = { ...description, tier: "T0" };
+  let previous: Promise<unknown> = Promise.resolve();
   return {
     tier: "T0",
     get description() {
@@ -24,7 +25,13 @@ export function inProcessSigner(
       if (machine.advance(binding) === "refused") throw refusalOf(binding, own);
       own = withBinding(own, binding);
     },
-    certify: (requests) => machine.signAll(requests.map((request) => machine.step(request))),
+    async certify(requests) {
+      // Waiting for the previous call keeps the answers in order when shares are made on other threads.
+      const answer = Promise.all([machine.signAll(requests.map((request) => machine.step(request))), previous]);
+      previous = Promise.allSettled([answer]).then(() => undefined);
+      const [outcomes] = await answer;
+      return outcomes;
+    },
     attest: async (nonce) => attest(own, nonce, identity),
     close: async () => {},
   };

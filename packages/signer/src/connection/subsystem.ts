@@ -50,9 +50,9 @@ export interface TrustedSubsystem {
   /** Is replaced when {@link advance} resolves. */
   readonly description: SubsystemDescription;
   /**
-   * Certifies the requests in order, and resolves once their counter entries are durable. Rejects with
-   * {@link SignerUnavailable} if the subsystem is unreachable. Any of the requests may then have been carried
-   * out, so the host must repeat the identical requests after a restart.
+   * Certifies the requests in order, and resolves once their counter entries are durable and all earlier calls have
+   * resolved. Rejects with {@link SignerUnavailable} if the subsystem is unreachable. Any of the requests may then have
+   * been carried out, so the host must repeat the identical requests after a restart.
    */
   certify(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]>;
   /**
