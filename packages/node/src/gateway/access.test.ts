@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { Agent, type IncomingMessage, request } from "node:http";
+import { connect } from "node:net";
 import { afterEach, expect, test } from "vitest";
 import { HostCheck, type HostOptions } from "./http/host-check.ts";
 import { type GatewayOptions, HttpGateway } from "./http-gateway.ts";
@@ -112,3 +113,19 @@ test("idle connections outlast those of a proxy, and make room for new ones at t
   }
   for (const agent of agents) agent.destroy();
 });
+
+// Other systems have only one IPv4 address on loopback.
+test.runIf(process.platform === "linux")(
+  "an address that holds all connections with incomplete requests does not lock another address out",
+  async () => {
+    const ask = await open();
+    const { port } = gateways[0] as HttpGateway;
+    const held = Array.from({ length: 4 }, () =>
+      connect({ host: "127.0.0.1", port, localAddress: "127.0.0.2" }),
+    );
+    for (const socket of held) socket.on("error", () => undefined).write("GET /status HTTP/1.1\r\n");
+    await Promise.all(held.map((socket) => once(socket, "connect")));
+    expect(await ask("GET", "/status", {})).toMatchObject({ code: "served" });
+    for (const socket of held) socket.destroy();
+  },
+);

@@ -11,10 +11,10 @@ import type { HostPort } from "../genesis/genesis.ts";
 import { listen } from "../network/listen.ts";
 import { type Answer, jsonText } from "./http/answer.ts";
 import { refuseConditions } from "./http/conditions.ts";
+import { ConnectionLimit } from "./http/connection-limit.ts";
 import { CrossOrigin } from "./http/cross-origin.ts";
 import { HostCheck, type HostOptions } from "./http/host-check.ts";
 import { HttpError, httpErrorOf } from "./http/http-error.ts";
-import { IdleConnections } from "./http/idle-connections.ts";
 import { DropPacer, LoadLimit } from "./http/load-limit.ts";
 import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./http/refuse-connection.ts";
 import { touchesData } from "./routes.ts";
@@ -67,7 +67,7 @@ export class HttpGateway {
   readonly #options: GatewayOptions;
   readonly #server: Server;
   readonly #hostCheck: HostCheck;
-  readonly #idleConnections: IdleConnections;
+  readonly #connections: ConnectionLimit<Duplex>;
   readonly #crossOrigin: CrossOrigin;
   /** The last response of each connection. */
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
@@ -102,8 +102,10 @@ export class HttpGateway {
       },
       (request, response) => void this.#onRequest(request, response),
     );
-    this.#server.maxConnections = options.limits.connectionsMax;
-    this.#idleConnections = new IdleConnections(this.#server, options.limits.connectionsMax);
+    this.#connections = new ConnectionLimit<Duplex>(options.limits.connectionsMax, (socket) =>
+      this.#responses.has(socket),
+    );
+    this.#server.on("connection", (socket) => this.#connections.add(socket));
     this.#server.on("clientError", (error, socket) => this.#onClientError(error, socket));
     this.#server.on("connect", (_request, socket) => refuseTunnel(socket));
     // Without a listener for "upgrade", an offer to speak HTTP/2 is ignored, and its request answered.
@@ -161,9 +163,9 @@ export class HttpGateway {
 
   #trackResponse(socket: Duplex, response: ServerResponse): void {
     this.#responses.set(socket, response);
-    this.#idleConnections.markBusy(socket);
+    this.#connections.markBusy(socket);
     response.once("finish", () => {
-      if (this.#responses.get(socket) === response) this.#idleConnections.markIdle(socket);
+      if (this.#responses.get(socket) === response) this.#connections.markIdle(socket);
     });
   }
 
