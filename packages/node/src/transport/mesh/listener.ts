@@ -6,6 +6,7 @@ import {
   type Server as TlsServer,
 } from "node:tls";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { sourceOf } from "@destiny/system/network/source";
 import { listen } from "../../network/listen.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 
@@ -37,6 +38,7 @@ export class Listener {
   readonly #tlsServer: TlsServer;
   /** Connections that have not authenticated, by both ends' addresses. */
   readonly #pending = new Map<string, Socket>();
+  /** The number of pending connections of each IPv4 address or IPv6 network. */
   readonly #pendingPerAddress = new Map<string, number>();
   /** All connections, so that closing the listener closes them. */
   readonly #sockets = new Set<Socket>();
@@ -82,11 +84,11 @@ export class Listener {
   #onConnection(socket: Socket): void {
     const { limits, onFault } = this.#options;
     socket.on("error", () => undefined); // Close follows; without a listener the process would end.
-    const address = socket.remoteAddress;
-    if (address === undefined) {
+    if (socket.remoteAddress === undefined) {
       socket.destroy();
       return;
     }
+    const address = sourceOf(socket.remoteAddress);
     const fromAddress = this.#pendingPerAddress.get(address) ?? 0;
     if (this.#pending.size >= limits.pendingMax || fromAddress >= limits.pendingPerAddressMax) {
       socket.resetAndDestroy();
@@ -106,7 +108,7 @@ export class Listener {
 
   #onSecure(socket: TLSSocket): void {
     const key = connectionKeyOf(socket);
-    const address = socket.remoteAddress ?? "";
+    const address = sourceOf(socket.remoteAddress ?? "");
     const raw = this.#pending.get(key);
     if (raw === undefined || socket.alpnProtocol === PROBE_PROTOCOL) socket.destroy();
     else this.#options.onSecure(socket, () => this.#release(key, raw, address));
