@@ -28,7 +28,11 @@ export async function callRoute(
   const call = encodeCall(name, await readJsonBody(request));
 
   const kind = called.kind === "command" ? OperationKind.Command : OperationKind.Query;
-  const { outcome, headers: place } = await executeOutcome(kind, call, withConsistency(context, query));
+  const { outcome, headers: place } = await executeOutcome(
+    kind,
+    call,
+    withConsistency(request, context, query),
+  );
   const headers = { ...place, "Destiny-Caller": service.caller };
   if (outcome.ok) {
     return {

@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { get, type IncomingMessage } from "node:http";
 import { isBefore } from "@destiny/core/replica/reads/order-position";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
@@ -84,6 +86,20 @@ test("reads wait for a token until the deadline, and only a limited number of th
   const reads = [1, 2, 3].map(() => bed.send(`GET /kv/a?consistency=local&token=${CLUSTER}-2-0`));
   expect((await Promise.all(reads)).map(({ status }) => status).sort()).toEqual([503, 504, 504]);
 });
+
+// Other systems have only one IPv4 address on loopback.
+test.runIf(process.platform === "linux")(
+  "the waiting reads of one address leave room for another address",
+  async () => {
+    const path = `/kv/a?consistency=local&token=${CLUSTER}-2-0`;
+    const reads = [1, 2, 3].map(() => bed.send(`GET ${path}`));
+    expect((await Promise.race(reads)).status).toBe(503);
+    const other = get(`${bed.origin}${path}`, { localAddress: "127.0.0.2", agent: false });
+    const [response] = (await once(other, "response")) as [IncomingMessage];
+    expect(response.resume().statusCode).toBe(504);
+    await Promise.all(reads);
+  },
+);
 
 test("a machine that runs no replica orders linearizable reads, and refuses local ones", async () => {
   bed.source = null;

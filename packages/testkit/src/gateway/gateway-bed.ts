@@ -69,7 +69,11 @@ export class GatewayBed {
   /** Sends a request such as `PUT /kv/a`. */
   send(line: string, body?: string | Uint8Array, headers: Record<string, string> = {}): Promise<Response> {
     const [method = "", path] = line.split(" ");
-    return fetch(`http://127.0.0.1:${this.#gateway?.port}${path}`, { method, body: body ?? null, headers });
+    return fetch(`${this.origin}${path}`, { method, body: body ?? null, headers });
+  }
+
+  get origin(): string {
+    return `http://127.0.0.1:${this.#gateway?.port}`;
   }
 
   /** As {@link send}. Gives the status with the error's code and message, or with the body, parsed if it is JSON. */

@@ -1,3 +1,4 @@
+import { Shares } from "../../kernel/fair-share.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { type OrderPosition, START } from "./order-position.ts";
 import { ReadBarriers, type ReadBarriersOptions } from "./read-barriers.ts";
@@ -17,7 +18,7 @@ export type ReadResult =
   | { readonly type: "needs order"; readonly millisLeft: number }
   /** The barrier has failed. */
   | { readonly type: "failed"; readonly error: Error }
-  /** The deadline has passed; the replica does not serve; or too many local reads wait. */
+  /** The deadline has passed; the replica does not serve; or too many local reads of this address wait. */
   | { readonly type: "late" | "unavailable" | "busy" };
 
 /** A query of a caller who trusts this replica. */
@@ -27,6 +28,8 @@ export interface StateRead {
   /** Null for a linearizable read. For a local read, the position that must be visible, or `START`. */
   readonly localAfter: OrderPosition | null;
   readonly deadlineMillis: number;
+  /** Where a local read comes from. Each address has a share of the places for waiting reads. */
+  readonly address?: string | undefined;
   /** Called once. */
   readonly settle: (result: ReadResult) => void;
 }
@@ -36,8 +39,10 @@ export interface StateReadsOptions extends Pick<ReadBarriersOptions<unknown>, "s
   readonly caller: Digest;
   /** The running replica, which is another object in each epoch; null while the machine runs no replica. */
   readonly source: () => QuerySource | null;
-  /** The most local reads that may wait for the replica. */
+  /** The most local reads of one address that may wait for the replica. */
   readonly waitingMax: number;
+  /** Gives the same name to addresses that have one share together. */
+  readonly holderOf?: (address: string) => string;
 }
 
 interface PendingRead extends StateQuery {
@@ -48,6 +53,8 @@ interface PendingRead extends StateQuery {
   askedAtMillis: number | null;
   /** The replica that has the query. */
   source: QuerySource | null;
+  /** Frees the place of a local read that the replica could not answer when it arrived. */
+  readonly freePlace: (() => void) | null;
 }
 
 /**
@@ -59,11 +66,11 @@ export class StateReads {
   readonly barriers: ReadBarriers<PendingRead>;
   readonly #options: StateReadsOptions;
   readonly #pending = new Set<PendingRead>();
-  /** The local reads that the replica could not answer when they arrived. */
-  readonly #waitingLocally = new Set<PendingRead>();
+  readonly #waitingPlaces: Shares;
 
   constructor(options: StateReadsOptions) {
     this.#options = options;
+    this.#waitingPlaces = new Shares(options.waitingMax, options.holderOf);
     this.barriers = new ReadBarriers({ ...options, release: (read, result) => this.#release(read, result) });
   }
 
@@ -73,13 +80,13 @@ export class StateReads {
   }
 
   open(read: StateRead): void {
-    const { caller, waitingMax } = this.#options;
+    const { caller } = this.#options;
     const { operation, localAfter } = read;
     const source = this.#options.source();
     const isReached = source?.hasReached(localAfter ?? START) === true;
     if (source?.admits(caller) === false || (localAfter === null && !isReached))
       return read.settle({ type: "needs order", millisLeft: read.deadlineMillis });
-    if (!isReached && this.#waitingLocally.size >= waitingMax) return read.settle({ type: "busy" });
+    if (!isReached && !this.#waitingPlaces.hasRoom(read.address)) return read.settle({ type: "busy" });
 
     const pending: PendingRead = {
       read,
@@ -89,10 +96,10 @@ export class StateReads {
       ageMillis: 0,
       askedAtMillis: null,
       source: null,
+      freePlace: isReached ? null : this.#waitingPlaces.take(read.address),
       reply: (answer) => this.#onReply(pending, answer),
     };
     this.#pending.add(pending);
-    if (!isReached) this.#waitingLocally.add(pending);
     if (localAfter === null) this.barriers.add(pending);
     else this.#ask(pending);
   }
@@ -144,7 +151,7 @@ export class StateReads {
 
   #settle(pending: PendingRead, result: ReadResult): void {
     if (!this.#pending.delete(pending)) return;
-    this.#waitingLocally.delete(pending);
+    pending.freePlace?.();
     this.barriers.delete(pending);
     pending.source?.cancel(pending);
     pending.read.settle(result);

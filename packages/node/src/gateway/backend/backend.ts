@@ -67,6 +67,8 @@ export interface RouteContext {
   readonly resultBytesMax?: number;
   /** Present for a local read: the position that the replica must have executed. */
   readonly localAfter?: OrderPosition;
+  /** Present for a local read: the caller's address. */
+  readonly address?: string | undefined;
   readonly backend: GatewayBackend;
   readonly deadlineMillis: number;
 }

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from "node:http";
 import { START } from "@destiny/core/replica/reads/order-position";
 import { badQuery } from "../http/target.ts";
 import type { RouteContext } from "./backend.ts";
@@ -9,7 +10,11 @@ export const READ_PARAMETERS = ["consistency", "token"] as const;
 export type ReadParameters = Partial<Record<(typeof READ_PARAMETERS)[number], string>>;
 
 /** The context for a read with these parameters. Throws an `HttpError` if they are invalid. */
-export function withConsistency(context: RouteContext, { consistency, token }: ReadParameters): RouteContext {
+export function withConsistency(
+  request: IncomingMessage,
+  context: RouteContext,
+  { consistency, token }: ReadParameters,
+): RouteContext {
   // A linearizable read sees every write of this cluster, so its token is only checked.
   const after = token === undefined ? START : context.backend.reads.tokens.parse(token);
   switch (consistency?.toLowerCase()) {
@@ -17,7 +22,7 @@ export function withConsistency(context: RouteContext, { consistency, token }: R
     case "linearizable":
       return context;
     case "local":
-      return { ...context, localAfter: after };
+      return { ...context, localAfter: after, address: request.socket.remoteAddress };
     default:
       throw badQuery("The parameter consistency must be linearizable or local.");
   }

@@ -16,12 +16,12 @@ interface Executed {
 export async function executeOutcome(
   kind: OperationKind,
   body: Uint8Array,
-  { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter }: RouteContext,
+  { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter, address }: RouteContext,
 ): Promise<Executed> {
   const { reads } = backend;
   const operation = encodeOperation(kind, body);
   const reply = await (kind === OperationKind.Query
-    ? reads.read(operation, deadlineMillis, localAfter ?? null)
+    ? reads.read(operation, deadlineMillis, localAfter ?? null, address)
     : reads.alsoAsBarrier(backend.execute(operation, deadlineMillis, isUrgent, resultBytesMax)));
   const headers = {
     "Destiny-Seq": String(reply.seq),

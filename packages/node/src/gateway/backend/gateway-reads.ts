@@ -9,6 +9,7 @@ import {
   StateReads,
   type StateReadsOptions,
 } from "@destiny/core/replica/reads/state-reads";
+import { sourceOf } from "@destiny/system/network/source";
 import { HttpError } from "../http/http-error.ts";
 import { WriteTokens } from "./write-tokens.ts";
 
@@ -41,6 +42,7 @@ export class GatewayReads {
     this.tokens = new WriteTokens(options.cluster);
     this.#reads = new StateReads({
       ...options,
+      holderOf: sourceOf,
       submit: (operation, done) => report(options.execute(operation, options.deadlineMillis, 0), done),
       requestFlush: () => this.#gather(GATHERING_TURNS_MAX),
     });
@@ -54,6 +56,7 @@ export class GatewayReads {
     operation: Uint8Array,
     deadlineMillis: number,
     localAfter: OrderPosition | null,
+    address?: string,
   ): Promise<StateAnswer> {
     this.#ticker ??= setInterval(() => this.#tick(), READ_TICK_MILLIS).unref();
     return new Promise((resolve, reject) => {
@@ -62,7 +65,7 @@ export class GatewayReads {
         else if (result.type === "needs order") resolve(this.#options.execute(operation, result.millisLeft));
         else reject(result.type === "failed" ? result.error : this.#refusal(result.type, localAfter));
       };
-      this.#reads.open({ operation, localAfter, deadlineMillis, settle });
+      this.#reads.open({ operation, localAfter, address, deadlineMillis, settle });
     });
   }
 
@@ -97,7 +100,12 @@ export class GatewayReads {
     if (localAfter === null) return new DeadlineError("no reply that could be verified came in time", true);
     if (reason === "busy") {
       const limit = `${this.#options.waitingMax} local reads that wait for the replica`;
-      return new HttpError(503, "busy", `The gateway has reached its limit of ${limit}.`, RETRY_HEADERS);
+      return new HttpError(
+        503,
+        "busy",
+        `This address has reached its share of the gateway's limit of ${limit}.`,
+        RETRY_HEADERS,
+      );
     }
     if (localAfter === START) {
       const message = "This replica is no member, is fetching the state, or is changing its epoch.";

@@ -39,7 +39,7 @@ export function keyRoute(request: IncomingMessage, key: string, context: RouteCo
     case "GET":
     case "HEAD": {
       const query = queryOf(request, GET_PARAMETERS);
-      const reading = withConsistency(context, query);
+      const reading = withConsistency(request, context, query);
       return flagOf("revisions", query.revisions) ? getEntry(key, reading) : get(request, key, reading);
     }
     case "PUT":

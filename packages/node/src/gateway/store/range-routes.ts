@@ -27,7 +27,7 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
     keysOnly: flagOf("keysOnly", query.keysOnly),
   };
   const step = method === "DELETE" ? deletionStepOf(range) : rangeStepOf(range);
-  const { result, revision, headers } = await runStep(step, withConsistency(context, query));
+  const { result, revision, headers } = await runStep(step, withConsistency(request, context, query));
   const { type: _, ...body } = stepJson(step, result);
   return json({ ...body, revision }, headers);
 }
@@ -39,7 +39,7 @@ export async function transactionRoute(request: IncomingMessage, context: RouteC
   const transaction = transactionOf(await readJsonBody(request));
   if (!onlyReads({ type: "transaction", withRevisions: true, ...transaction }))
     refuseConsistency(query, "This transaction");
-  const { result, headers } = await transact(transaction, withConsistency(context, query));
+  const { result, headers } = await transact(transaction, withConsistency(request, context, query));
   const { succeeded, revision } = result;
   const steps = succeeded ? transaction.success : transaction.failure;
   const results = steps.map((step, index) =>
