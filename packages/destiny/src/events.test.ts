@@ -1,3 +1,4 @@
+import { EpochVerifiers } from "@destiny/client/epochs/epoch-proofs";
 import { EventStream } from "@destiny/client/events/event-stream";
 import {
   ALL_EVENTS,
@@ -10,7 +11,7 @@ import { event } from "@destiny/core/service/event-kinds";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { type ReadScript, ScriptedEvents } from "@destiny/testkit/client/scripted-events";
-import { afterEach, beforeEach, expect, expectTypeOf, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
 import { Connection } from "./connection.ts";
 import { defineService } from "./define-service.ts";
 import type { EventOptions } from "./events.ts";
@@ -269,6 +270,61 @@ test("a key that loses its permission gets nothing from the pages of another key
   await pass(100);
   expect(allowed.numbers).toEqual([1, 2]);
   expect(revoked).toMatchObject({ numbers: [], end: { code: "ACCESS_DENIED" } });
+});
+
+/** Streams of two keys. The first stream fetches the pages that both share. `rules` admits one of the keys. */
+async function followTwice(cluster: ScriptedEvents, admitted: 0 | 1) {
+  // The scripted replicas sign with a model scheme, for which a reader has a verifier only in its first epoch.
+  const { of } = EpochVerifiers.prototype;
+  const verifiers = vi.spyOn(EpochVerifiers.prototype, "of").mockImplementation(function (
+    this: EpochVerifiers,
+  ) {
+    return of.call(this, 0);
+  });
+  onTestFinished(() => verifiers.mockRestore());
+  const keys: string[] = [];
+  cluster.scripts[0] = (request) => {
+    keys.push(request.client);
+    return cluster.honest(request);
+  };
+  const streams = [follow(connectTo(cluster))];
+  await pass(100);
+  streams.push(follow(connectTo(cluster)));
+  await pass(100);
+  const key = [...new Set(keys)][admitted];
+  return {
+    allowed: streams[admitted],
+    denied: streams[1 - admitted],
+    rules: { mayReadEvents: (client: string) => client === key },
+  };
+}
+
+test.each([0, 1] as const)(
+  "after an upgrade that admits only key %i, running streams no longer share pages",
+  async (admitted) => {
+    const cluster = new ScriptedEvents();
+    const { allowed, denied, rules } = await followTwice(cluster, admitted);
+    cluster.emit(1);
+    await pass(100);
+    cluster.upgrade(rules);
+    cluster.emit(2);
+    await pass(2_000);
+    expect(allowed).toMatchObject({ numbers: [1, 2, 3], end: undefined });
+    expect(denied).toMatchObject({ numbers: [1], end: { code: "ACCESS_DENIED" } });
+  },
+);
+
+test("a replica that repeats that the events are public cannot end a stream with the refusal of another key", async () => {
+  const cluster = new ScriptedEvents();
+  const { allowed, rules } = await followTwice(cluster, 1);
+  const facts = cluster.certify(encodeEventQuestion({ type: "facts", last: 0 }));
+  const lie: ReadScript = (request) =>
+    decodeEventRequest(request.request).after === null ? facts : cluster.honest(request);
+  cluster.scripts[0] = lie;
+  cluster.upgrade(rules);
+  cluster.emit(2);
+  await pass(2_000);
+  expect(allowed).toMatchObject({ numbers: [1, 2], end: undefined });
 });
 
 test("a filtered stream advances over other events, so it outlives their expiry", async () => {

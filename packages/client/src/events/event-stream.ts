@@ -4,10 +4,17 @@ import {
   FILTER_BYTES_MAX,
   type NumberedEvent,
 } from "@destiny/core/replica/events/event-questions";
-import { BadCursorError, ClosedError, CursorTooOldError, OtherServiceError } from "../client-errors.ts";
+import {
+  BadCursorError,
+  ClosedError,
+  CursorTooOldError,
+  OtherServiceError,
+  ReadRefusedError,
+} from "../client-errors.ts";
+import type { ClusterDescription } from "../cluster-description.ts";
 import type { CertifiedReader } from "../reads/certified-reader.ts";
 import type { EventPage } from "./read-log.ts";
-import { type NamedFilter, SharedPages } from "./shared-pages.ts";
+import { EpochEndedError, type NamedFilter, SharedPages } from "./shared-pages.ts";
 import type { Waiter } from "./shared-work.ts";
 import type { EventStreamOptions } from "./stream-options.ts";
 
@@ -25,6 +32,8 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   readonly #options: EventStreamOptions<T>;
   readonly #filter: NamedFilter;
   #pages: SharedPages | undefined;
+  /** The description of the epoch in which `#pages` is shared with other keys; undefined if it is the reader's own cache. */
+  #publicIn: ClusterDescription | undefined;
   /** The number of the last event that the present page covers. */
   #position: number;
   /**
@@ -120,28 +129,39 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
 
   /** Resolves when there is an event to take, or the stream has ended. */
   async #awaitEvents(): Promise<void> {
-    if (this.#pages === undefined) await this.#begin();
-    while (this.#pages !== undefined && this.#nextEventIndex >= this.#events.length) {
+    if (this.#release === undefined) this.#begin();
+    while (!this.#hasEnded && this.#nextEventIndex >= this.#events.length) {
+      const isOutdated = this.#publicIn !== undefined && this.#publicIn !== this.#reader.cluster;
+      if (this.#pages === undefined || isOutdated) {
+        await this.#choosePages();
+        continue;
+      }
       const page = this.#pages.find(this.#filter, this.#position) ?? (await this.#fetchPage(this.#pages));
       if (page !== undefined && !this.#hasEnded) this.#usePage(page);
     }
+  }
+
+  /** Makes the stream end with its signal and its reader. */
+  #begin(): void {
+    const { signal } = this.#options;
+    if (signal?.aborted === true) return this.#end();
+    const end = (): void => this.#end();
+    const forget = this.#reader.onClose(end);
+    signal?.addEventListener("abort", end);
+    this.#release = () => {
+      forget();
+      signal?.removeEventListener("abort", end);
+    };
   }
 
   /**
    * Reads the service's name and whether the events are public, and chooses the cache of pages. This read
    * uses the stream's own key, so that no stream gets cached pages that its key may not read.
    */
-  async #begin(): Promise<void> {
+  async #choosePages(): Promise<void> {
     const reader = this.#reader;
-    const { signal, service } = this.#options;
-    if (signal?.aborted === true) return this.#end();
-    const end = (): void => this.#end();
-    const forget = reader.onClose(end);
-    signal?.addEventListener("abort", end);
-    this.#release = () => {
-      forget();
-      signal?.removeEventListener("abort", end);
-    };
+    const { cluster } = reader;
+    const { service } = this.#options;
     const own = SharedPages.ofReader(reader);
     const facts = await this.#wait<{ service: string; isPublic: boolean }>((waiter) =>
       own.awaitFacts(reader, this.#filter, waiter),
@@ -151,18 +171,24 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
       throw new OtherServiceError(service, facts.service);
     // A reader that connects through gateways does not share pages with other readers, because a shared fetch
     // would depend on the other reader's gateways.
-    this.#pages = facts.isPublic && !reader.isRelayed ? SharedPages.ofCluster(reader) : own;
+    this.#publicIn = facts.isPublic && !reader.isRelayed ? cluster : undefined;
+    this.#pages = this.#publicIn === undefined ? own : SharedPages.ofCluster(reader);
   }
 
-  /** Resolves with undefined if the stream has ended, or if the page was being fetched by another reader that has closed. */
+  /** Resolves with undefined if the stream has ended, or if a shared fetch has failed and the stream must ask again. */
   async #fetchPage(pages: SharedPages): Promise<EventPage | undefined> {
     try {
       return await this.#wait<EventPage>((waiter) =>
         pages.awaitPage(this.#reader, this.#filter, this.#position, waiter),
       );
     } catch (error) {
-      if (error instanceof ClosedError) return undefined;
-      throw error;
+      if (error instanceof EpochEndedError) this.#pages = undefined;
+      else if (error instanceof ReadRefusedError && this.#publicIn !== undefined) {
+        // The refusal may concern another key: a faulty replica can repeat that the events are public when they no longer are.
+        this.#publicIn = undefined;
+        this.#pages = SharedPages.ofReader(this.#reader);
+      } else if (!(error instanceof ClosedError)) throw error;
+      return undefined;
     }
   }
 

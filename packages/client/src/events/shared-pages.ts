@@ -25,6 +25,11 @@ interface CachedPage {
 /** The service's name, whether its events are public, and the number of the newest event. */
 type EventLogFacts = Awaited<ReturnType<typeof readLogFacts>>;
 
+/** A fetch has outlasted the epoch in which the events were known to be public. */
+export class EpochEndedError extends Error {
+  override readonly name = "EpochEndedError";
+}
+
 const cachesByReader = new WeakMap<CertifiedReader, SharedPages>();
 const cachesByCluster = new Map<string, WeakRef<SharedPages>>();
 
@@ -34,18 +39,23 @@ export class SharedPages {
   readonly #fetches = new SharedWork<EventPage>();
   /** The cached pages, newest first. */
   readonly #cache: CachedPage[] = [];
+  readonly #isAmongKeys: boolean;
   #cachedBytes = 0;
+
+  private constructor(isAmongKeys: boolean) {
+    this.#isAmongKeys = isAmongKeys;
+  }
 
   /** Returns the cache for the streams that use this reader, and therefore the same client key. */
   static ofReader(reader: CertifiedReader): SharedPages {
-    const pages = cachesByReader.get(reader) ?? new SharedPages();
+    const pages = cachesByReader.get(reader) ?? new SharedPages(false);
     cachesByReader.set(reader, pages);
     return pages;
   }
 
   /**
    * Returns the cache for all streams in this process that trust the same cluster description. Use this cache
-   * only for events that every client may read.
+   * only for events that every client may read, and only while the reader stays in its present epoch.
    */
   static ofCluster({ cluster }: CertifiedReader): SharedPages {
     const name = JSON.stringify(clusterDescriptionToJson(cluster));
@@ -53,7 +63,7 @@ export class SharedPages {
     if (known !== undefined) return known;
     for (const [other, pages] of cachesByCluster)
       if (pages.deref() === undefined) cachesByCluster.delete(other);
-    const pages = new SharedPages();
+    const pages = new SharedPages(true);
     cachesByCluster.set(name, new WeakRef(pages));
     return pages;
   }
@@ -76,7 +86,8 @@ export class SharedPages {
 
   /**
    * Fetches the page after an event through this reader, or joins a fetch of the same page that is already
-   * running. Returns the function that cancels this waiter's wait.
+   * running. Returns the function that cancels this waiter's wait. A fetch for several keys fails with
+   * {@link EpochEndedError} if its epoch has ended, because the next epoch may have other access rules.
    */
   awaitPage(
     reader: CertifiedReader,
@@ -84,6 +95,7 @@ export class SharedPages {
     after: number,
     waiter: Waiter<EventPage>,
   ): () => void {
+    const { cluster } = reader;
     const fetch = async (signal: AbortSignal): Promise<EventPage> => {
       const before = this.#cache.find((kept) => kept.filter === filter.name && kept.page.last === after);
       const early =
@@ -91,6 +103,7 @@ export class SharedPages {
       if (early > 0) await new Promise<void>((resolve) => setTimeout(resolve, early));
       const askedAt = performance.now();
       const page = await readEventPage(reader, { filter, after }, signal);
+      if (this.#isAmongKeys && reader.cluster !== cluster) throw new EpochEndedError();
       if (page.events !== null) this.#addToCache({ filter: filter.name, page, askedAt });
       return page;
     };

@@ -1,4 +1,5 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import type { Link } from "@destiny/client/links/link-pool";
 import type { LinkUser } from "@destiny/client/links/replica-link";
 import { ProofVerifier } from "@destiny/client/proof-verifier";
@@ -35,6 +36,8 @@ interface Waiting {
   readonly request: ReadRequest;
 }
 
+const SERVICE_ID = { name: "scripted", version: "1" };
+
 let clusters = 0;
 
 /** Three replicas in memory that serve one real event log, each by its own script. */
@@ -47,7 +50,9 @@ export class ScriptedEvents {
   openLinks = 0;
   readonly #cluster = new ScriptedCluster(3);
   readonly #log: EventLog;
-  readonly #source: EventSource;
+  #source: EventSource;
+  #isUpgraded = false;
+  readonly #followers = new WeakMap<LinkUser, EpochFollower>();
 
   constructor(eventsKept = 1_000, service: Pick<Service, "mayReadEvents"> = {}) {
     clusters += 1;
@@ -55,7 +60,14 @@ export class ScriptedEvents {
     this.description = { ...this.#cluster.description([]), pipeline: clusters };
     this.#log = new EventLog({ eventsKept });
     this.#log.open(new StateTree(new HotNodes(digestOf, new MemoryNodes())));
-    this.#source = new EventSource(this.#log, { id: { name: "scripted", version: "1" }, ...service });
+    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service });
+  }
+
+  /** Begins epoch 1 with other access rules and the same keys. Each reader learns of the epoch when it has or makes a request. */
+  upgrade(service: Pick<Service, "mayReadEvents">): void {
+    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service });
+    this.#isUpgraded = true;
+    for (const waiting of [...this.waiting]) this.#serve(waiting);
   }
 
   /** The script of a correct replica. */
@@ -94,7 +106,12 @@ export class ScriptedEvents {
   /** A reader that asks replica 0 first. */
   reader(seed?: Uint8Array): CertifiedReader {
     const proofs = new ProofVerifier(this.#cluster.scheme, this.#cluster.preamble);
-    const links = { open: (replica: ReplicaId, user: LinkUser) => this.#open(replica, user) };
+    const epochs = new EpochFollower(this.description);
+    const open = (replica: ReplicaId, user: LinkUser): Link => {
+      this.#followers.set(user, epochs);
+      return this.#open(replica, user);
+    };
+    const links = { open, epochs };
     return new CertifiedReader({ cluster: this.description, seed, links, proofs, first: 0 });
   }
 
@@ -119,6 +136,11 @@ export class ScriptedEvents {
 
   #serve(waiting: Waiting): void {
     const { replica, user, request } = waiting;
+    const epochs = this.#followers.get(user);
+    if (this.#isUpgraded && epochs?.epoch === 0) {
+      setTimeout(() => epochs.newerOf({ ...this.description, epoch: 1 }), 1);
+      return;
+    }
     const outcome = (this.scripts[replica] ?? this.honest)(request);
     if (outcome === null) return;
     this.waiting.delete(waiting);
