@@ -35,16 +35,6 @@ export class RefusedError extends Error {
 }
 
 /**
- * The request has not executed and never will. The replicas skipped it, and a later request of the client has executed
- * or may execute. Submitting the operations again would change their order, so the caller decides that.
- */
-export class OvertakenError extends RefusedError {
-  constructor(replicas: readonly ReplicaId[]) {
-    super(RefusalCode.Superseded, replicas);
-  }
-}
-
-/**
  * Later requests of this key have executed, and it is no longer known whether this request executed. Another
  * process may be using the same key.
  */

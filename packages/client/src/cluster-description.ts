@@ -59,6 +59,8 @@ export interface ClusterDescription {
   readonly checkpointScheme?: SchemeKeys | undefined;
   /** Number of a client's latest requests for which every replica keeps the reply. */
   readonly pipeline: number;
+  /** The epoch's feature level. Absent below level 4, where all versions must write the same description. */
+  readonly featureLevel?: number | undefined;
 }
 
 /** The fault model, the keys and the start of an ended epoch, with which that epoch's proofs are verified. */
@@ -89,7 +91,7 @@ export function parseClusterDescription(json: unknown): ClusterDescription {
 /** The description as a JSON value, which {@link parseClusterDescription} reads. */
 export function clusterDescriptionToJson(description: ClusterDescription): Record<string, unknown> {
   const { cluster, configuration, replicas, faults, replyScheme, checkpointScheme, pipeline } = description;
-  const { epoch, slotsBefore, administrators, handoverScheme, earlier = [] } = description;
+  const { epoch, slotsBefore, administrators, handoverScheme, featureLevel, earlier = [] } = description;
   return {
     cluster: toHex(cluster),
     configuration,
@@ -102,6 +104,7 @@ export function clusterDescriptionToJson(description: ClusterDescription): Recor
     ...(handoverScheme !== undefined && { handoverScheme }),
     ...(administrators !== undefined && { administrators }),
     pipeline,
+    ...(featureLevel !== undefined && { featureLevel }),
     ...(earlier.length > 0 && {
       earlier: earlier.map((each) => ({ ...each, faults: faultsToJson(each.faults) })),
     }),
@@ -121,6 +124,9 @@ function readDescription(shape: Shape): ClusterDescription {
     replicas,
     ...readProofKeys(shape, faults),
     pipeline: shape.integer("pipeline", 1, PIPELINE_MAX),
+    ...(shape.has("featureLevel") && {
+      featureLevel: shape.integer("featureLevel", 1, Number.MAX_SAFE_INTEGER),
+    }),
     ...(shape.has("epoch") && readEpoch(shape, faults)),
   };
 }

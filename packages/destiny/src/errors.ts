@@ -37,8 +37,6 @@ export type ErrorCode =
   | "BAD_ARGUMENT"
   /** Another process uses the same key. */
   | "KEY_IN_USE"
-  /** A later call of the connection executed first, as can happen when a coordinator fails. This call has not executed and never will. */
-  | "OVERTAKEN"
   /** Too many calls are waiting. */
   | "OVERLOADED"
   /** The connection was closed. */
@@ -139,11 +137,9 @@ function describeFailed({ code }: OperationFailedError): Described {
     : ["SERVICE_FAILED", "", code !== OutcomeCode.ServiceFailed];
 }
 
-/** `Malformed`, `Superseded`, `NotAdmitted` and `TooManyClients` hold for ever. After any other refusal the request might still execute. */
+/** `Malformed`, `NotAdmitted` and `TooManyClients` hold for ever. After any other refusal the request might still execute. */
 function describeRefused({ code }: Pick<RefusedError, "code">): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
-  if (code === RefusalCode.Superseded)
-    return ["OVERTAKEN", ". This call has not executed: make it again if it may follow the later calls"];
   if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", code !== RefusalCode.TooManyClients];
   return [
     "NOT_ADMITTED",

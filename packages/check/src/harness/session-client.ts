@@ -1,4 +1,3 @@
-import { OvertakenError } from "@destiny/client/client-errors";
 import { RequestSigner } from "@destiny/client/session/request-signer";
 import { Session } from "@destiny/client/session/session";
 import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
@@ -6,6 +5,7 @@ import { Submission } from "@destiny/client/session/submission";
 import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
+import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
@@ -54,8 +54,8 @@ export interface ClientCall {
   answer: (CallAnswer & { readonly timestamp: number }) | null;
   /** The error with which the session ended the call, if it did. */
   failure: string | null;
-  /** Present if the error says that a later call has overtaken this one, which then never executes. */
-  isOvertaken?: true;
+  /** Whether the call was made at a feature level that promises the order of calls. */
+  readonly isOrdered: boolean;
 }
 
 /** The parts of an epoch's harness that a client needs. */
@@ -73,7 +73,7 @@ export interface SessionClientOptions {
   /** The first epoch. */
   readonly cluster: ClientCluster;
   readonly key: Digest;
-  readonly session: Omit<SessionOptions, "epoch" | "faults" | "plainReplies">;
+  readonly session: Omit<SessionOptions, "epoch" | "faults" | "plainReplies" | "namesPredecessors">;
   /** The client's wall clock, in milliseconds. */
   readonly clock: () => number;
   /** How long it takes to open a link, or to notice that it broke. */
@@ -146,7 +146,15 @@ export class SessionClient {
     const submission = new Submission(this.calls.length, operations, Number.POSITIVE_INFINITY);
     this.#unsettled.add(submission);
     this.#step((now) => {
-      this.calls.push({ operations, submittedAt: now, timestamps: [], answer: null, failure: null });
+      const isOrdered = hasFeature(this.#cluster.parameters, "predecessors");
+      this.calls.push({
+        operations,
+        submittedAt: now,
+        timestamps: [],
+        answer: null,
+        failure: null,
+        isOrdered,
+      });
       this.#session.submit(submission, now);
     });
     const call = this.#callOf(submission.ticket);
@@ -177,6 +185,7 @@ export class SessionClient {
       epoch: this.#epoch,
       faults,
       plainReplies,
+      namesPredecessors: hasFeature(parameters, "predecessors"),
       firstReplica: session.firstReplica % faults.n,
     };
   }
@@ -255,7 +264,6 @@ export class SessionClient {
       this.#cluster.world.probe?.answered(this.#place.address, timestamp, span);
     } else {
       call.failure = String(settlement.error);
-      if (settlement.error instanceof OvertakenError) call.isOvertaken = true;
     }
     for (const listener of this.listeners) listener.settled(call);
   }

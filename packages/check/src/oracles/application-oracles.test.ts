@@ -88,6 +88,7 @@ test("S18: no operation runs before one of a call that was answered before its o
     submittedAt: 10 * timestamp,
     answer: { at: 10 * timestamp + 5, timestamp, position: { seq: timestamp, entry: 0 }, results: [] },
     failure: null,
+    isOrdered: true,
   }));
   const check =
     (...places: number[][]) =>

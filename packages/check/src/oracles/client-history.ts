@@ -44,11 +44,7 @@ export function checkClients(
     for (const [index, call] of calls.entries()) {
       const name = `call ${index} of client ${number}`;
       const mayFail = evictsClients(harness.plan) || harness.plan.keptBytesMax !== undefined;
-      demand(
-        call.failure === null || call.isOvertaken === true || mayFail,
-        "L1 liveness",
-        () => `${name} failed: ${call.failure}`,
-      );
+      demand(call.failure === null || mayFail, "L1 liveness", () => `${name} failed: ${call.failure}`);
       const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
       // A client may have several calls under way, so each call counts as a client of its own.
       if (executed !== undefined && isKeyed(call.operations))
@@ -82,21 +78,17 @@ function placeRead(name: string, read: StateReadRecord, requests: number): Place
   return { ...answer.position, position: requests + submittedAt, operations, isLocal };
 }
 
-/** S19: no call executes after a later call of its client. A call that fails as overtaken never executes, and a later call may have. */
+/** S19: from feature level 4, no call executes after a later call of its client. */
 function checkCallOrder(
   number: number,
   { key, calls }: Pick<SessionClient, "key" | "calls">,
   model: SequentialModel,
 ): void {
   let earliest = { position: Number.POSITIVE_INFINITY, index: 0 };
-  let hasLaterCall = false;
   for (const [index, call] of [...calls.entries()].reverse()) {
     const name = `call ${index} of client ${number}`;
     const [executed] = call.timestamps.flatMap((timestamp) => model.answer(key, timestamp) ?? []);
-    const isTrue = call.isOvertaken !== true || (executed === undefined && hasLaterCall);
-    demand(isTrue, "S19 call order", () => `${name} failed as overtaken, and was not overtaken`);
-    hasLaterCall ||= executed !== undefined || call.failure !== null;
-    if (executed === undefined) continue;
+    if (executed === undefined || !call.isOrdered) continue;
     const { position } = executed;
     demand(
       position < earliest.position,

@@ -177,7 +177,7 @@ export class SequentialModel implements Observer {
       this.#demandGenuine(batch, request);
       return this.time.read(request, this.#options.faulty);
     }
-    const { members, partitioned, epoch } = this.#options;
+    const { members, epoch } = this.#options;
     if (epoch?.takeReady(request, batch.seq) === true) return;
     const client = this.#client(request.client);
     const last = Math.max(client.last, this.time.lastDeferred(request.client));
@@ -185,13 +185,18 @@ export class SequentialModel implements Observer {
     const host = members?.hostOf(request.client) ?? null;
     const admission = host === null ? null : readAdmission(request, this.#options);
     // Any coordinator may propose an admission.
-    if (admission === null && partitioned() && this.#coordinatorOf(request.client) !== batch.coordinator)
-      return;
+    if (admission === null && !this.#isInTurn(batch, request, last)) return;
     this.#demandGenuine(batch, request);
     if (epoch?.takeChange(request) === true)
       return this.#end(batch, { request, results: [ACCEPTED], places: [] });
     if (host === null || admission === null) return this.#endAll(batch, this.time.run(request));
     this.#end(batch, { request, results: [this.#admit(host, admission, request, batch.seq)], places: [] });
+  }
+
+  /** Whether the request's predecessor is used up, and its client's coordinator has proposed the request. */
+  #isInTurn(batch: LogEntry & { type: "batch" }, { client, predecessor }: Request, last: number): boolean {
+    if (predecessor > Math.max(last, this.#floor)) return false;
+    return !this.#options.partitioned() || this.#coordinatorOf(client) === batch.coordinator;
   }
 
   #admit(host: ReplicaId, admission: AdmissionRequest, { client }: Request, seq: number): Uint8Array {

@@ -101,7 +101,7 @@ async function renew(db: Connection, id: number, isPatient: boolean): Promise<Le
 
 function throwUnlessPassing(error: unknown, isPatient: boolean): void {
   if (isPatient && hasCode(error, "TIMEOUT")) note("waiting: the cluster has not renewed the lease yet");
-  else if (!hasCode(error, "KEY_IN_USE", "OVERTAKEN")) throw error;
+  else if (!hasCode(error, "KEY_IN_USE")) throw error;
 }
 
 async function revoke(id: number, options: LeaseOptions): Promise<void> {

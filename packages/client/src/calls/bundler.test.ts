@@ -1,7 +1,7 @@
 import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/replica/failure-text";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DeadlineError, OvertakenError, SupersededError } from "../client-errors.ts";
+import { DeadlineError, SupersededError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { HOLD_MILLIS } from "./bundle-pacer.ts";
 import { Bundler } from "./bundler.ts";
@@ -337,16 +337,3 @@ test("later operations wait until all attempts of a barrier's call have ended", 
   await turn();
   expect(client.calls.map(({ operations }) => operations.map(([byte]) => byte))).toEqual([[7], [7], [8]]);
 });
-
-test.each([false, true])(
-  "an overtaken command is sent again only if isUnordered: %s",
-  async (isUnordered) => {
-    const client = fakeClient();
-    const reply = new Bundler(client, { isUnordered }).execute(COMMAND, PATIENT).catch((error) => error);
-    await turn();
-    client.calls[0]?.fail(new OvertakenError([0, 1]));
-    await turn();
-    client.calls[1]?.answer();
-    expect((await reply) instanceof OvertakenError).toBe(!isUnordered);
-  },
-);

@@ -4,7 +4,7 @@ import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { runningMillis } from "@destiny/system/time/running-time";
-import { DeadlineError, OverloadedError, OvertakenError, SupersededError } from "../client-errors.ts";
+import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { Executed } from "../proofs/verified-reply.ts";
 import { BundlePacer } from "./bundle-pacer.ts";
 import type { Client } from "./client.ts";
@@ -43,8 +43,6 @@ export interface BundlerOptions {
    * with {@link OverloadedError}. If absent, operations wait until their deadline.
    */
   readonly waitMillisMax?: number;
-  /** Whether the operations come from unrelated callers, so that an overtaken operation is sent again instead of failing. */
-  readonly isUnordered?: boolean;
 }
 
 /** Running totals over all sent bundles: the number of commands, and the maximum size of the results. */
@@ -74,7 +72,6 @@ interface PendingOperation extends SizedOperation {
 export class Bundler {
   readonly #client: Pick<Client, "submit">;
   readonly #waitMillisMax: number;
-  readonly #isUnordered: boolean;
   #queue = new Set<PendingOperation>();
   /** The queued operations that are sent before all others. They are also in `#queue`. */
   readonly #urgent = new Set<PendingOperation>();
@@ -91,11 +88,10 @@ export class Bundler {
 
   constructor(
     client: Pick<Client, "submit">,
-    { waitMillisMax = Number.POSITIVE_INFINITY, isUnordered = false }: BundlerOptions = {},
+    { waitMillisMax = Number.POSITIVE_INFINITY }: BundlerOptions = {},
   ) {
     this.#client = client;
     this.#waitMillisMax = waitMillisMax;
-    this.#isUnordered = isUnordered;
   }
 
   /** Number of queued operations. The caller must bound this number. */
@@ -260,7 +256,6 @@ export class Bundler {
       this.#sentTotals !== after && exceedsKeptBytes(this.#sentTotals.resultBytes - before.resultBytes);
     const hasOnlyQueries = this.#sentTotals.commands === before.commands;
     if (error instanceof SupersededError && displaced) return this.#onReplyLost(bundle, hasOnlyQueries);
-    if (error instanceof OvertakenError && (hasOnlyQueries || this.#isUnordered)) return this.#repeat(bundle);
     for (const each of bundle) this.#reject(each, error);
   }
 

@@ -54,8 +54,8 @@ interface ClientParts {
 }
 
 /**
- * A client of a cluster, created by `openClient`. Each submission executes at most once, and never after
- * a later one. Every promise settles by its deadline. The protocol is in {@link
+ * A client of a cluster, created by `openClient`. Each submission executes at most once, and from feature level 4
+ * never after a later one. Every promise settles by its deadline. The protocol is in {@link
  * Session}; this class supplies the links, timers and proof verification.
  */
 export class Client {

@@ -1,3 +1,4 @@
+import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ClusterDescription } from "../cluster-description.ts";
@@ -18,6 +19,7 @@ export function sessionOptionsOf(
     epoch,
     faults,
     plainReplies: replyScheme.kind === "plain",
+    namesPredecessors: hasFeature(cluster, "predecessors"),
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,
     pipeline: Math.min(options.pipeline, pipeline),

@@ -1,7 +1,7 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { toDigest } from "@destiny/core/wire/reader";
-import { Request } from "@destiny/core/wire/request";
+import { PREDECESSOR_DISTANCE_MAX, Request } from "@destiny/core/wire/request";
 import { assignStatement, type Preamble, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
@@ -34,6 +34,17 @@ export class RequestSigner {
   request(operations: readonly Uint8Array[]): Request {
     const fields = { client: this.client, timestamp: this.timestamps.next(), operations };
     return signRequest(fields, this.#key, this.#preamble);
+  }
+
+  /** Signs a request that names a predecessor. Returns null if the predecessor is too old to be named. */
+  requestAfter(predecessor: number, operations: readonly Uint8Array[]): Request | null {
+    const timestamp = this.timestamps.next();
+    if (timestamp - predecessor > PREDECESSOR_DISTANCE_MAX) return null;
+    return signRequest(
+      { client: this.client, timestamp, predecessor, operations },
+      this.#key,
+      this.#preamble,
+    );
   }
 
   /** Signs a request to assign this client to `coordinator` (DQBFT 3.2.6). */

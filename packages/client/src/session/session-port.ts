@@ -51,6 +51,8 @@ export interface SessionOptions {
    * Whether every replica replies without a certificate. If so, the session dials all replicas at the start.
    */
   readonly plainReplies: boolean;
+  /** Whether each request names the previous one that is in flight, which needs feature level 4; false by default. */
+  readonly namesPredecessors?: boolean;
   /** The replica that is asked first for this client's coordinator. */
   readonly firstReplica: ReplicaId;
   /** Whether the client leaves a working coordinator if another one is faster. */

@@ -111,7 +111,7 @@ export class Session {
   cancel(ticket: number, reason: unknown, now: Micros): void {
     const submission = this.#submissions.byTicket(ticket);
     if (submission === undefined) return;
-    this.#submissions.settle(submission, { ok: false, error: reason });
+    this.#submissions.abandon(submission, reason);
     this.#advance(now);
   }
 
@@ -237,7 +237,7 @@ export class Session {
     // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
     // signature says nothing about the genuine request.
     if (code === RefusalCode.BadSignature) return this.#broadcastNow(now);
-    if (this.#neverExecutes(submission, code)) return this.#submissions.skip(submission, agreeing);
+    if (this.#neverExecutes(submission, code)) return this.#submissions.skip(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
     this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
   }
@@ -263,8 +263,8 @@ export class Session {
     return code === RefusalCode.TimestampUsed && this.#submissions.isYoungest(submission);
   }
 
-  #resolveSkipped(now: Micros): void {
-    const skipped = this.#submissions.resolveSkipped(now);
+  #resolveSkipped(): void {
+    const skipped = this.#submissions.resolveSkipped();
     // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
     if (this.#pastTimestamps.confirmed < skipped) this.#signer.timestamps.leap();
   }
@@ -360,7 +360,7 @@ export class Session {
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   #advance(now: Micros): void {
-    this.#resolveSkipped(now);
+    this.#resolveSkipped();
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);

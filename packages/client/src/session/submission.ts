@@ -17,6 +17,10 @@ export class Submission {
   /** The signed request, encoded as a message; null while the submission waits for room in the pipeline. */
   message: Uint8Array | null = null;
   timestamp = 0;
+  /** The timestamp of the request that the signed request names as its predecessor, or 0. */
+  predecessor = 0;
+  /** Whether the caller has got an error already, and the request stays in flight only because a later one names it. */
+  isAbandoned = false;
   /**
    * The newest epoch that the client knew when the request was signed. A proof under the keys of an earlier
    * epoch is not accepted, because that epoch cannot have executed the request.
@@ -26,8 +30,8 @@ export class Submission {
   sentAt: Micros = 0;
   /** Number of reply proofs that are being verified. */
   proofsUnderWay = 0;
-  /** The replicas whose refusals prove that the signed request never executes; null while the request may execute. */
-  skippedBy: readonly ReplicaId[] | null = null;
+  /** Whether refusals prove that the signed request never executes. */
+  isSkipped = false;
   /** The two maps are null while they are empty, as they stay for most submissions. */
   #refusals: Map<ReplicaId, RefusalCode> | null = null;
   #plainReplyDigests: Map<ReplicaId, Digest> | null = null;
@@ -44,6 +48,7 @@ export class Submission {
   sign(request: Request, place: number): void {
     this.message = encodeClientMessage({ type: "submit", request });
     this.timestamp = request.timestamp;
+    this.predecessor = request.predecessor;
     this.place = place;
     this.forgetResponses();
   }
@@ -51,7 +56,7 @@ export class Submission {
   /** Discards a skipped request, so that the submission counts as not sent. */
   unsign(): void {
     this.message = null;
-    this.skippedBy = null;
+    this.isSkipped = false;
     this.forgetResponses();
   }
 

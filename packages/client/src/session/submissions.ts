@@ -1,30 +1,25 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import {
-  DeadlineError,
-  describeRefusal,
-  OverloadedError,
-  OvertakenError,
-  RefusedError,
-} from "../client-errors.ts";
+import type { Request } from "@destiny/core/wire/request";
+import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
 import type { RequestSigner } from "./request-signer.ts";
-import { SerialPeriod } from "./serial-period.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 
 /** Bytes of a request besides its operations: client, timestamp, count and signature. */
 const REQUEST_OVERHEAD_BYTES = 32 + 6 + 4 + 64;
 
-type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch">;
+type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors">;
 
 /**
  * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
  * wait for room in the pipeline.
  *
  * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and replicas
- * never execute a timestamp below one that has executed. A submission whose request the replicas have skipped gets
- * a new timestamp only if all later requests were skipped too. Otherwise the submission fails.
+ * never execute a timestamp below one that has executed. From feature level 4, each request also names the previous one
+ * in flight, so that replicas skip none. Below that level, a skipped request is signed again, and may then execute after
+ * later ones (docs/adr/call-order.md).
  */
 export class Submissions {
   #options: Options;
@@ -36,9 +31,6 @@ export class Submissions {
   #signedCount = 0;
   /** The number of submissions in flight whose requests the replicas have skipped. */
   #skippedCount = 0;
-  /** The highest place of a settled request that has executed or may execute. */
-  #lastSettledPlace = -1;
-  readonly #serialPeriod = new SerialPeriod();
   #hasHadReply = false;
   #deadline: Micros = Number.POSITIVE_INFINITY;
 
@@ -83,7 +75,7 @@ export class Submissions {
 
   /** Whether this is the oldest submission whose request may still execute. */
   isOldest(submission: Submission): boolean {
-    for (const each of this.#signed.values()) if (each.skippedBy === null) return each === submission;
+    for (const each of this.#signed.values()) if (!each.isSkipped) return each === submission;
     return false;
   }
 
@@ -113,9 +105,10 @@ export class Submissions {
   admit(signer: RequestSigner, now: Micros): Submission[] {
     const admitted: Submission[] = [];
     for (const submission of this.#queued.values()) {
-      if (!this.#hasRoom(now)) break;
+      const request = this.#hasRoom() ? this.#sign(signer, submission) : null;
+      if (request === null) break;
       this.#queued.delete(submission.ticket);
-      submission.sign(signer.request(submission.operations), this.#signedCount);
+      submission.sign(request, this.#signedCount);
       submission.since = this.#options.epoch ?? 0;
       submission.sentAt = now;
       this.#signedCount += 1;
@@ -125,24 +118,27 @@ export class Submissions {
     return admitted;
   }
 
-  /** Records that the refusals of these replicas prove that the submission's request has not executed and never will. */
-  skip(submission: Submission, replicas: readonly ReplicaId[]): void {
-    if (submission.skippedBy === null) this.#skippedCount += 1;
-    submission.skippedBy = replicas;
+  /** Returns null if the newest request in flight is too old to be named. The submission then waits for that request. */
+  #sign(signer: RequestSigner, { operations }: Submission): Request | null {
+    let newest = 0;
+    if (this.#options.namesPredecessors === true)
+      for (const timestamp of this.#signed.keys()) newest = timestamp;
+    return newest === 0 ? signer.request(operations) : signer.requestAfter(newest, operations);
+  }
+
+  /** Records that the submission's request has not executed and never will. */
+  skip(submission: Submission): void {
+    if (submission.isAbandoned) return this.#remove(submission);
+    if (!submission.isSkipped) this.#skippedCount += 1;
+    submission.isSkipped = true;
   }
 
   /**
-   * Rejects each skipped submission that a later request has overtaken. If all other requests in flight were skipped
-   * too, their submissions return to the front of the queue. Returns the highest timestamp of these requests, or 0.
+   * If all requests in flight were skipped, their submissions return to the front of the queue. Returns the highest
+   * timestamp of these requests, or 0.
    */
-  resolveSkipped(now: Micros): number {
-    if (this.#skippedCount === 0) return 0;
-    for (const submission of this.#signed.values()) {
-      if (submission.skippedBy === null || submission.place > this.#lastSettledPlace) continue;
-      this.#serialPeriod.begin(now);
-      this.settle(submission, { ok: false, error: new OvertakenError(submission.skippedBy) });
-    }
-    if (this.#skippedCount < this.#signed.size) return 0;
+  resolveSkipped(): number {
+    if (this.#skippedCount === 0 || this.#skippedCount < this.#signed.size) return 0;
     const skipped = [...this.#signed.values()];
     for (const submission of skipped) submission.unsign();
     this.#queued = new Map([...skipped, ...this.#queued.values()].map((each) => [each.ticket, each]));
@@ -153,13 +149,32 @@ export class Submissions {
 
   /** Removes a queued or signed submission and reports its outcome. */
   settle(submission: Submission, settlement: Settlement): void {
-    if (submission.skippedBy !== null) this.#skippedCount -= 1;
-    else if (submission.message !== null)
-      this.#lastSettledPlace = Math.max(this.#lastSettledPlace, submission.place);
+    this.#remove(submission);
+    this.#hasHadReply ||= settlement.ok;
+    if (!submission.isAbandoned) this.#port.settle(submission.ticket, settlement);
+  }
+
+  /**
+   * Rejects a submission whose caller no longer waits. Its request stays in flight while a later request names it as the
+   * predecessor, because the later request could not execute otherwise.
+   */
+  abandon(submission: Submission, error: unknown): void {
+    if (submission.isAbandoned) return;
+    const isNamed = (later: Submission): boolean => later.predecessor === submission.timestamp;
+    const mayExecute = submission.message !== null && !submission.isSkipped;
+    if (!mayExecute || ![...this.#signed.values()].some(isNamed))
+      return this.settle(submission, { ok: false, error });
+    submission.isAbandoned = true;
+    this.#port.settle(submission.ticket, { ok: false, error });
+  }
+
+  /** Removes a submission, and the abandoned ones that were in flight only as its predecessors. */
+  #remove(submission: Submission): void {
+    if (submission.isSkipped) this.#skippedCount -= 1;
     this.#signed.delete(submission.timestamp);
     this.#queued.delete(submission.ticket);
-    this.#hasHadReply ||= settlement.ok;
-    this.#port.settle(submission.ticket, settlement);
+    const predecessor = this.#signed.get(submission.predecessor);
+    if (predecessor?.isAbandoned === true) this.#remove(predecessor);
   }
 
   rejectAll(error: () => Error): void {
@@ -172,7 +187,7 @@ export class Submissions {
     this.#deadline = Number.POSITIVE_INFINITY;
     for (const submission of this.all()) {
       if (submission.deadline > now) this.#deadline = Math.min(this.#deadline, submission.deadline);
-      else this.settle(submission, { ok: false, error: deadlineError(submission, links, coordinator) });
+      else this.abandon(submission, deadlineError(submission, links, coordinator));
     }
   }
 
@@ -182,10 +197,10 @@ export class Submissions {
    * first reply, only one request is in flight, in case the cluster has seen timestamps of this key that are
    * ahead of our clock. A new request would overtake a skipped one, so none is signed until that one is resolved.
    */
-  #hasRoom(now: Micros): boolean {
+  #hasRoom(): boolean {
     const [oldest] = this.#signed.values();
     if (oldest === undefined) return true;
-    if (this.#skippedCount > 0 || this.#serialPeriod.includes(now)) return false;
+    if (this.#skippedCount > 0) return false;
     return this.#hasHadReply && this.#signedCount - oldest.place < this.#options.pipeline;
   }
 }

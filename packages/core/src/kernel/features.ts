@@ -45,6 +45,8 @@ const FIRST_LEVEL = {
   checkpointsByWork: 4,
   /** The digest of a long batch is computed from the digests of its requests, so a replica hashes each command once. */
   batchSummaries: 4,
+  /** A request may name a predecessor, before which it does not execute. Earlier versions cannot decode such a request. */
+  predecessors: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -31,7 +31,12 @@ class Stage {
   #seq = 0;
 
   constructor(
-    options: { clientPolicy?: ClientPolicy; partitioned?: boolean; explainsFailures?: boolean } = {},
+    options: {
+      clientPolicy?: ClientPolicy;
+      partitioned?: boolean;
+      explainsFailures?: boolean;
+      featureLevel?: number;
+    } = {},
   ) {
     const { clientPolicy = { type: "anyone", clientsMax: 100 }, partitioned = true } = options;
     const state = { pageCount: 0, takeDirty: () => [], page: () => new Uint8Array(0), load: () => {} };
@@ -60,6 +65,7 @@ class Stage {
       hash: digestOf,
       service,
       explainsFailures: options.explainsFailures,
+      parameters: { featureLevel: options.featureLevel },
       clients: this.clients,
       members: new Membership({ self: 0, hash: digestOf, identities: null, push: () => {} }),
     });
@@ -215,4 +221,25 @@ test("once an entry's results fill what they may, the rest of it has no effect, 
   expect(answered).toBe(Math.ceil(LIMITS.entryResultsBytesMax / (11 * (LIMITS.resultBytesMax + 1))));
   expect(stage.clients.last(a)).toBe(answered);
   expect(stage.run(0, ...requests)?.answered[0]?.timestamp).toBe(answered + 1);
+});
+
+function successor(of: string, predecessor: number, timestamp: number): Request {
+  const fields = { client: of, timestamp, predecessor, operations: [Uint8Array.of(COMMAND, timestamp)] };
+  return Object.assign(
+    Request.create(fields, digestOf, () => new Uint8Array(64)),
+    { valid: true },
+  );
+}
+
+test("a request is skipped until its predecessor has executed, and can then be ordered again", () => {
+  const stage = new Stage({ featureLevel: 4 });
+  const [first, second] = [request(client("a"), 5, [COMMAND, 5]), successor(client("a"), 5, 7)];
+  expect(stage.run(0, second)).toBeNull();
+  stage.run(0, second, first, second);
+  expect(stage.asked).toEqual(["apply 5", "apply 7"]);
+});
+
+test("below level 4, a batch that names a predecessor is a no-op, as in versions that cannot decode the batch", () => {
+  const stage = new Stage({ featureLevel: 3 });
+  expect(stage.run(0, request(client("a"), 5, [COMMAND, 5]), successor(client("a"), 5, 7))).toBeNull();
 });

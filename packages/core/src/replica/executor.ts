@@ -208,21 +208,34 @@ export class Executor {
    * time. Returns the requests that have finished.
    */
   #runAll(delivery: Delivery): readonly ExecutedRequest[] {
-    const { hash, clients, time } = this.#options;
+    const { clients, time } = this.#options;
     const entry: RunningEntry = { delivery, executed: [], bytes: 0 };
-    const requests = requestsOf(delivery.value, hash);
+    const requests = this.#requestsOf(delivery);
     // Latest timestamp of each client within this batch. A batch of one request needs no such map.
     const lastInBatch = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {
       if (this.#hasEnded) break;
       if (this.#isBeyondLimit(request, entry) || this.#executeHostRequest(request, delivery.seq)) continue;
       const last = lastInBatch?.get(request.client) ?? lastOrdered(request.client, clients, time);
-      if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;
+      if (!this.#isNext(request, last) || !this.#isEffective(request, delivery.coordinator)) continue;
       lastInBatch?.set(request.client, request.timestamp);
       this.#run(request, entry);
     }
     if (!this.#hasEnded) this.#runner.endEntry(entry);
     return entry.executed;
+  }
+
+  /** Whether the request may follow its client's latest timestamp. A readmission waits for no predecessor. */
+  #isNext(request: Request, last: number): boolean {
+    return request.timestamp > last && (request.predecessor <= last || this.isAdmission(request));
+  }
+
+  /** Earlier versions cannot decode a batch in which a request names a predecessor. At their levels, that batch is a no-op. */
+  #requestsOf({ value }: Delivery): readonly Request[] {
+    const { hash, parameters = {} } = this.#options;
+    const requests = requestsOf(value, hash);
+    if (hasFeature(parameters, "predecessors")) return requests;
+    return requests.some(({ predecessor }) => predecessor > 0) ? [] : requests;
   }
 
   /**

@@ -39,7 +39,7 @@ class Stage {
   awaitsReady = true;
   isAdmission = false;
 
-  constructor(sole: number | null = 0) {
+  constructor(sole: number | null = 0, featureLevel = 4) {
     this.sole = sole;
     const stage = this;
     this.handler = new RequestHandler({
@@ -65,7 +65,7 @@ class Stage {
           void this.forwarded.push({ to, timestamp: (message as Forward).request.timestamp }),
         report: (peer) => void this.reported.push(peer),
       },
-      parameters: defaultParameters(3, { pipeline: 4, intakeBytesMax: 4096, batchBytes: 1000 }),
+      parameters: defaultParameters(3, { pipeline: 4, intakeBytesMax: 4096, batchBytes: 1000, featureLevel }),
       clients: this.clients,
       executor: {
         maySubmit: () => this.admitted,
@@ -262,3 +262,58 @@ test.each(["Ready", "readmission"])(
     expect(stage.served.at(-1)?.client).toBe(wait);
   },
 );
+
+function successor(predecessor: number, timestamp: number): Request {
+  const fields = { client: alice, timestamp, predecessor, operations: [new Uint8Array(1)] };
+  return Object.assign(
+    Request.create(fields, digestOf, () => new Uint8Array(64)),
+    { valid: true },
+  );
+}
+
+test("a request is accepted only if its predecessor is held or has executed", () => {
+  const stage = new Stage(SELF);
+  stage.handler.submit(successor(5, 7));
+  stage.handler.onForward(0, new Forward(successor(5, 7)));
+  expect(stage.replies).toMatchObject([{ code: RefusalCode.Busy, timestamp: 7 }]);
+  expect([stage.batch(), stage.expected]).toEqual([[], []]);
+  stage.execute(alice, 5);
+  for (const each of [successor(5, 7), successor(7, 8)]) stage.handler.submit(each);
+  expect(stage.batch()).toEqual([7, 8]);
+});
+
+test("after a skipped request, all requests of its client are proposed again in order", () => {
+  const stage = new Stage(SELF);
+  const requests = [request(alice, 5), successor(5, 6), successor(6, 7)];
+  for (const each of requests) stage.handler.submit(each);
+  stage.batch();
+  stage.handler.submit(successor(7, 8));
+  stage.handler.onDelivered(requests.slice(1, 2));
+  expect(stage.batch()).toEqual([5, 6, 7, 8]);
+  expect(stage.handler.queuedBytes).toBe(0);
+});
+
+test("no coordinator is blamed for a request whose predecessor was evicted from the queue", () => {
+  const stage = new Stage();
+  for (const each of [request(alice, 5, 2_500), successor(5, 6)]) stage.handler.submit(each);
+  stage.handler.submit(request(clientOf("b", 0), 1, 2_500));
+  expect(stage.handler.forward(alice)).toBe(false);
+});
+
+test("a replica's own request is no predecessor", () => {
+  const stage = new Stage(SELF);
+  const fields = readyFields(alice, { epoch: 1, serial: 1, change: alice });
+  const ready = Request.create(fields, digestOf, () => new Uint8Array(64));
+  stage.handler.onReady(ready);
+  stage.handler.submit(successor(ready.timestamp, ready.timestamp + 1));
+  expect(stage.replies).toMatchObject([{ code: RefusalCode.Busy }]);
+});
+
+test("below level 4, a request that names a predecessor is malformed", () => {
+  const stage = new Stage(SELF, 3);
+  stage.execute(alice, 5);
+  stage.handler.submit(successor(5, 7));
+  stage.handler.onForward(2, new Forward(successor(5, 7)));
+  expect(stage.replies).toMatchObject([{ code: RefusalCode.Malformed }]);
+  expect([stage.batch(), stage.reported]).toEqual([[], [2]]);
+});

@@ -12,6 +12,7 @@ import type { EpochState } from "./epochs/epoch-state.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import { type Answered, type Executor, lastOrdered } from "./executor.ts";
 import { HostRequestWaits } from "./host-request-waits.ts";
+import { Predecessors } from "./predecessors.ts";
 import { answerAgain, plain, proven } from "./replies.ts";
 import { RequestQueue } from "./request-queue.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
@@ -47,6 +48,7 @@ export interface RequestHandlerOptions {
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #queue: RequestQueue;
+  readonly #predecessors: Predecessors;
   readonly #hostWaits: HostRequestWaits;
   /** Bytes of requests that each peer has forwarded in this period. */
   readonly #forwardedBytes = new Map<ReplicaId, number>();
@@ -57,6 +59,7 @@ export class RequestHandler {
     this.#options = options;
     const { pipeline, intakeBytesMax, batchBytes } = options.parameters;
     this.#queue = new RequestQueue({ pipeline, bytesMax: intakeBytesMax, batchBytes });
+    this.#predecessors = new Predecessors(options, this.#queue);
     this.#hostWaits = new HostRequestWaits(options.orderer, (request) => this.#isWanted(request));
   }
 
@@ -85,6 +88,7 @@ export class RequestHandler {
   submit(request: Request): void {
     const { client, timestamp } = request;
     if (request.valid !== true) return this.#refuse(request, RefusalCode.BadSignature);
+    if (this.#predecessors.isUnsupported(request)) return this.#refuse(request, RefusalCode.Malformed);
     if (this.#isHostRequest(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
     if (!this.#isNew(request)) return this.#answerAgain(request);
     const refusal = this.#policyRefusal(client);
@@ -92,9 +96,15 @@ export class RequestHandler {
     if (this.#options.executor.isAdmission(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
     if (this.#options.executor.isTooFarAhead(client, timestamp))
       return this.#refuse(request, RefusalCode.TooFarAhead);
+    this.#accept(request);
+  }
+
+  #accept(request: Request): void {
+    const { client } = request;
     const coordinator = this.coordinatorOf(client);
     const ours = coordinator === this.#options.self;
-    const outcome = this.#queue.add(request, ours);
+    // After `Busy`, a client sends all its requests again, oldest first.
+    const outcome = this.#predecessors.isMissing(request) ? "busy" : this.#queue.add(request, ours);
     if (outcome === "busy") return this.#refuse(request, RefusalCode.Busy);
     // A request for another coordinator is kept too: that coordinator must propose it in time, and this
     // replica may become the coordinator (dqbft.md 4.1, 8).
@@ -108,7 +118,8 @@ export class RequestHandler {
    */
   onForward(from: ReplicaId, { request }: Forward): void {
     const { client, timestamp } = request;
-    if (request.valid !== true) return this.#options.port.report(from, Misbehaviour.BadValue);
+    if (request.valid !== true || this.#predecessors.isUnsupported(request))
+      return this.#options.port.report(from, Misbehaviour.BadValue);
     const spent = (this.#forwardedBytes.get(from) ?? 0) + request.bytes.length;
     if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE) return;
     this.#forwardedBytes.set(from, spent);
@@ -116,7 +127,7 @@ export class RequestHandler {
     if (this.#isReady(request)) return this.onReady(request);
     if (this.#options.executor.isTooFarAhead(client, timestamp)) return;
     if (this.#options.executor.isAdmission(request)) return this.#queueIfWanted(request, "readmission");
-    if (!this.#isNew(request) || !this.#coordinates(client)) return;
+    if (!this.#isNew(request) || !this.#coordinates(client) || this.#predecessors.isMissing(request)) return;
     if (this.#policyRefusal(client) === null) this.#queue.add(request, true);
   }
 
@@ -208,8 +219,8 @@ export class RequestHandler {
   }
 
   /**
-   * Handles a delivered batch of this replica. Requests that did not execute, because their client has moved
-   * or the limit on results was reached, are queued again or forwarded to their coordinator.
+   * Handles a delivered batch of this replica. Requests that did not execute, because their client has moved, their
+   * predecessor has not executed or the limit on results was reached, are queued again or forwarded to their coordinator.
    */
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;
@@ -217,6 +228,8 @@ export class RequestHandler {
       this.#isHostRequest(request)
         ? this.#mayPropose(request)
         : this.#coordinates(request.client) && executor.maySubmit(request.client);
+    for (const request of requests)
+      if (this.#predecessors.isMissing(request)) this.#predecessors.prune(request.client);
     for (const request of this.#queue.giveBack(requests, may)) {
       const coordinator = this.coordinatorOf(request.client);
       if (coordinator === self) continue; // The client policy no longer allows this client.
@@ -232,6 +245,7 @@ export class RequestHandler {
   forward(client: Digest): boolean {
     const { executor, epoch } = this.#options;
     if (epoch?.hasEnded === true) return false;
+    this.#predecessors.prune(client);
     const timed = this.#hostWaits.requestOf(client);
     const waiting = timed ? [timed] : this.#queue.of(client).filter((request) => this.#isNew(request));
     const hasHostRequest = waiting.some(

@@ -121,6 +121,15 @@ export class RequestQueue {
     return this.#heldRequests.get(client)?.has(timestamp) === true;
   }
 
+  get(client: Digest, timestamp: number): Request | undefined {
+    return this.#heldRequests.get(client)?.get(timestamp);
+  }
+
+  /** Forgets the held requests of a client that `keeps` rejects. Asks in timestamp order. */
+  prune(client: Digest, keeps: (request: Request) => boolean): void {
+    for (const request of this.of(client)) if (!keeps(request)) this.#forget(request);
+  }
+
   /** The held requests of a client, in timestamp order. */
   of(client: Digest): readonly Request[] {
     return [...(this.#heldRequests.get(client)?.values() ?? [])].sort((a, b) => a.timestamp - b.timestamp);
@@ -167,12 +176,22 @@ export class RequestQueue {
     const again = left.filter((request) => !queued.has(request) && may(request));
     const parked = left.filter((request) => !may(request));
     for (const request of parked) this.#park(request);
-    for (const request of again) {
-      this.#unpark(request);
-      this.#queuedBytes += request.bytes.length;
-    }
+    for (const request of again) this.#unpark(request);
     this.#queue = [...again, ...this.#queue];
+    this.#restoreOrder(new Set(left.filter(may).map(({ client }) => client)));
+    this.#queuedBytes = this.#queue.reduce((sum, { bytes }) => sum + bytes.length, 0);
     return parked;
+  }
+
+  /**
+   * For each of these clients that names predecessors, puts all held requests at the front of the queue in timestamp
+   * order. That includes requests in later proposals, which are skipped because their predecessors have not executed.
+   */
+  #restoreOrder(clients: ReadonlySet<Digest>): void {
+    const chains = [...clients].map((client) => this.of(client));
+    const front = chains.filter((held) => held.some(({ predecessor }) => predecessor > 0)).flat();
+    for (const request of front) this.#unpark(request);
+    if (front.length > 0) this.#queue = [...new Set([...front, ...this.#queue])];
   }
 
   /** A client's first request may take any free room. Further requests must keep the client within its share. */

@@ -9,6 +9,10 @@ import { Writer } from "./writer.ts";
 /** The size of the signature that ends a request. */
 export const SIGNATURE_BYTES = 64;
 const HEADER_BYTES = 32 + 6 + 4;
+/** One 32-bit word has the number of commands in its low bits, and the distance to the predecessor (0 for none) in the others. */
+const COUNT_BITS = 13;
+/** The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's clock. */
+export const PREDECESSOR_DISTANCE_MAX: number = 2 ** (32 - COUNT_BITS) - 1;
 
 /**
  * One or more commands that a client has signed together. They execute in order, at most once, and get one
@@ -19,6 +23,11 @@ export class Request implements Authenticity {
   readonly client: Digest;
   /** Increases with every request of this client (DQBFT 3.2.6). */
   readonly timestamp: number;
+  /**
+   * The timestamp of the client's previous request, or 0. This request is skipped until that timestamp is used up
+   * (docs/adr/call-order.md).
+   */
+  readonly predecessor: number;
   /** One operation per command, in the order in which they execute. */
   readonly operations: readonly Uint8Array[];
   readonly signature: Uint8Array;
@@ -36,6 +45,7 @@ export class Request implements Authenticity {
   private constructor(fields: {
     client: Digest;
     timestamp: number;
+    predecessor: number;
     operations: readonly Uint8Array[];
     signature: Uint8Array;
     digest: Digest;
@@ -43,6 +53,7 @@ export class Request implements Authenticity {
   }) {
     this.client = fields.client;
     this.timestamp = fields.timestamp;
+    this.predecessor = fields.predecessor;
     this.operations = fields.operations;
     this.signature = fields.signature;
     this.digest = fields.digest;
@@ -51,19 +62,26 @@ export class Request implements Authenticity {
 
   /** Makes a request. `sign` gets the digest and returns 64 bytes. */
   static create(
-    fields: { client: Digest; timestamp: number; operations: readonly Uint8Array[] },
+    fields: { client: Digest; timestamp: number; predecessor?: number; operations: readonly Uint8Array[] },
     hash: Hash,
     sign: (digest: Digest) => Uint8Array,
   ): Request {
-    const { client, timestamp, operations } = fields;
+    const { client, timestamp, predecessor = 0, operations } = fields;
+    const distance = predecessor === 0 ? 0 : timestamp - predecessor;
+    invariant(
+      predecessor === 0 || (distance > 0 && distance <= PREDECESSOR_DISTANCE_MAX),
+      "a predecessor is earlier than its request, and within the largest distance",
+    );
     let size = HEADER_BYTES + SIGNATURE_BYTES;
     for (const operation of operations) size += 4 + operation.length;
-    const out = new Writer(size).digest(client).u48(timestamp).u32(operations.length);
+    const out = new Writer(size).digest(client).u48(timestamp);
+    out.u32(distance * 2 ** COUNT_BITS + operations.length);
     for (const operation of operations) out.bytes(operation);
     const digest = hash(out.finish());
     const signature = sign(digest);
     invariant(signature.length === SIGNATURE_BYTES, "a signature has 64 bytes");
-    return new Request({ signature, digest, bytes: out.raw(signature).finish(), ...fields });
+    const bytes = out.raw(signature).finish();
+    return new Request({ client, timestamp, predecessor, operations, signature, digest, bytes });
   }
 
   /** Reads the next request. Its operations are views into the reader's bytes. Throws {@link DecodeError}. */
@@ -72,13 +90,19 @@ export class Request implements Authenticity {
     const body = new Reader(bytes);
     const client = body.digest();
     const timestamp = body.u48();
-    const count = body.count(LIMITS.requestCommandsMax, 4);
+    const word = body.u32();
+    const count = word % 2 ** COUNT_BITS;
+    const distance = word >>> COUNT_BITS;
+    if (count > LIMITS.requestCommandsMax) throw new DecodeError("more items than allowed");
+    if (distance > 0 && distance >= timestamp)
+      throw new DecodeError("a predecessor below the first timestamp");
+    const predecessor = distance === 0 ? 0 : timestamp - distance;
     if (count === 0) throw new DecodeError("a request without commands");
     const operations: Uint8Array[] = [];
     for (let i = 0; i < count; i += 1) operations.push(body.bytes(LIMITS.operationBytesMax));
     const digest = hash(bytes.subarray(0, bytes.length - body.remaining));
     const signature = body.raw(SIGNATURE_BYTES);
     body.end();
-    return new Request({ client, timestamp, operations, signature, digest, bytes });
+    return new Request({ client, timestamp, predecessor, operations, signature, digest, bytes });
   }
 }

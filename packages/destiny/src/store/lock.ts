@@ -19,7 +19,7 @@ const TTL_MILLIS = 10_000;
 const TIMER_MILLIS_MAX = 2 ** 31 - 1;
 
 /** The errors of calls that a waiting client outlasts. */
-const PASSING: readonly ErrorCode[] = ["TIMEOUT", "OVERTAKEN", "OVERLOADED"];
+const PASSING: readonly ErrorCode[] = ["TIMEOUT", "OVERLOADED"];
 const RETRY_MILLIS = 100;
 
 /** A client's place in the queue of a lock. */

@@ -111,15 +111,9 @@ async function presentRevision(
       return (await read).revision;
     } catch (error) {
       if (signal.aborted) return null;
-      if (!mayRepeat(error, options)) throw error;
+      if (options.timeoutMillis !== undefined || !hasCode(error, "TIMEOUT")) throw error;
     }
   }
-}
-
-function mayRepeat(error: unknown, { after, timeoutMillis }: WatchOptions): boolean {
-  // A watch without `after` would miss the changes of the calls that have overtaken its first read.
-  if (hasCode(error, "OVERTAKEN")) return after !== undefined;
-  return timeoutMillis === undefined && hasCode(error, "TIMEOUT");
 }
 
 function watchEventOf<V>(

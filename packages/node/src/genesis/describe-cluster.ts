@@ -1,14 +1,16 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { withEarlier } from "@destiny/client/epochs/vouching";
+import { hasFeature } from "@destiny/core/kernel/features";
 import { lastingOf } from "@destiny/core/wire/statement";
 import { faultsOfGenesis, provesReplies } from "./check-genesis.ts";
 import { administratorsOf } from "./epoch.ts";
-import { type Genesis, preambleOf } from "./genesis.ts";
+import { type Genesis, parametersOf, preambleOf } from "./genesis.ts";
 
 /** Extracts the part of a genesis that clients need, which is stored in `client.json`. */
 export function describeCluster(genesis: Genesis): ClusterDescription {
   const proves = provesReplies(genesis);
   const faults = faultsOfGenesis(genesis);
+  const { featureLevel } = parametersOf(genesis);
   return {
     ...lastingOf(preambleOf(genesis)),
     epoch: genesis.epoch ?? 0,
@@ -25,6 +27,7 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
     ...(proves && faults.kind === "byzantine" && { checkpointScheme: genesis.schemes.commits }),
     ...(!proves && { handoverScheme: genesis.schemes.replies }),
     pipeline: genesis.parameters.pipeline,
+    ...(hasFeature({ featureLevel }, "predecessors") && { featureLevel }),
   };
 }
 

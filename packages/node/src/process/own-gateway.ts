@@ -135,7 +135,7 @@ export class OwnGateway {
 function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays): GatewayBackend {
   const { replica, services, live, own, log } = parts;
   const { limits, genesis } = replica.configuration;
-  const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4, isUnordered: true });
+  const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
   const reads = new GatewayReads({
     ...{ caller: client.id, cluster: client.cluster.cluster, deadlineMillis: limits.httpDeadlineMillis },

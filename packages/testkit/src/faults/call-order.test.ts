@@ -11,14 +11,14 @@ const SPAN = 6 * SECOND;
 const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0 });
 
 /** Plays the faults under the calls of clients whose first coordinator is replica 1. Returns how many calls failed. */
-function failuresUnder(seed: number, faults: readonly Decision[]): number {
+function failuresUnder(seed: number, faults: readonly Decision[], featureLevel = 4): number {
   const calls = Array.from({ length: CLIENTS * CALLS }, (_, value): Decision => {
     const at = Math.floor((SPAN * value) / (CLIENTS * CALLS));
     return { kind: "command", at, client: value % CLIENTS, operations: [{ type: "put", key: value, value }] };
   });
   const { protocol, n, delays, historySlots } = planOf(subject, seed);
   const { finding, tally } = playPlan(subject, {
-    ...{ protocol, n, seed, delays, historySlots, parameters: {}, overTheWire: false },
+    ...{ protocol, n, seed, delays, historySlots, parameters: { featureLevel }, overTheWire: false },
     latency: { min: 5_000, max: 5_001 },
     retryMicros: SECOND,
     homes: Array.from({ length: CLIENTS }, () => 1),
@@ -29,15 +29,17 @@ function failuresUnder(seed: number, faults: readonly Decision[]): number {
   return calls.length - tally.get("answered requests");
 }
 
-test.each([1, 2])("lost messages make some calls fail, and none executes out of order: seed %i", (seed) => {
-  const failures = failuresUnder(seed, [{ kind: "loss", from: 0, until: SPAN, rate: 0.1, seed }]);
-  expect(failures).toBeGreaterThan(0);
-  expect(failures).toBeLessThan(CALLS / 4);
+test.each([1, 2])("lost messages make no call fail or execute out of order: seed %i", (seed) => {
+  expect(failuresUnder(seed, [{ kind: "loss", from: 0, until: SPAN, rate: 0.1, seed }])).toBe(0);
+});
+
+test.each([1, 2])("below level 4, lost messages make no call fail: seed %i", (seed) => {
+  expect(failuresUnder(seed, [{ kind: "loss", from: 0, until: SPAN, rate: 0.1, seed }], 3)).toBe(0);
 });
 
 test.each<Decision>([
   { kind: "pause", replica: 1, at: SECOND, forMicros: 4.5 * SECOND },
   { kind: "crash", replica: 1, at: SECOND, downMicros: 2 * SECOND, boundary: null, kept: 0 },
 ])("a coordinator's $kind makes no call fail or execute out of order", (fault) => {
-  expect(failuresUnder(1, [fault])).toBe(0);
+  for (const featureLevel of [3, 4]) expect(failuresUnder(1, [fault], featureLevel)).toBe(0);
 });

@@ -121,3 +121,17 @@ test("clients waited for are bounded", () => {
   for (let i = 0; i < ITEMS_MAX + 5; i += 1) awaited.expect(`client ${i}`, 1);
   expect(running.size).toBe(ITEMS_MAX);
 });
+
+test("proposing a request again and again without its predecessor is no progress", () => {
+  const { awaited, running, starts } = new Stage();
+  const batch = [{ client: "a", timestamp: 6, predecessor: 5 } as Request];
+  awaited.expect("a", 5);
+  awaited.expect("a", 6);
+  awaited.onProposed(batch);
+  awaited.onExecuted(batch);
+  const before = starts.length;
+  awaited.onProposed(batch);
+  awaited.expect("a", 6);
+  awaited.onExecuted(batch);
+  expect([[...running], starts.length]).toEqual([["a"], before]);
+});

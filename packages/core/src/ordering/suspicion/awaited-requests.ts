@@ -20,7 +20,7 @@ export class AwaitedRequests {
   readonly #proposedTimestamps = new Map<Digest, number>();
   /**
    * For each awaited client, the timestamp up to which a proposed request is no progress. A coordinator could otherwise restart the
-   * stopwatch for ever by proposing requests that have executed long ago.
+   * stopwatch for ever by proposing requests that have executed long ago, or requests without their predecessors.
    */
   readonly #staleTimestamps = new Map<Digest, number>();
 
@@ -80,7 +80,10 @@ export class AwaitedRequests {
    * effect, and is timed until it is proposed again.
    */
   onExecuted(requests: readonly Request[]): void {
-    for (const { client, timestamp } of requests) {
+    for (const { client, timestamp, predecessor } of requests) {
+      const stale = this.#staleTimestamps.get(client);
+      if (predecessor > 0 && stale !== undefined)
+        this.#staleTimestamps.set(client, Math.max(stale, timestamp));
       if ((this.#proposedTimestamps.get(client) ?? 0) > timestamp) continue;
       this.#proposedTimestamps.delete(client);
       this.#updateStopwatch(client);
@@ -99,7 +102,9 @@ export class AwaitedRequests {
   #updateStopwatch(client: Digest): void {
     const expected = this.#expectedTimestamps.get(client);
     if (expected === undefined) return;
-    if ((this.#proposedTimestamps.get(client) ?? 0) >= expected) this.#watch.stop(Duty.Proposal, client);
+    const proposed = this.#proposedTimestamps.get(client) ?? 0;
+    if (proposed >= expected && proposed > (this.#staleTimestamps.get(client) ?? 0))
+      this.#watch.stop(Duty.Proposal, client);
     else this.#watch.start(Duty.Proposal, client, this.#slotsMax);
   }
 }

@@ -4,12 +4,12 @@ const ORDER_TEST = "packages/testkit/src/faults/call-order.test.ts";
 
 /** Bugs of the client's session that change the order of a client's calls. */
 export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
-  "client-signs-overtaken-again": {
-    title: "signs a skipped request again although a later request has executed",
-    source: "docs/clients.md",
+  "client-names-no-predecessor": {
+    title: "names no predecessor, so a later request overtakes a lost one",
+    source: "docs/adr/call-order.md",
     file: "packages/client/src/session/submissions.ts",
-    find: "submission.place > this.#lastSettledPlace",
-    replace: "submission.place >= 0",
+    find: "newest === 0 ?",
+    replace: "newest >= 0 ?",
     test: [ORDER_TEST, "lost messages"],
   },
   "client-moves-without-requests": {

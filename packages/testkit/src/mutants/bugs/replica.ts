@@ -16,8 +16,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "executes a command every time it is ordered",
     source: "dqbft.md 14, no client table (H10); S4",
     file: EXECUTOR,
-    find: "if (request.timestamp <= last || !this.#isEffective(request, delivery.coordinator)) continue;",
-    replace: "if (!this.#isEffective(request, delivery.coordinator)) continue;",
+    find: "return request.timestamp > last && (",
+    replace: "return (",
     more: [
       {
         file: CLIENT_TABLE,
