@@ -12,7 +12,7 @@ import { finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { DiskHealth } from "./file/disk-health.ts";
-import { releaseFilePages } from "./file/file-pages.ts";
+import { releaseAfterUse, releaseFilePages } from "./file/file-pages.ts";
 import { GroupCommit } from "./file/group-commit.ts";
 import { dataPath } from "./file/layout.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
@@ -26,9 +26,6 @@ import { NodeTable } from "./state/node-table.ts";
 import type { StoreOptions, StoreStatistics } from "./store-types.ts";
 
 export type { StoreOptions };
-
-/** Interval at which mapped pages of the file are released to the operating system. */
-const RELEASE_MILLIS = 250;
 
 /**
  * Maximum number of queued checkpoints and retirements. Beyond it, all are written at once, and commands wait
@@ -59,7 +56,7 @@ export class Store {
   readonly #file: DataFile;
   #epoch: number;
   readonly #groupCommit: GroupCommit;
-  readonly #releaseTimer: NodeJS.Timeout;
+  readonly #stopReleasing: () => void;
   readonly #checkpoints: Checkpoints;
   readonly #nodes: NodeTable;
   /** Whether queued checkpoints must be written without waiting for their nodes. */
@@ -101,7 +98,7 @@ export class Store {
     durable.onDurable(() => this.#groupCommit.proceed());
     // LMDB reads through a memory mapping, whose touched pages would otherwise stay in our resident set.
     const path = realpathSync(dataPath(options.dir));
-    this.#releaseTimer = setInterval(() => releaseFilePages(path), RELEASE_MILLIS).unref();
+    this.#stopReleasing = releaseAfterUse(database, () => releaseFilePages(path));
   }
 
   /**
@@ -183,10 +180,7 @@ export class Store {
    * durable. A record at or below a retired watermark is dropped. Throws `StoreFailure` once the disk has failed.
    */
   append(key: LogKey, value: Uint8Array, isUrgent = true): void {
-    const { failure } = this.#parts.health;
-    if (failure !== null) throw failure;
-    this.#log.append(key, value, isUrgent);
-    this.#durable.schedule();
+    this.#durable.append(key, value, isUrgent);
   }
 
   /** The position of the newest record. */
@@ -381,7 +375,7 @@ export class Store {
     const { health, database, lock } = this.#parts;
     if (health.failure === null) this.#write(true);
     this.#closed = true;
-    clearInterval(this.#releaseTimer);
+    this.#stopReleasing();
     await this.#auditLog?.close();
     await this.#nodes.close(health.failure !== null);
     await this.#settle().catch(() => undefined); // The failure has been reported.

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
-import { expect, test } from "vitest";
-import { releaseFilePages } from "./file-pages.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { releaseAfterUse, releaseFilePages } from "./file-pages.ts";
 
 const addon = new URL("../../../../crypto/native/build/Release/destiny_bls.node", import.meta.url).pathname;
 
@@ -13,4 +13,18 @@ test("a file that is not mapped has no pages to release", () => {
 test.skipIf(!existsSync(addon))("a private mapping is left alone", () => {
   createRequire(import.meta.url)(addon);
   expect(releaseFilePages(addon)).toBe(0);
+});
+
+test("pages are released only after 8 MiB of the mapping have been touched", () => {
+  vi.useFakeTimers();
+  const mapping = { touchedBytes: 0 };
+  const release = vi.fn();
+  onTestFinished(releaseAfterUse(mapping, release));
+  onTestFinished(() => void vi.useRealTimers());
+  const releasesAfter = (bytes: number): number => {
+    mapping.touchedBytes += bytes;
+    vi.advanceTimersByTime(10_000);
+    return release.mock.calls.length;
+  };
+  expect([0, 2 ** 22, 2 ** 22, 0, 2 ** 22, 2 ** 30].map(releasesAfter)).toEqual([0, 0, 1, 1, 1, 2]);
 });

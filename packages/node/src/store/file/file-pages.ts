@@ -1,5 +1,10 @@
 import { loadAddon } from "@destiny/crypto/native-addon";
 
+/** How often it is checked whether mapped pages should be released. */
+const RELEASE_MILLIS = 250;
+/** A release reads the list of all the process's mappings, so it waits until this much may have become resident: 8 MiB. */
+const RELEASE_BYTES_MIN = 8_388_608;
+
 interface Addon {
   /** `path` is encoded as UTF-8. */
   releaseFilePages(path: Uint8Array): number;
@@ -14,6 +19,17 @@ interface Addon {
 export function releaseFilePages(path: string): number {
   addon ??= loadAddon<Addon>();
   return addon instanceof Error ? 0 : addon.releaseFilePages(new TextEncoder().encode(path));
+}
+
+/** Calls `release` whenever enough of a mapping has been touched since the last call. Returns a function that stops this. */
+export function releaseAfterUse(mapping: { readonly touchedBytes: number }, release: () => void): () => void {
+  let releasedAt = 0;
+  const timer = setInterval(() => {
+    if (mapping.touchedBytes - releasedAt < RELEASE_BYTES_MIN) return;
+    releasedAt = mapping.touchedBytes;
+    release();
+  }, RELEASE_MILLIS).unref();
+  return () => clearInterval(timer);
 }
 
 /**

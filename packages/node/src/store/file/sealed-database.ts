@@ -18,6 +18,9 @@ export interface Operation {
  */
 const SCAN_KEYS = 256;
 
+/** How much of the file Linux maps around a page that is touched. */
+const FAULT_AROUND_BYTES = 65_536;
+
 const syncData = promisify(fdatasync);
 
 /** How an LMDB file is opened. */
@@ -31,6 +34,8 @@ export interface DatabaseOptions {
 export class SealedDatabase {
   readonly #database: RootDatabase<Buffer, Buffer>;
   readonly mapBytes: number;
+  /** An estimate of the bytes of the mapping that all reads and writes so far have touched. */
+  touchedBytes = 0;
   /** Descriptor for the extra sync that each commit needs on macOS; otherwise null. */
   readonly #fd: number | null;
 
@@ -67,6 +72,7 @@ export class SealedDatabase {
     } catch (error) {
       throw await causeOf(error);
     }
+    this.touchedBytes += operations.length * FAULT_AROUND_BYTES;
     if (this.#fd !== null) await syncData(this.#fd);
   }
 
@@ -76,6 +82,7 @@ export class SealedDatabase {
    */
   read(key: Buffer): Uint8Array | undefined {
     const entry = this.#database.getEntry(key);
+    this.touchedBytes += FAULT_AROUND_BYTES + (entry?.value.length ?? 0);
     if (entry === undefined) return undefined;
     if (entry.version !== seal(key, entry.value)) throw damagedRecordError(key);
     return entry.value;
@@ -95,6 +102,7 @@ export class SealedDatabase {
     let from = start;
     while (true) {
       const keys = [...this.#database.getKeys({ start: from, end, limit: SCAN_KEYS })];
+      this.touchedBytes += keys.length * FAULT_AROUND_BYTES;
       yield* keys;
       const last = keys.at(-1);
       if (last === undefined || keys.length < SCAN_KEYS) return;

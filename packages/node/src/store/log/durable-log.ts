@@ -1,3 +1,4 @@
+import type { LogKey } from "@destiny/core/log/log-format";
 import { SEGMENT_BYTES, WriteAheadLog } from "@destiny/core/log/write-ahead-log";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { DiskHealth } from "../file/disk-health.ts";
@@ -64,9 +65,17 @@ export class DurableLog {
     return this.#groups;
   }
 
-  /** Arranges the flush of the waiting records. Must follow every append. */
+  /** Adds a record and arranges its flush. Throws `StoreFailure` once the disk has failed. */
+  append(key: LogKey, value: Uint8Array, isUrgent: boolean): void {
+    const { failure } = this.#health;
+    if (failure !== null) throw failure;
+    this.log.append(key, value, isUrgent);
+    if (isUrgent) this.#flushing.schedule();
+    else this.schedule();
+  }
+
+  /** Arranges the flush of the waiting records. Must follow every direct change of {@link log}. */
   schedule(): void {
-    if (this.#flushing.isScheduled) return;
     const { urgentPosition, durablePosition, pendingBytes } = this.log;
     if (Math.max(urgentPosition, this.#wantedPosition) > durablePosition || pendingBytes >= LAZY_BYTES_MAX) {
       this.#flushing.schedule();

@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type { LogDevice } from "@destiny/core/log/log-device";
 import { syncData, syncDirectory, writeAll } from "@destiny/system/files/writing";
