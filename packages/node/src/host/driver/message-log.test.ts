@@ -15,8 +15,8 @@ const HASH = hashingRequestsOnce(digestOf);
 const INSTANCE = 2;
 const SEQ = 5;
 
-function draftOf(fill: number, view = 0): Proposal {
-  const fields = { client: "c".repeat(32), timestamp: 1, operations: [new Uint8Array(50_000).fill(fill)] };
+function draftOf(fill: number, view = 0, bytes = 50_000): Proposal {
+  const fields = { client: "c".repeat(32), timestamp: 1, operations: [new Uint8Array(bytes).fill(fill)] };
   const value = encodeBatch([Request.create(fields, HASH, () => new Uint8Array(64))], HASH);
   const header = { kind: MessageKind.Prepare, view, seq: SEQ, digest: value.digest, extension: 0 };
   return new Proposal({ ...header, value, certificate: NOTHING, share: NOTHING, evidence: [] });
@@ -57,6 +57,13 @@ test("a proposer's value is written once, and is recovered and served with its c
   const { bytes, digests } = await logged([draftOf(1), certified(draftOf(1))]);
   expect(digests).toEqual(twice(certified(draftOf(1))));
   expect(bytes).toBeLessThan(51_000);
+});
+
+test("the value of a lone command is written once too", async () => {
+  const draft = draftOf(1, 0, 512);
+  const { bytes, digests } = await logged([draft, certified(draft)]);
+  expect(digests).toEqual(twice(certified(draft)));
+  expect(bytes).toBeLessThan(2 * 512);
 });
 
 test("below the feature's level the log has only records that earlier versions read", async () => {

@@ -8,8 +8,8 @@ import type { FrameCache } from "./frames.ts";
 
 /** Bytes of history that one request is answered with, at most: 1 MiB. */
 const HISTORY_BYTES_MAX = 1_048_576;
-/** A smaller value is logged again with its certificate, because a second record costs more than the copy. */
-const SEPARATE_BYTES_MIN = 2_048;
+/** A smaller value is logged again with its certificate, because joining two records costs more than the copy. */
+const SEPARATE_BYTES_MIN = 128;
 
 type LogStore = Pick<Store, "append" | "records" | "range" | "retire">;
 
@@ -17,7 +17,7 @@ type LogStore = Pick<Store, "append" | "records" | "range" | "retire">;
  * A replica's log: messages as records of the store, one for each instance, kind and slot.
  *
  * A proposer with a trusted counter logs each Prepare twice: as a draft before the counter moves, and with
- * the certificate afterwards (hybster.md 10.2). To write a large value only once, the second record omits the
+ * the certificate afterwards (hybster.md 10.2). To write the value only once, the second record omits the
  * value and is stored beside the draft, under the kind `PrepareCertificate`. Readers get the two records
  * joined.
  */
@@ -26,7 +26,7 @@ export class MessageLog {
   readonly #frames: FrameCache;
   readonly #hash: Hash;
   readonly #separatesCertificates: boolean;
-  /** The headers of large drafts that are the newest Prepare record of their slot. */
+  /** The headers of the drafts whose value is not logged again and that are the newest Prepare record of their slot. */
   readonly #drafts = new Map<InstanceId, Map<SequenceNumber, Proposal>>();
 
   constructor(store: LogStore, frames: FrameCache, separatesCertificates: boolean, hash: Hash) {
