@@ -1,4 +1,3 @@
-import { hash } from "node:crypto";
 import { toDigest } from "@destiny/core/wire/reader";
 import { loadAddon } from "../native-addon.ts";
 import type { Primitives } from "./primitives.ts";
@@ -61,8 +60,7 @@ export function withPreparedKeys(
       hashed.set(signature); // R stays, and the key takes the place of S.
       hashed.set(publicKey, POINT_BYTES);
       hashed.set(message, 2 * POINT_BYTES);
-      const text = hash("sha512", hashed.subarray(0, 2 * POINT_BYTES + message.length), "binary");
-      for (let i = 0; i < digest.length; i += 1) digest[i] = text.charCodeAt(i);
+      primitives.sha512(digest, hashed.subarray(0, 2 * POINT_BYTES + message.length));
       copy.set(signature);
       return verifyPrepared(table, digest, copy);
     },

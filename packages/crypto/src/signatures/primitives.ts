@@ -1,6 +1,7 @@
-import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
+import { createPrivateKey, createPublicKey, hash, type KeyObject, sign, verify } from "node:crypto";
 import { createRequire } from "node:module";
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
+import { invariant } from "@destiny/core/kernel/invariant";
 import { fromHex } from "@destiny/core/wire/hex";
 
 /** The Ed25519 operations of one library. The caller must check the lengths of keys and signatures. */
@@ -14,13 +15,23 @@ export interface Primitives {
    * order.
    */
   verify(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean;
+  /** Writes the SHA-512 of some bytes into `digest`, which must have 64 bytes. */
+  sha512(digest: Uint8Array, bytes: Uint8Array): void;
 }
 
 /** The functions of sodium-native that are used here. The package has no type declarations. */
 interface Sodium {
   crypto_sign_seed_keypair(publicKey: Uint8Array, secretKey: Uint8Array, seed: Uint8Array): void;
-  crypto_sign_detached(signature: Uint8Array, message: Uint8Array, secretKey: Uint8Array): void;
   crypto_sign_verify_detached(signature: Uint8Array, message: Uint8Array, publicKey: Uint8Array): boolean;
+}
+
+/**
+ * The frequent functions of sodium-native, without its wrappers, which check the types and lengths of the same
+ * buffers at every call. Signing returns 0 for success, and hashing cannot fail.
+ */
+interface SodiumBinding {
+  crypto_sign_detached(signature: Uint8Array, message: Uint8Array, secretKey: Uint8Array): number;
+  crypto_hash_sha512(digest: Uint8Array, bytes: Uint8Array): number;
 }
 
 /**
@@ -35,7 +46,8 @@ const PUBLIC_PREFIX: Uint8Array = fromHex("302a300506032b6570032100");
 /** Ed25519 by libsodium, about twice as fast as OpenSSL; undefined if this platform has no binary. */
 export function sodiumPrimitives(): Primitives | undefined {
   try {
-    return fromSodium(createRequire(import.meta.url)("sodium-native") as Sodium);
+    const require = createRequire(import.meta.url);
+    return fromSodium(require("sodium-native") as Sodium, require("sodium-native/binding") as SodiumBinding);
   } catch {
     return undefined;
   }
@@ -60,10 +72,11 @@ export function nodePrimitives(): Primitives {
       parsed.set(name, key);
       return verify(null, message, key, signature);
     },
+    sha512: (digest, bytes) => digest.set(hash("sha512", bytes, "buffer")),
   };
 }
 
-function fromSodium(sodium: Sodium): Primitives {
+function fromSodium(sodium: Sodium, binding: SodiumBinding): Primitives {
   const keyPair = (seed: Uint8Array): { publicKey: Uint8Array; secretKey: Uint8Array } => {
     const [publicKey, secretKey] = [new Uint8Array(32), new Uint8Array(64)];
     sodium.crypto_sign_seed_keypair(publicKey, secretKey, seed);
@@ -78,12 +91,13 @@ function fromSodium(sodium: Sodium): Primitives {
       // at 64 bytes stay on the heap.
       const signature = new Uint8Array(64);
       return (message) => {
-        sodium.crypto_sign_detached(signature, message, secretKey);
+        invariant(binding.crypto_sign_detached(signature, message, secretKey) === 0, "libsodium signs");
         return signature.slice();
       };
     },
     verify: (publicKey, message, signature) =>
       sodium.crypto_sign_verify_detached(signature, message, publicKey),
+    sha512: binding.crypto_hash_sha512,
   };
 }
 

@@ -29,6 +29,7 @@ export function nodePrimitives(): Primitives {
         return false; // noble throws for bytes that are no point
       }
     },
+    sha512: (digest, bytes) => digest.set(sha512(bytes)),
   };
 }
 
