@@ -8,7 +8,7 @@ test("tasks run once in a turn, in the order of their phases", async () => {
   for (const task of [...tasks.toReversed(), ...tasks]) task.schedule();
   expect(ran).toEqual([]);
   await nextTurn();
-  expect(ran).toEqual(["Input", "Timers", "Replies", "Log", "Peers"]);
+  expect(ran).toEqual(["Input", "Timers", "Replies", "Log", "Peers", "Alarm"]);
 });
 
 test("what the log releases is written in the same turn, and earlier replies do not wait for the log", async () => {

@@ -13,6 +13,8 @@ export const Phase = {
   Log: 3,
   /** Peers' sockets are written. */
   Peers: 4,
+  /** The alarm is set for the timers that the turn has started and not cancelled. */
+  Alarm: 5,
 } as const;
 export type Phase = (typeof Phase)[keyof typeof Phase];
 
@@ -23,6 +25,7 @@ const SEQUENCE: readonly Phase[] = [
   Phase.Log,
   Phase.Replies,
   Phase.Peers,
+  Phase.Alarm,
 ];
 
 /**
@@ -43,10 +46,6 @@ export class TurnTask {
   constructor(phase: Phase, work: () => void) {
     this.#queue = TurnTask.#queues[phase] as TurnTask[];
     this.#work = work;
-  }
-
-  get isScheduled(): boolean {
-    return this.#isScheduled;
   }
 
   schedule(): void {

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, test, vi } from "vitest";
 import { Timers } from "./timers.ts";
 
@@ -56,12 +56,22 @@ test("a timer that is due does not fire if the timer before it cancels it", asyn
   expect(fired).toEqual(["0.1"]);
 });
 
-test("a timer that is set and cancelled for each slot uses one timer of Node", () => {
+test("a timer that is set and cancelled for each slot uses one timer of Node", async () => {
   open();
   const spy = vi.spyOn(globalThis, "setTimeout");
   for (let slot = 0; slot < 100; slot += 1) {
     timers.set(0, 1, HOUR);
+    await nextTurn();
     timers.cancel(0, 1);
   }
   expect(spy).toHaveBeenCalledTimes(1);
+});
+
+test("a timer that is cancelled in the turn that has set it uses no timer of Node", async () => {
+  open();
+  const spy = vi.spyOn(globalThis, "setTimeout");
+  timers.set(0, 1, MILLI);
+  timers.cancel(0, 1);
+  await nextTurn();
+  expect(spy).not.toHaveBeenCalled();
 });

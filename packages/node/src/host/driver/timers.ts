@@ -11,12 +11,14 @@ const EARLY_MILLIS = 1;
  * timer never fires. Pending input is handled before a timer fires.
  *
  * Most timers are cancelled or restarted long before they are due. So a timer is only an entry in a table, and one
- * timer of Node, the alarm, is set for a time at or before the earliest deadline.
+ * timer of Node, the alarm, is set for a time at or before the earliest deadline. The alarm is set at the end of a turn,
+ * so a timer that is cancelled in the turn that has started it never wakes the process.
  */
 export class Timers {
   readonly #fire: (instance: InstanceId, timer: TimerId) => void;
   readonly #deadlines = new Map<number, number>();
   readonly #expiry = new TurnTask(Phase.Timers, () => this.#fireDueTimers());
+  readonly #arming = new TurnTask(Phase.Alarm, () => this.#setAlarm());
   #alarm: NodeJS.Timeout | undefined;
   #alarmAt = Number.POSITIVE_INFINITY;
 
@@ -25,10 +27,9 @@ export class Timers {
   }
 
   set(instance: InstanceId, timer: TimerId, delay: Micros): void {
-    const now = runningMillis();
-    const deadline = now + delay / 1_000;
+    const deadline = runningMillis() + delay / 1_000;
     this.#deadlines.set(instance * TIMERS_PER_INSTANCE + timer, deadline);
-    if (deadline < this.#alarmAt) this.#setAlarm(deadline, now);
+    if (deadline < this.#alarmAt) this.#arming.schedule();
   }
 
   cancel(instance: InstanceId, timer: TimerId): void {
@@ -40,24 +41,27 @@ export class Timers {
     this.#deadlines.clear();
   }
 
-  #setAlarm(at: number, now: number): void {
+  /** Moves the alarm to the earliest deadline, if that is before the alarm. */
+  #setAlarm(): void {
+    let earliest = this.#alarmAt;
+    for (const deadline of this.#deadlines.values()) earliest = Math.min(earliest, deadline);
+    if (earliest === this.#alarmAt) return;
     clearTimeout(this.#alarm);
-    this.#alarmAt = at;
-    this.#alarm = setTimeout(() => this.#expiry.schedule(), Math.max(1, Math.round(at - now)));
+    this.#alarmAt = earliest;
+    this.#alarm = setTimeout(
+      () => this.#expiry.schedule(),
+      Math.max(1, Math.round(earliest - runningMillis())),
+    );
   }
 
-  /** Sets the alarm for the timers that are not due, and fires the others in the order of their deadlines. */
+  /** Fires the timers that are due, in the order of their deadlines. */
   #fireDueTimers(): void {
     const now = runningMillis();
     const reached = this.#alarmAt - now <= EARLY_MILLIS ? Math.max(now, this.#alarmAt) : now;
     const due: [key: number, deadline: number][] = [];
-    let next = Number.POSITIVE_INFINITY;
-    for (const entry of this.#deadlines) {
-      if (entry[1] <= reached) due.push(entry);
-      else next = Math.min(next, entry[1]);
-    }
-    this.#alarmAt = next;
-    if (next !== Number.POSITIVE_INFINITY) this.#setAlarm(next, now);
+    for (const entry of this.#deadlines) if (entry[1] <= reached) due.push(entry);
+    this.#alarmAt = Number.POSITIVE_INFINITY;
+    this.#arming.schedule();
     for (const [key, deadline] of due.sort((a, b) => a[1] - b[1])) {
       if (this.#deadlines.get(key) !== deadline) continue; // An earlier timer's event has cancelled or restarted it.
       this.#deadlines.delete(key);
