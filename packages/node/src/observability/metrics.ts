@@ -1,7 +1,9 @@
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { Counter, collectDefaultMetrics, Gauge, Registry } from "prom-client";
+import { Counter, Registry } from "prom-client";
 import type { HostRecorder } from "./host-recorder.ts";
 import { type Buckets, registerHistogram } from "./plain-histogram.ts";
+import { addProcessMetrics } from "./process-metrics.ts";
+import { TIMED_EVERY } from "./sampled-timer.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
 /** Histogram buckets in seconds, from the time of a fast signature to that of a very slow disk write. */
@@ -54,17 +56,6 @@ export function createMetrics(options: MetricsOptions): Metrics {
   };
 }
 
-/**
- * Adds prom-client's metrics of the process. The library names three gauges `…_total`, a suffix that
- * Prometheus reserves for counters. They are declared as untyped, so that they can keep their names.
- */
-function addProcessMetrics(registry: Registry): void {
-  collectDefaultMetrics({ register: registry });
-  for (const metric of registry.getMetricsAsArray()) {
-    if (metric instanceof Gauge && metric.name.endsWith("_total")) Object.assign(metric, { type: "untyped" });
-  }
-}
-
 /** Registers a counter that is a plain number until it is scraped. */
 function registerCounter(registry: Registry, name: string, help: string): { total: number } {
   const count = { total: 0 };
@@ -85,11 +76,13 @@ function spanRecorders(registry: Registry): SpanRecorders {
     registerHistogram(registry, { name, help, bounds })();
   const counter = (name: string, help: string): { total: number } => registerCounter(registry, name, help);
   const timeHistogram = (name: string, help: string): Buckets => histogram(name, help, TIME_BUCKETS);
+  const sampled = (name: string, help: string): Buckets =>
+    timeHistogram(name, `${help}; one in ${TIMED_EVERY} is timed`);
   const batch = histogram("destiny_batch_bytes", "Size of batches proposed here", BATCH_BUCKETS);
-  const certify = timeHistogram("destiny_certify_seconds", "Time to sign one group of shares");
+  const certify = sampled("destiny_certify_seconds", "Time to sign one group of shares");
   const certifyCount = counter("destiny_certified_total", "Certificate shares that this replica signed");
-  const combine = timeHistogram("destiny_combine_seconds", "Time to combine shares into a certificate");
-  const verify = timeHistogram("destiny_verify_seconds", "Time to check a message, queueing included");
+  const combine = sampled("destiny_combine_seconds", "Time to combine shares into a certificate");
+  const verify = sampled("destiny_verify_seconds", "Time to check a message, queueing included");
   const verifyCount = counter("destiny_verified_total", "Certificates and signatures checked");
   const groupRecords = histogram(
     "destiny_store_group_records",
@@ -101,12 +94,14 @@ function spanRecorders(registry: Registry): SpanRecorders {
     batchProposed: (bytes) => batch.add(bytes),
     certified(count, seconds) {
       certifyCount.total += count;
-      certify.add(seconds);
+      if (seconds !== null) certify.add(seconds);
     },
-    combined: (seconds) => combine.add(seconds),
+    combined(seconds) {
+      if (seconds !== null) combine.add(seconds);
+    },
     verified(count, seconds) {
       verifyCount.total += count;
-      verify.add(seconds);
+      if (seconds !== null) verify.add(seconds);
     },
     groupSynced(records, seconds) {
       groupRecords.add(records);

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";
 import { fromGenesis } from "./epoch-facts.ts";
@@ -8,6 +9,7 @@ import { openLog, partLog } from "./logger.ts";
 import { createMetrics } from "./metrics.ts";
 import type { NodeStatus } from "./node-status.ts";
 import { type ProgressSource, ProgressWatch } from "./progress-watch.ts";
+import { SampledTimer, secondsSince } from "./sampled-timer.ts";
 import { statusReport } from "./status-report.ts";
 
 function status(executed: number): NodeStatus & { ready: boolean } {
@@ -133,6 +135,27 @@ test("the process itself is measured where one replica is one process", async ()
   const text = await createMetrics({ processMetrics: true }).text();
   expect(text).toContain("nodejs_eventloop_lag_p99_seconds");
   expect(text).toContain("process_resident_memory_bytes");
+});
+
+test("the event loop's lag leaves out the period of the timer that measures it", async () => {
+  const metrics = createMetrics({ processMetrics: true });
+  const lagOf = (text: string, name: string): number =>
+    Number(new RegExp(`^nodejs_eventloop_lag_${name}_seconds (.+)$`, "m").exec(text)?.[1]);
+  await sleep(450);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+  await sleep(10);
+  const text = await metrics.text();
+  expect(lagOf(text, "min")).toBeLessThan(0.05);
+  expect(lagOf(text, "max")).toBeGreaterThan(0.15);
+});
+
+test("one event in 17 is timed, and all are counted", async () => {
+  const metrics = createMetrics({ processMetrics: false });
+  const timer = new SampledTimer();
+  for (let event = 0; event < 35; event += 1) metrics.verified(1, secondsSince(timer.start()));
+  const text = await metrics.text();
+  expect(text).toContain("destiny_verified_total 35");
+  expect(text).toContain("destiny_verify_seconds_count 3\n");
 });
 
 test("only counters and untyped metrics are named _total, and the released names remain", async () => {

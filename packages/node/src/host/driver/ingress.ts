@@ -9,6 +9,7 @@ import type { Hash } from "@destiny/core/wire/value";
 import { applyVerdicts, type Verdicts } from "@destiny/core/wire/verdicts";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
+import { SampledTimer, secondsSince } from "../../observability/sampled-timer.ts";
 import { FairQueue } from "./fair-queue.ts";
 import type { FrameCache } from "./frames.ts";
 import type { Verifier } from "./verifier.ts";
@@ -38,8 +39,6 @@ interface UnverifiedMessage {
   readonly instance: InstanceId;
   readonly message: Message;
   readonly checks: readonly Check[];
-  /** When the work on its frame began, by `performance.now()`. */
-  readonly startMillis: number;
 }
 
 export interface IngressOptions {
@@ -57,7 +56,8 @@ export interface IngressOptions {
   readonly pause: (from: ReplicaId) => void;
   readonly resume: (from: ReplicaId) => void;
   /**
-   * Whether the replica has too much pending work to take messages. {@link Ingress.wake} resumes processing.
+   * Whether the replica has too much pending work to take messages; asked before each time slice.
+   * {@link Ingress.wake} resumes processing.
    */
   readonly behind: () => boolean;
 }
@@ -74,6 +74,7 @@ export class Ingress {
   readonly #slice = new TurnTask(Phase.Input, () => this.#processSlice());
   /** The peers whose frames wait because too many of their checks are pending. */
   readonly #busyPeers = new Set<ReplicaId>();
+  readonly #timer = new SampledTimer();
   /** Whether frames wait until the replica has caught up. */
   #waitsForReplica = false;
   #closed = false;
@@ -107,35 +108,36 @@ export class Ingress {
 
   /** Processes frames for one time slice, after all pending network input has been queued. */
   #processSlice(): void {
-    const start = performance.now();
-    for (let now = start; !this.#closed; now = performance.now()) {
-      if (now - start > TURN_MILLIS) return this.#slice.schedule();
-      this.#waitsForReplica = this.#options.behind();
-      if (this.#waitsForReplica) return;
+    this.#waitsForReplica = this.#options.behind();
+    if (this.#waitsForReplica) return;
+    const end = performance.now() + TURN_MILLIS;
+    while (!this.#closed) {
       const next = this.#queue.take(this.#busyPeers);
       if (next === null) return;
-      this.#processFrame(next.from, next.frame, now);
+      this.#processFrame(next.from, next.frame);
       if (this.#queue.length === 0) return;
+      if (performance.now() > end) return this.#slice.schedule();
     }
   }
 
-  #processFrame(from: ReplicaId, bytes: Uint8Array, startMillis: number): void {
-    this.#queue.charge(from, FRAME_COST + bytes.length);
-    const unverified = this.#decode(from, bytes, startMillis);
+  #processFrame(from: ReplicaId, bytes: Uint8Array): void {
+    const unverified = this.#decode(from, bytes);
+    this.#queue.charge(from, FRAME_COST + bytes.length + (unverified?.checks.length ?? 0) * CHECK_COST);
     if (unverified === null) return this.#release(from, bytes.length);
     const { instance, message, checks } = unverified;
     if (checks.length === 0) this.#options.deliver(from, instance, message);
     else {
-      this.#queue.charge(from, checks.length * CHECK_COST);
+      const start = this.#timer.start();
       const verdicts = this.#options.verifier.verify(checks);
-      if (verdicts instanceof Promise) return void this.#awaitVerdicts(unverified, verdicts, bytes.length);
-      this.#conclude(unverified, verdicts);
+      if (verdicts instanceof Promise)
+        return void this.#awaitVerdicts(unverified, verdicts, bytes.length, start);
+      this.#conclude(unverified, verdicts, start);
     }
     this.#release(from, bytes.length);
   }
 
   /** The message in a frame, with the checks that it needs; null if the frame is dropped. */
-  #decode(from: ReplicaId, bytes: Uint8Array, startMillis: number): UnverifiedMessage | null {
+  #decode(from: ReplicaId, bytes: Uint8Array): UnverifiedMessage | null {
     const { admits, report, frames } = this.#options;
     const frame = tryDecodeFrame(bytes, this.#options.hash);
     if (frame === null) report(from, Misbehaviour.BadFrame);
@@ -147,7 +149,7 @@ export class Ingress {
       return null;
     }
     frames.remember(message, bytes);
-    return { from, instance, message, checks, startMillis };
+    return { from, instance, message, checks };
   }
 
   /** Counts a message against its sender's limits until the verdicts have come. */
@@ -155,6 +157,7 @@ export class Ingress {
     unverified: UnverifiedMessage,
     pending: Promise<Verdicts>,
     bytes: number,
+    start: number | null,
   ): Promise<void> {
     const { from, checks } = unverified;
     const load = this.#loadOf(from);
@@ -164,12 +167,16 @@ export class Ingress {
     load.checks -= checks.length;
     if (load.checks < CHECKS_MAX && this.#busyPeers.delete(from)) this.#slice.schedule();
     this.#release(from, bytes);
-    this.#conclude(unverified, verdicts);
+    this.#conclude(unverified, verdicts, start);
   }
 
-  #conclude({ from, instance, message, checks, startMillis }: UnverifiedMessage, verdicts: Verdicts): void {
+  #conclude(
+    { from, instance, message, checks }: UnverifiedMessage,
+    verdicts: Verdicts,
+    start: number | null,
+  ): void {
     const { recorder, deliver, report } = this.#options;
-    recorder.verified(checks.length, (performance.now() - startMillis) / 1_000);
+    recorder.verified(checks.length, secondsSince(start));
     if (applyVerdicts(checks, verdicts)) deliver(from, instance, message);
     else if (!isLater(checks)) report(from, Misbehaviour.BadCertificate);
   }

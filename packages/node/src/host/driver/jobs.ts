@@ -1,4 +1,3 @@
-import { performance } from "node:perf_hooks";
 import type { Effect, Job, JobResult } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
 import {
@@ -16,6 +15,7 @@ import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { type CertifyOutcome, type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
+import { SampledTimer, secondsSince } from "../../observability/sampled-timer.ts";
 import type { KeyTables } from "./key-tables.ts";
 
 export interface JobRunnerOptions {
@@ -59,6 +59,8 @@ export class JobRunner {
   #hostShares: HostShare[] = [];
   /** Shares made by this replica, which need no verification. */
   readonly #ownShares = new WeakSet<Uint8Array>();
+  readonly #certifyTimer = new SampledTimer();
+  readonly #combineTimer = new SampledTimer();
   #scheduled = false;
   #runningCount = 0;
 
@@ -83,18 +85,16 @@ export class JobRunner {
 
   combine({ job, claim, shares }: Effect & { type: "combine" }): void {
     this.#runningCount += 1;
-    const start = performance.now();
+    const start = this.#combineTimer.start();
     const complete = ({ certificate: aggregate, culprits = [] }: Combined): void => {
-      this.#options.recorder.combined((performance.now() - start) / 1_000);
+      this.#options.recorder.combined(secondsSince(start));
       this.#complete(job, { type: "combined", aggregate: aggregate ?? null, culprits });
     };
-    const combined = this.#schemeFor(claim).combine(this.#statementOf(claim), this.#markOwnShares(shares));
+    const marked: Share[] = [];
+    for (const { signer, share } of shares) marked.push({ signer, share, own: this.#ownShares.has(share) });
+    const combined = this.#schemeFor(claim).combine(this.#statementOf(claim), marked);
     if (combined instanceof Promise) this.#failOnRejection(combined.then(complete));
     else complete(combined);
-  }
-
-  #markOwnShares(shares: readonly Share[]): readonly Share[] {
-    return shares.map(({ signer, share }) => ({ signer, share, own: this.#ownShares.has(share) }));
   }
 
   #schemeFor(claim: Claim): CertificateScheme {
@@ -109,9 +109,9 @@ export class JobRunner {
       this.#trustedRequests.push({ job, request });
       return this.#schedule();
     }
-    const start = performance.now();
+    const start = this.#certifyTimer.start();
     subsystem.certifyThen(request, (outcome) => {
-      recorder.certified(1, (performance.now() - start) / 1_000);
+      recorder.certified(1, secondsSince(start));
       this.#completeTrusted(job, outcome);
     });
   }
@@ -141,9 +141,9 @@ export class JobRunner {
 
   /** Sends the requests to the trusted subsystem as one ordered batch, because its counters only increase. */
   async #certifySlots(slots: readonly { job: Job; request: CertifyRequest }[]): Promise<void> {
-    const start = performance.now();
+    const start = this.#certifyTimer.start();
     const outcomes = await this.#options.subsystem.certify(slots.map(({ request }) => request));
-    this.#options.recorder.certified(slots.length, (performance.now() - start) / 1_000);
+    this.#options.recorder.certified(slots.length, secondsSince(start));
     for (const [index, { job }] of slots.entries()) this.#completeTrusted(job, outcomes[index]);
   }
 
@@ -156,16 +156,16 @@ export class JobRunner {
   }
 
   async #certifyShares(signer: ShareSigner, shares: readonly HostShare[]): Promise<void> {
-    const start = performance.now();
+    const start = this.#certifyTimer.start();
     const made = await signer.sign(shares.map(({ statement }) => statement));
-    this.#options.recorder.certified(shares.length, (performance.now() - start) / 1_000);
+    this.#options.recorder.certified(shares.length, secondsSince(start));
     for (const [index, { job }] of shares.entries()) this.#completeShare(job, made[index] ?? NO_BYTES);
   }
 
   #certifyShareAtOnce({ job, signer, statement }: HostShare): void {
-    const start = performance.now();
+    const start = this.#certifyTimer.start();
     const share = signer.signSync(statement);
-    this.#options.recorder.certified(1, (performance.now() - start) / 1_000);
+    this.#options.recorder.certified(1, secondsSince(start));
     this.#completeShare(job, share);
   }
 

@@ -125,9 +125,9 @@ export class ReplicaDriver<R extends Driven> {
   constructor(options: ReplicaDriverOptions<R>) {
     this.#options = options;
     const { store, verifier, links } = options;
-    const outbox = { push: (effect: Effect) => void this.#effects.push(effect), nodes: store.nodes };
+    const outbox = { push: this.#effects.push.bind(this.#effects), nodes: store.nodes };
     this.replica = options.create(outbox);
-    this.#gate = new EffectGate(store, (effect) => this.#performReleased(effect), options.signerSharesLog);
+    this.#gate = new EffectGate(store, this.#performReleased.bind(this), options.signerSharesLog);
     this.queries = drivenQueries(this.replica, (event) => this.#step(event));
     this.#stopListeningToStore = store.onDurable(() => {
       this.#step(() => this.#gate.open());
@@ -139,7 +139,7 @@ export class ReplicaDriver<R extends Driven> {
     this.#jobs = new JobRunner({
       ...options.jobs,
       recorder: options.recorder,
-      complete: (job, result) => this.#complete(job, result),
+      complete: this.#complete.bind(this),
       failed: (error) => this.#fail(error),
     });
     this.#ingress = new Ingress({
@@ -147,13 +147,13 @@ export class ReplicaDriver<R extends Driven> {
       recorder: options.recorder,
       frames: this.#frames,
       hash: options.hash,
-      admits: (from, instance, message) => this.#admits(from, instance, message),
+      admits: this.#admits.bind(this),
       checks: (instance, message) => this.replica.checks(instance, message),
       deliver: (from, instance, message) => this.#step(() => this.replica.receive(from, instance, message)),
       report: options.report,
       pause: (peer) => links.pause(peer),
       resume: (peer) => links.resume(peer),
-      behind: () => this.held + this.#jobs.underWay > UNDER_WAY_MAX,
+      behind: () => this.#gate.held + this.#jobs.underWay > UNDER_WAY_MAX,
     });
   }
 

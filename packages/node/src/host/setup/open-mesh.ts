@@ -56,7 +56,7 @@ export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
     gatherMillis: gathers ? GATHER_MILLIS : undefined,
     limits: { backlogBytesMax: configuration.limits.meshBacklogBytesMax },
     openSocket: options.openSocket,
-    onFrame: (from, frame) => driver.onFrame(from, frame),
+    onFrame: driver.onFrame.bind(driver),
     onLink: (peer, up) => {
       log("info", up ? "link up" : "link down", peer < epoch.replicas.length ? { peer } : { guest: peer });
       if (up) driver.onLink();

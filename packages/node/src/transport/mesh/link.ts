@@ -1,4 +1,5 @@
 import type { TLSSocket } from "node:tls";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { Countdown } from "@destiny/system/time/running-time";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
@@ -21,7 +22,7 @@ const LINGER_MILLIS = 20;
 export interface LinkOwner {
   /** Called with the first frame. The owner must call {@link Link.open} or {@link Link.close}. */
   onHello(link: Link, frame: Uint8Array): void;
-  onFrame(link: Link, frame: Uint8Array): void;
+  onFrame(from: ReplicaId, frame: Uint8Array): void;
   /**
    * Called once. `fault` is the peer's fault; undefined if the connection ended or was closed without one.
    */
@@ -74,12 +75,12 @@ export class Link {
     this.#owner = owner;
     this.#limits = limits;
     this.#queue = new SendQueue(limits.backlogBytesMax);
-    this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#receive(frame));
+    this.#parser = new FrameParser(HELLO_BYTES, this.#receive.bind(this));
     this.#usesHeartbeats = socket.alpnProtocol === HEARTBEAT_PROTOCOL;
     this.#deadline = new Countdown(limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
-    socket.on("data", (chunk: Uint8Array) => this.#read(chunk));
+    socket.on("data", this.#read.bind(this));
     socket.on("error", () => this.close());
     socket.on("close", () => this.close());
   }
@@ -165,12 +166,10 @@ export class Link {
 
   #receive(frame: Uint8Array): void {
     this.peer.statistics.framesIn += 1;
-    if (!this.#opened) this.#owner.onHello(this, frame);
-    else if (!this.#isHeartbeat(frame)) this.#owner.onFrame(this, frame);
-  }
-
-  #isHeartbeat(frame: Uint8Array): boolean {
-    return this.#usesHeartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
+    if (!this.#opened) return this.#owner.onHello(this, frame);
+    const isHeartbeat =
+      this.#usesHeartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
+    if (!isHeartbeat) this.#owner.onFrame(this.peer.id, frame);
   }
 
   readonly #endLingering = (): void => {

@@ -64,7 +64,7 @@ export class Mesh {
     }
     this.#owner = {
       onHello: (link, frame) => this.#onHello(link, frame),
-      onFrame: (link, frame) => options.onFrame(link.peer.id, frame),
+      onFrame: options.onFrame,
       onClosed: (link, fault) => this.#onClosed(link, fault),
     };
   }
