@@ -37,6 +37,15 @@ test("linearizable reads see a write at another replica and share slots, and loc
   expect(barriers).toBeLessThan(50);
 });
 
+test("linearizable reads need no slots while all replicas answer, and go on when one is silent", async () => {
+  const start = await cluster.converged();
+  for (let count = 0; count < 60; count += 1) expect(await get(1)).toBe("one");
+  expect((await cluster.converged()).commands - start.commands).toBeLessThan(50);
+  cluster.suspend(2);
+  expect([await get(1), await get(1)]).toEqual(["one", "one"]);
+  cluster.resume(2);
+});
+
 test("a replica that has missed a write answers with that write, if the read is linearizable or has the token", async () => {
   cluster.suspend(2);
   const token = await put(0, "two");

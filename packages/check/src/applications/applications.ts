@@ -11,6 +11,7 @@ import type { Tally } from "../run/tally.ts";
 import { applyClocks } from "./clocks.ts";
 import { EventReader } from "./event-reader.ts";
 import { LyingEventSource } from "./lying-event-source.ts";
+import { lieInPolls } from "./lying-poll-answers.ts";
 import { lieInReads } from "./lying-read-signer.ts";
 import { SimulatedGateway } from "./simulated-gateway.ts";
 
@@ -70,6 +71,7 @@ export class Applications {
       const { replica, seed } = decision;
       this.#liars.set(replica, new LyingEventSource(harness, replica, seed, this.#certified));
       lieInReads(harness, replica, seed, this.#tally);
+      lieInPolls(harness, replica, seed, this.#tally);
     }
   }
 

@@ -1,3 +1,4 @@
+import { PollAnswer } from "@destiny/core/wire/poll-messages";
 import { expect, test } from "vitest";
 import { planOf, subjectOf } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
@@ -68,4 +69,56 @@ test("a read does not use an earlier barrier that a replica executed just before
   const { finding, tally } = run({ plan, protocol: subject.protocol });
   expect(finding).toBeNull();
   expect(tally.get("linearizable reads: answered")).toBeGreaterThan(12);
+}, 60_000);
+
+const ROUNDS = 8;
+const ROUND = 3 * SECOND;
+/** When the last write of a round is submitted. The earlier writes let the gateway find that polls are faster. */
+const LAST_WRITE = 2.5 * SECOND;
+
+/** During the last write of each round, the gateway's replica gets only answers to polls. */
+function hideLastWrites(harness: Harness): [] {
+  harness.interferences.push(({ self }, effect) => {
+    const { now } = harness.world.engine;
+    if (now > ROUNDS * ROUND || now % ROUND < LAST_WRITE || now % ROUND > LAST_WRITE + SECOND / 10)
+      return null;
+    if (effect.type === "send")
+      return effect.to === CUT_OFF && !(effect.message instanceof PollAnswer) ? [] : null;
+    if (effect.type !== "broadcast" || self === CUT_OFF) return null;
+    return [{ ...effect, type: "send", to: self === LIAR ? 0 : LIAR }];
+  });
+  return [];
+}
+
+/** Only replica 0 and the liar execute the last write of each round. `trouble` gets the time of that write. */
+function expectFreshReads(trouble: (at: number) => Decision): void {
+  const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0, applications: true });
+  const rounds = Array.from({ length: ROUNDS }, (_, round): Decision[] => {
+    const last = round * ROUND + LAST_WRITE;
+    const puts = Array.from({ length: 6 }, (_, before): Decision => {
+      const at = last - (before * SECOND) / 10;
+      return { kind: "command", at, client: 0, operations: [{ type: "put", key: 0, value: at }] };
+    });
+    return [...puts.reverse(), trouble(last)];
+  });
+  const decisions: Decision[] = [
+    ...rounds.flat(),
+    { kind: "gateway", home: CUT_OFF, client: 1, seed: 1 },
+    { kind: "lying-events", replica: LIAR, seed: 1 },
+  ];
+  const setup = { homes: [0, 0], troubleMicros: ROUNDS * ROUND, latency: { min: 500, max: 1_000 } };
+  const plan = { ...planOf(subject, 1), ...setup, parameters: { replies: "proven" } as const, decisions };
+  const { finding, tally } = run({ plan, protocol: subject.protocol, watchers: hideLastWrites });
+  expect(finding).toBeNull();
+  expect(tally.get("polls")).toBeGreaterThan(ROUNDS);
+}
+
+test("a poll does not end with the answer of a liar who hides a write, while the only other witness is cut off", () => {
+  const cut = { kind: "partition", shape: "one-way", blocked: [[0, CUT_OFF]], flapMicros: 0 } as const;
+  expectFreshReads((from) => ({ ...cut, from, until: from + SECOND / 10 }));
+}, 60_000);
+
+test("a poll does not believe the only correct witness of a write, if that witness has restarted since", () => {
+  const boundary = { effect: "reply", count: 1, side: "after" } as const;
+  expectFreshReads((at) => ({ kind: "crash", replica: 0, at, boundary, downMicros: 100, kept: 0 }));
 }, 60_000);

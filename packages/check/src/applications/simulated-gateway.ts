@@ -1,8 +1,9 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import { drivenQueries } from "@destiny/core/replica/driven";
+import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
 import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
-import type { OnOrdered } from "@destiny/core/replica/reads/read-barriers";
+import type { PollSource } from "@destiny/core/replica/reads/polls";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { READ_TICK_MILLIS, type ReadResult, StateReads } from "@destiny/core/replica/reads/state-reads";
 import type { Replica } from "@destiny/core/replica/replica";
@@ -64,6 +65,8 @@ export class SimulatedGateway {
       waitingMax: WAITING_MAX,
       source: () => this.#source(),
       submit: (operation, done) => void this.#barriers.set(client.submit([operation]), done),
+      now: () => this.#harness.world.engine.now / 1_000,
+      setTimer: (millis, expire) => this.#setTimer(Math.ceil(millis * 1_000), expire),
       requestFlush: () => this.#after(this.#random.below(GATHERING), () => this.#reads.barriers.flush()),
     });
     for (const each of this.#harness.clients) {
@@ -145,8 +148,29 @@ export class SimulatedGateway {
       harness.world.host(self).act((driven) => {
         if (harness.replica(self) === replica) (driven as WatchedReplica).own(event);
       });
-    if (this.#running?.replica !== replica) this.#running = { replica, source: drivenQueries(replica, step) };
+    if (this.#running?.replica !== replica)
+      this.#running = { replica, source: this.#withSimulatedPolls(drivenQueries(replica, step)) };
     return this.#running.source;
+  }
+
+  #withSimulatedPolls(source: QuerySource | null): QuerySource | null {
+    const polls = source?.polls;
+    if (source === null || polls === undefined) return source;
+    const start: PollSource["start"] = (done) =>
+      polls.start((position) => {
+        this.#options.tally.add("polls");
+        // The released reads are new events of the replica, which is still in this one.
+        this.#after(1, () => done(position));
+      });
+    return { ...source, polls: { ...polls, start } };
+  }
+
+  #setTimer(delay: Micros, expire: () => void): () => void {
+    let isCancelled = false;
+    this.#after(delay, () => isCancelled || expire());
+    return () => {
+      isCancelled = true;
+    };
   }
 
   #after(delay: Micros, action: () => void): void {

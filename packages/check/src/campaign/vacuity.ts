@@ -39,6 +39,7 @@ const APPLICATION_COUNTS = [
   "linearizable reads: answered",
   "local reads: answered",
   "writes as barriers",
+  "polls",
 ];
 const APPLICATION_FAULTS = [
   "wrong clock",

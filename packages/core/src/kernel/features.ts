@@ -47,6 +47,8 @@ const FIRST_LEVEL = {
   batchSummaries: 4,
   /** A request may name a predecessor, before which it does not execute. Earlier versions cannot decode such a request. */
   predecessors: 4,
+  /** Replicas ask each other how far they have executed, so a gateway's read needs no slot. Earlier versions cannot decode the question. */
+  polls: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

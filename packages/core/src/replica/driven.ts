@@ -23,10 +23,12 @@ export function drivenQueries(
   step: (event: () => void) => void,
 ): QuerySource | null {
   if (queries === undefined) return null;
+  const { polls } = queries;
   return {
     admits: (caller) => queries.admits(caller),
     hasReached: (position) => queries.hasReached(position),
     open: (query) => step(() => queries.open(query)),
     cancel: (query) => step(() => queries.cancel(query)),
+    polls: polls && { start: (done) => step(() => polls.start(done)), onOrdering: () => polls.onOrdering() },
   };
 }

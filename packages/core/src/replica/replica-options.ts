@@ -31,6 +31,11 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
    * copy.
    */
   readonly memory?: MemoryOrigin | undefined;
+  /**
+   * A number below 2^48 that no earlier run of this member had. Without it, the replica takes no part in the polls of
+   * linearizable reads.
+   */
+  readonly runId?: number | undefined;
   /** Sources of certified reads in addition to the event log. */
   readonly readSources?: readonly ReadSource[] | undefined;
   readonly history?: HistoryObserver | undefined;

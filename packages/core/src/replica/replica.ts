@@ -18,7 +18,7 @@ import { Anchor } from "../wire/anchor.ts";
 import { requestsOf } from "../wire/batch.ts";
 import type { Check } from "../wire/check.ts";
 import { HandoverShare } from "../wire/handover.ts";
-import { type AssignRequest, ExecProof, ExecSig, type Message, Status } from "../wire/messages.ts";
+import { type AssignRequest, type Message, Status } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
@@ -42,7 +42,7 @@ import { StateQueries } from "./reads/state-queries.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import type { ReplicaStatus } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
-import { dispatchRoot, type RootHandlers, rootChecks } from "./root-messages.ts";
+import { dispatchRoot, enablesNothingElse, type RootHandlers, rootChecks } from "./root-messages.ts";
 import {
   HELP_TIMER,
   READ_TIMER,
@@ -144,8 +144,8 @@ export class Replica {
       tell: (news) => outbox.push({ type: "epoch", news }),
     });
     this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
-    this.queries = new StateQueries({ ...options, state, orderer, checkpointer });
-    this.#handlers = { proofs, status: this.#status, handler, reads: this.reads };
+    this.queries = new StateQueries({ ...options, port: this.#port, state, orderer, checkpointer });
+    this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls: this.queries.polls };
     this.#pump = this.#createPump();
   }
 
@@ -177,9 +177,7 @@ export class Replica {
     if (message instanceof Milestones) return this.#memory?.onMilestones(from, message);
     if (message instanceof Status) this.#memory?.onStatus(from);
     dispatchRoot(from, message, this.#handlers);
-    // Shares and proofs of execution cannot enable any other progress.
-    if (!(message instanceof ExecSig || message instanceof ExecProof) || this.#epoch.hasEnded)
-      this.#pump.run();
+    if (!enablesNothingElse(message) || this.#epoch.hasEnded) this.#pump.run();
   }
 
   /** Handles a client's request, whose signature the driver has checked. */

@@ -14,10 +14,12 @@ import {
   Status,
 } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
+import { Poll, PollAnswer } from "../wire/poll-messages.ts";
 import { ReadAsk, ReadShare } from "../wire/read-messages.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../wire/state-transfer.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import type { CertifiedReads } from "./reads/certified-reads.ts";
+import type { Polls } from "./reads/polls.ts";
 import type { RequestHandler } from "./request-handler.ts";
 import type { StatusExchange } from "./status-exchange.ts";
 
@@ -27,10 +29,11 @@ export interface RootHandlers {
   readonly status: StatusExchange;
   readonly handler: RequestHandler;
   readonly reads: CertifiedReads;
+  readonly polls: Polls | undefined;
 }
 
 const UNCHECKED_KINDS: readonly (abstract new (...args: never[]) => Message)[] = [
-  ...[ExecSig, ExecProof, CheckpointSig, Status, Milestones],
+  ...[ExecSig, ExecProof, Poll, PollAnswer, CheckpointSig, Status, Milestones],
   ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
   ...[HandoverShare, FetchAnchor],
 ];
@@ -54,6 +57,8 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
 export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandlers): void {
   if (message instanceof ExecSig) parts.proofs.onExecSig(from, message);
   else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);
+  else if (message instanceof Poll) parts.polls?.onPoll(from, message);
+  else if (message instanceof PollAnswer) parts.polls?.onAnswer(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
   else if (message instanceof ReadAsk) parts.reads.onAsk(from, message);
   else if (message instanceof ReadShare) parts.reads.onShare(from, message);
@@ -61,4 +66,10 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
     invariant(message instanceof Status, "the checks must let only a Status message through to here");
     parts.status.onStatus(from, message);
   }
+}
+
+/** Whether a message can give work only to its own handler. */
+export function enablesNothingElse(message: Message): boolean {
+  const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
+  return isOfProof || message instanceof Poll || message instanceof PollAnswer;
 }

@@ -9,6 +9,7 @@ import { LIMITS } from "./limits.ts";
 import { type MessageCodec, type MessageTable, mergeTables } from "./message-table.ts";
 import { CheckpointSig, ExecProof, ExecSig, MessageKind, Pull, Status } from "./messages.ts";
 import { MILESTONE_MESSAGES } from "./milestones.ts";
+import { POLL_MESSAGES } from "./poll-messages.ts";
 import { READ_MESSAGES } from "./read-messages.ts";
 import { ROSTER_MESSAGES } from "./roster.ts";
 import { STATE_TRANSFER_MESSAGES } from "./state-transfer.ts";
@@ -84,5 +85,6 @@ export const COMMON_MESSAGES: MessageTable = mergeTables(
   ROSTER_MESSAGES,
   MILESTONE_MESSAGES,
   READ_MESSAGES,
+  POLL_MESSAGES,
   EPOCH_MESSAGES,
 );

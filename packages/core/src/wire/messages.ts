@@ -109,9 +109,12 @@ export const MessageKind = {
    * something. A replica whose peers know a higher value runs on old data. Also a log record.
    */
   Milestones: 58,
-  /** Certified reads, 59 to 63: asks a peer to sign its answer to a question. */
+  /** Certified reads: asks a peer to sign its answer to a question. */
   ReadAsk: 59,
   ReadShare: 60,
+  /** Linearizable reads of a gateway: asks a member how far it has executed. */
+  Poll: 61,
+  PollAnswer: 62,
   /** A share of the certificate that ends an epoch. Also in the log. */
   HandoverShare: 13,
   /** A learner asks for the newest stable checkpoint. */

@@ -20,6 +20,7 @@ import { Forward } from "./forward.ts";
 import { FetchAnchor, HandoverShare } from "./handover.ts";
 import * as messages from "./messages.ts";
 import { Milestones } from "./milestones.ts";
+import { Poll, PollAnswer } from "./poll-messages.ts";
 import { ReadAsk, ReadShare } from "./read-messages.ts";
 import { Challenge, Health, Reinstate, Rejoin } from "./reinstatement.ts";
 import {
@@ -212,6 +213,8 @@ describe("frames between replicas", () => {
     }),
     handoverShare: new HandoverShare({ subject: digest("handover"), share: bytes(3, 0x60) }),
     fetchAnchor: new FetchAnchor(128),
+    poll: new Poll({ askerRun: 7, serial: 2 }),
+    pollAnswer: new PollAnswer({ askerRun: 7, serial: 2, run: 9, seq: 130, entry: 1 }),
   };
   pinFrames(file("frames"), samples);
 

@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto";
 import type { EpochNews } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import { hasFeature } from "@destiny/core/kernel/features";
@@ -286,7 +287,7 @@ export class EpochRun {
       ...timeOptionsOf(log),
       ...withHistory(checked, configuration, { store, identity: known.identity }),
     };
-    return (outbox) => new Replica({ ...options, outbox });
+    return (outbox) => new Replica({ ...options, outbox, runId: randomInt(2 ** 48 - 1) });
   }
 
   #learnerFactory(self: ReplicaId): (outbox: Outbox) => Learner {

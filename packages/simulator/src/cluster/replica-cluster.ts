@@ -27,6 +27,8 @@ export abstract class ReplicaCluster<S extends Service> extends SimulatedCluster
   readonly #members = new Map<ReplicaId, { readonly replica: Replica; readonly service: S }>();
   /** The lowest number that the next client can have. */
   protected nextClient = 0;
+  /** The number of replicas that have been created, which gives each its run id. */
+  #runs = 0;
 
   constructor({ protocol, n, parameters: chosen, ...world }: ReplicaClusterOptions) {
     const parameters = defaultParameters(n, chosen);
@@ -63,7 +65,9 @@ export abstract class ReplicaCluster<S extends Service> extends SimulatedCluster
     const { parameters = this.parameters } = parts;
     const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
     const { faults } = this;
-    return new Replica({ faults, parameters, clientPolicy, ordering, replies, hash: digestOf, ...parts });
+    this.#runs += 1;
+    const common = { faults, parameters, clientPolicy, ordering, replies, hash: digestOf, runId: this.#runs };
+    return new Replica({ ...common, ...parts });
   }
 
   /** An unused client key whose default coordinator is this replica. */

@@ -1,14 +1,7 @@
-import { OperationKind } from "../../service/operation.ts";
+import { BarrierFinder, type BarrierFinderOptions, type OnOrdered } from "./barrier-finder.ts";
 import type { OrderPosition } from "./order-position.ts";
 
-const BARRIER = Uint8Array.of(OperationKind.Barrier);
-
-/** Takes the position in the verified reply to an operation, or the error with which the operation has failed. */
-export type OnOrdered = (result: OrderPosition | Error) => void;
-
-export interface ReadBarriersOptions<Read> {
-  /** Submits an operation as a client of the cluster, and calls `done` later. */
-  readonly submit: (operation: Uint8Array, done: OnOrdered) => void;
+export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
   /** Asks for one later call of {@link ReadBarriers.flush}. The delay lets more reads share the barrier. */
   readonly requestFlush: () => void;
   /** Called with the result of the read's barrier. */
@@ -16,18 +9,20 @@ export interface ReadBarriersOptions<Read> {
 }
 
 /**
- * Gives each read a barrier: an operation that was submitted after the read arrived. Whatever was answered
- * before the read arrived is therefore ordered before the barrier. All waiting reads share the next barrier,
- * and a write of the same client serves as one.
+ * Gives each read a barrier: the position of a poll or an operation that began after the read arrived. Whatever
+ * was answered before the read arrived is therefore no later than the barrier. All waiting reads share the next
+ * barrier. While barriers need a slot, a write of the same client serves as one.
  */
 export class ReadBarriers<Read> {
   readonly #options: ReadBarriersOptions<Read>;
+  readonly #finder: BarrierFinder;
   /** The reads that have no barrier yet. */
   #gathering = new Set<Read>();
   #phase: "idle" | "flush requested" | "in flight" = "idle";
 
   constructor(options: ReadBarriersOptions<Read>) {
     this.#options = options;
+    this.#finder = new BarrierFinder(options);
   }
 
   /** The number of reads that have no barrier yet. */
@@ -45,24 +40,26 @@ export class ReadBarriers<Read> {
     this.#gathering.delete(read);
   }
 
-  /** Submits a barrier for the reads that have none. */
+  /** Finds a barrier for the reads that have none. */
   flush(): void {
     this.#phase = this.#gathering.size === 0 ? "idle" : "in flight";
     if (this.#phase === "idle") return;
     const reads = this.#take();
-    this.#options.submit(BARRIER, (result) => {
-      this.#phase = "idle";
+    const found: OnOrdered = (result) => {
       for (const read of reads) this.#options.release(read, result);
+    };
+    this.#finder.find(found, () => {
+      this.#phase = "idle";
       this.#requestFlush();
     });
   }
 
   /**
    * Makes a write that is being submitted the barrier of the reads that have none. Returns the function that
-   * must get the write's result; null if no read waits.
+   * must get the write's result; null if no read waits, or if a poll is faster.
    */
   onWrite(): OnOrdered | null {
-    if (this.#gathering.size === 0) return null;
+    if (this.#gathering.size === 0 || this.#finder.isPolling) return null;
     const reads = this.#take();
     return (result) => {
       // A write can fail for reasons of its own, such as its size, so the reads get another barrier.

@@ -1,7 +1,9 @@
 import { hash as nodeHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Effect } from "../../effects/effects.ts";
+import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
+import { ROOT } from "../../kernel/ids.ts";
 import { defaultParameters } from "../../parameters.ts";
 import { encodeJson } from "../../service/canonical-json.ts";
 import { defineService } from "../../service/define-service.ts";
@@ -9,6 +11,7 @@ import { KeyValue } from "../../service/key-value.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import type { Service } from "../../service/service.ts";
 import { LIMITS } from "../../wire/limits.ts";
+import { Poll } from "../../wire/poll-messages.ts";
 import { OutcomeCode } from "../../wire/reply.ts";
 import { createExecutionState } from "../execution-state.ts";
 import type { TransferProgress } from "../state-transfer/state-transfer.ts";
@@ -45,7 +48,8 @@ function stageOf(service: Service = probe.create(), featureLevel = 4) {
   const orderer = { executed: 0 };
   const checkpointer = { transfer: null as TransferProgress | null };
   const outbox = { push: (effect: Effect) => void effects.push(effect) };
-  const queries = new StateQueries({ ...options, state, orderer, checkpointer, outbox });
+  const port = new Port(outbox, ROOT);
+  const queries = new StateQueries({ ...options, state, orderer, checkpointer, outbox, port, runId: 1 });
   const answers: (StateAnswer | null)[] = [];
   const ask = (name: string, after: OrderPosition = START): void => {
     const operation = encodeOperation(OperationKind.Query, encodeJson([name]));
@@ -57,7 +61,7 @@ function stageOf(service: Service = probe.create(), featureLevel = 4) {
     for (const effect of effects.splice(0)) if (effect.type === "answer") effect.deliver();
     return answers.splice(0);
   };
-  return { queries, state, orderer, checkpointer, answers, ask, deliver };
+  return { queries, effects, state, orderer, checkpointer, answers, ask, deliver };
 }
 
 test("a query sees its caller, cannot write, and is answered only through an effect", () => {
@@ -119,4 +123,15 @@ test("no query is answered during a state transfer, or after the end of the epoc
   Object.defineProperty(state.members, "hasEnded", { value: true });
   ask("caller");
   expect(deliver()).toEqual([]);
+});
+
+test("a poll gets the last executed entry, but only from feature level 4 and until the epoch ends", () => {
+  const { queries, effects, state } = stageOf();
+  const poll = new Poll({ askerRun: 5, serial: 6 });
+  queries.onExecuted({ seq: 11, entry: 1 });
+  queries.polls?.onPoll(2, poll);
+  Object.defineProperty(state.members, "hasEnded", { value: true });
+  queries.polls?.onPoll(2, poll);
+  expect(effects).toMatchObject([{ to: 2, message: { askerRun: 5, serial: 6, run: 1, seq: 11, entry: 1 } }]);
+  expect(stageOf(new KeyValue(), 3).queries.polls).toBeUndefined();
 });

@@ -1,4 +1,5 @@
-import type { Outbox } from "../../effects/port.ts";
+import type { Outbox, Port } from "../../effects/port.ts";
+import type { FaultModel } from "../../kernel/fault-model.ts";
 import { hasFeature } from "../../kernel/features.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
@@ -7,6 +8,7 @@ import type { Checkpointer } from "../checkpointer.ts";
 import { type ExecutionState, isKeyValue } from "../execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "./order-position.ts";
+import { type PollSource, Polls } from "./polls.ts";
 
 /** The outcome of a query, and the position of the state that the query has seen. */
 export interface StateAnswer extends OrderPosition {
@@ -25,10 +27,15 @@ export interface StateQuery {
 }
 
 /** The queries of one running replica. A driver makes `open` and `cancel` events. */
-export type QuerySource = Pick<StateQueries, "admits" | "hasReached" | "open" | "cancel">;
+export interface QuerySource extends Pick<StateQueries, "admits" | "hasReached" | "open" | "cancel"> {
+  readonly polls?: PollSource | undefined;
+}
 
 export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "events" | "schedule"> {
+  readonly faults: FaultModel;
   readonly outbox: Outbox;
+  readonly port: Port;
+  readonly runId?: number | undefined;
   readonly state: Pick<ExecutionState, "executor" | "members" | "events">;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
@@ -39,6 +46,8 @@ export interface StateQueriesOptions extends Omit<OperationRunnerOptions, "event
  * (docs/adr/ordered-reads.md). The caller limits the number of waiting queries.
  */
 export class StateQueries {
+  /** Undefined if the replica takes no part in polls. */
+  readonly polls: Polls | undefined;
   readonly #options: StateQueriesOptions;
   readonly #runner: OperationRunner;
   /** Without `plainReferences`, a user's query can change the state, so every replica must run the query. */
@@ -49,10 +58,16 @@ export class StateQueries {
   #lastEntry: OrderPosition = START;
 
   constructor(options: StateQueriesOptions) {
-    const { parameters = {}, service, state } = options;
+    const { parameters = {}, service, state, faults, outbox, port, runId } = options;
     this.#options = options;
     this.#runner = new OperationRunner({ ...options, events: state.events });
     this.#keepsState = hasFeature(parameters, "plainReferences") || isKeyValue(service);
+    if (runId === undefined || !hasFeature(parameters, "polls")) return;
+    this.polls = new Polls({
+      ...{ faults, outbox, port, runId },
+      lastEntry: () => (state.members.hasEnded ? null : this.#lastEntry),
+      hasReached: (position) => this.hasReached(position),
+    });
   }
 
   /** Whether queries of this caller may be opened. All other queries must be ordered. */
@@ -87,6 +102,7 @@ export class StateQueries {
 
   /** Answers the queries whose positions are reached. Must be called between entries. */
   proceed(): void {
+    this.polls?.proceed();
     if (this.#earliest === null || !this.hasReached(this.#earliest)) return;
     const queries = [...this.#waiting];
     this.#waiting.clear();

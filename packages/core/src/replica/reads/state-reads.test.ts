@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
+import type { OnOrdered } from "./barrier-finder.ts";
 import { isBefore, type OrderPosition, START } from "./order-position.ts";
-import type { OnOrdered } from "./read-barriers.ts";
+import type { PollSource } from "./polls.ts";
 import type { QuerySource, StateQuery } from "./state-queries.ts";
 import { LAG_MILLIS_MAX, OUTAGE_MILLIS_MAX, READ_TICK_MILLIS, StateReads } from "./state-reads.ts";
 
@@ -11,6 +12,7 @@ const slot = (seq: number): OrderPosition => ({ seq, entry: 0 });
 class Source implements QuerySource {
   readonly waiting = new Set<StateQuery>();
   position = START;
+  polls: PollSource | undefined;
 
   admits(): boolean {
     return true;
@@ -48,6 +50,8 @@ class Stage {
     waitingMax: 2,
     source: () => this.source,
     submit: (_, done) => void this.barriers.push(done),
+    now: () => 0,
+    setTimer: () => () => {},
     requestFlush: () => {
       this.#isFlushDue = true;
     },
@@ -150,4 +154,16 @@ test("a local read passes to the next epoch's replica, and without a token waits
   stage.source.execute(3);
   stage.wait(READ_TICK_MILLIS);
   expect(stage.results).toEqual([3, "unavailable", 3]);
+});
+
+test("while polls are faster, a read waits for neither a write nor an operation", () => {
+  const stage = new Stage();
+  stage.replica.polls = { start: (done) => done(START), onOrdering: () => () => {} };
+  stage.read();
+  stage.flush();
+  stage.barriers[0]?.(START);
+  stage.read();
+  expect(stage.reads.barriers.onWrite()).toBeNull();
+  stage.flush();
+  expect([stage.results, stage.barriers.length]).toEqual([[0, 0], 1]);
 });

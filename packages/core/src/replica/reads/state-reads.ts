@@ -34,7 +34,7 @@ export interface StateRead {
   readonly settle: (result: ReadResult) => void;
 }
 
-export interface StateReadsOptions extends Pick<ReadBarriersOptions<unknown>, "submit" | "requestFlush"> {
+export interface StateReadsOptions extends Omit<ReadBarriersOptions<unknown>, "release"> {
   /** The key of the client that `submit` uses, which is also the caller of all queries. */
   readonly caller: Digest;
   /** The running replica, which is another object in each epoch; null while the machine runs no replica. */

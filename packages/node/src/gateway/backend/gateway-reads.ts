@@ -1,7 +1,7 @@
 import { DeadlineError } from "@destiny/client/client-errors";
 import type { Digest } from "@destiny/core/kernel/ids";
+import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
 import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
-import type { OnOrdered } from "@destiny/core/replica/reads/read-barriers";
 import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
 import {
   READ_TICK_MILLIS,
@@ -10,6 +10,7 @@ import {
   type StateReadsOptions,
 } from "@destiny/core/replica/reads/state-reads";
 import { sourceOf } from "@destiny/system/network/source";
+import { Phase, TurnTask } from "@destiny/system/time/turn";
 import { HttpError } from "../http/http-error.ts";
 import { WriteTokens } from "./write-tokens.ts";
 
@@ -43,6 +44,8 @@ export class GatewayReads {
     this.#reads = new StateReads({
       ...options,
       holderOf: sourceOf,
+      now: () => performance.now(),
+      setTimer,
       submit: (operation, done) => report(options.execute(operation, options.deadlineMillis, 0), done),
       requestFlush: () => this.#gather(GATHERING_TURNS_MAX),
     });
@@ -77,7 +80,7 @@ export class GatewayReads {
   }
 
   /**
-   * Submits the barrier after the first turn of the event loop that brings no further read. Callers whose
+   * Seeks the barrier after the first turn of the event loop that brings no further read. Callers whose
    * reads were just answered can then share the barrier with the reads that have waited.
    */
   #gather(turnsLeft: number, gatheredBefore = 0): void {
@@ -118,4 +121,17 @@ export class GatewayReads {
 
 function report(reply: Promise<OrderPosition>, done: OnOrdered): void {
   reply.then(done, (error: unknown) => done(error instanceof Error ? error : new Error(String(error))));
+}
+
+/** The expiry follows the input of its turn, so that an answer that has arrived does not count as late. */
+function setTimer(millis: number, expire: () => void): () => void {
+  let isCancelled = false;
+  const timer = setTimeout(
+    () => new TurnTask(Phase.Timers, () => isCancelled || expire()).schedule(),
+    millis,
+  );
+  return () => {
+    isCancelled = true;
+    clearTimeout(timer);
+  };
 }

@@ -7,6 +7,8 @@ const AGREED_TIME = "packages/core/src/replica/time/agreed-time.ts";
 const EVENT_SOURCE = "packages/core/src/replica/events/event-source.ts";
 const READ_LOG = "packages/client/src/events/read-log.ts";
 const STATE_READS = "docs/adr/ordered-reads.md";
+const POLLS = "packages/core/src/replica/reads/polls.ts";
+const GATEWAY_TESTS = "packages/check/src/applications/simulated-gateway.test.ts";
 const RUN_REQUEST = "packages/core/src/service/key-value/run-request.ts";
 
 /** Bugs that simulations with applications must notice, each by the oracle that it names. */
@@ -118,9 +120,24 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "lets a read join a barrier that is already in flight",
     source: STATE_READS,
     file: "packages/core/src/replica/reads/read-barriers.ts",
-    find: "const reads = this.#take();\n    this.#options.submit(BARRIER, (result) => {",
-    replace: "this.#options.submit(BARRIER, (result) => { const reads = this.#take();",
-    test: ["packages/check/src/applications/simulated-gateway.test.ts", "a read does not use an earlier"],
+    find: "const reads = this.#take();\n    const found: OnOrdered = (result) => {",
+    replace: "const found: OnOrdered = (result) => { const reads = this.#take();",
+    test: [GATEWAY_TESTS, "a read does not use an earlier"],
+  },
+  "applications-poll-of-a-quorum": {
+    title: "ends a poll when a quorum has answered: a faulty member hides a write",
+    source: STATE_READS,
+    file: POLLS,
+    find: "this.#options.faults.n - 1",
+    replace: "this.#options.faults.quorumBeside(1)",
+    test: [GATEWAY_TESTS, "a poll does not end with the answer of a liar"],
+  },
+  "applications-poll-of-a-new-run": {
+    title: "counts the answer of a member that has restarted, and has forgotten a write",
+    source: STATE_READS,
+    file: POLLS,
+    find: "if (this.#ordered?.runs.get(from) !== answer.run) return;",
+    test: [GATEWAY_TESTS, "a poll does not believe the only correct witness"],
   },
   "applications-read-before-barrier": {
     title: "answers a read when its barrier is answered, although the replica has not executed the barrier",
