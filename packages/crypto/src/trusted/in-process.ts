@@ -27,7 +27,10 @@ export function inProcessSigner(
     },
     async certify(requests) {
       // Waiting for the previous call keeps the answers in order when shares are made on other threads.
-      const answer = Promise.all([machine.signAll(requests.map((request) => machine.step(request))), previous]);
+      const answer = Promise.all([
+        machine.signAll(requests.map((request) => machine.step(request))),
+        previous,
+      ]);
       previous = Promise.allSettled([answer]).then(() => undefined);
       const [outcomes] = await answer;
       return outcomes;
