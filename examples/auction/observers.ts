@@ -12,7 +12,8 @@ import type { Programs } from "./programs.ts";
 import { auction } from "./service.ts";
 
 const CONNECT = ["--connect", CLIENT_JSON];
-const CHECKPOINT_PERIOD = 64;
+/** The most slots between two checkpoints of a new cluster. */
+const CHECKPOINT_PERIOD = 256;
 const FOLLOW = ["follow", ...CONNECT, "--key", "auditor.key", "--out", "history"];
 
 export function startMirror(programs: Programs): ChildProcess {
