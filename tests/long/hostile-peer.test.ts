@@ -153,7 +153,8 @@ test("frames of every kind with hostile fields for every instance do no harm, an
 test("more pulls than a replica may send, each for all that there is, are dropped and counted", async () => {
   mesh = await openMesh(cluster, BYZANTINE);
   await until("all links", () => HONEST.every((id) => mesh?.linked(id)));
-  for (let i = 0; i < 2_000; i += 1)
+  // The quota is renewed in each status period, and a slow machine takes several periods for these pulls.
+  for (let i = 0; i < 5_000; i += 1)
     mesh.broadcast(encodeMessage(i % cluster.n, new Pull(1, COUNTER_MAX, true)));
   await counted("too-many-pulls", HONEST.length * 1_000);
 });
