@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 
 /**
  * Test files of which CI runs one group for each commit, to stay within 15 minutes. They repeat what the campaigns
- * check at every commit, or test tools that no replica needs. Outside CI, and in a full run, all of them run.
+ * check at every commit, or test tools and pages that no replica needs. Outside CI, and in a full run, all of them run.
  */
 const GROUPS: readonly (readonly string[])[] = [
   [
@@ -15,12 +15,12 @@ const GROUPS: readonly (readonly string[])[] = [
   [
     "packages/check/src/campaign/{once-found,campaign,record-plan}.test.ts",
     "packages/check/src/{byzantine/catalogue,faults/memory-faults,run/retention}.test.ts",
-    "tests/long/measure.test.ts",
+    "tests/long/{live-page,measure}.test.ts",
     "tests/{compact,endless-function}.test.ts",
   ],
   [
     "packages/experiments/src/{run,calibrate,experiments}/*.test.ts",
-    "tests/long/proxy.test.ts",
+    "tests/long/{browser,proxy}.test.ts",
     "tests/{experiments,misconfiguration}.test.ts",
   ],
 ];

@@ -13,7 +13,7 @@ const PAGE_HEADER_BYTES = 24;
 const STRIDE = 64;
 const CUT_STRIDE = 61;
 /** A normal run damages one in so many of these places. */
-const SAMPLE_STRIDE = IS_FULL_RUN ? 1 : 5;
+const SAMPLE_STRIDE = IS_FULL_RUN ? 1 : 11;
 /** Every opening leaves some memory behind in LMDB's binding: a process bears so many. */
 const OPENINGS_MAX = 4_000;
 const NIGHTLY = process.env["DESTINY_NIGHTLY"] !== undefined;
