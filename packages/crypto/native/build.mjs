@@ -51,6 +51,7 @@ function fingerprint() {
     "bls.h",
     "ed25519.c",
     "ed25519.h",
+    "ed25519-adx.h",
     "ed25519-ifma.c",
     "ed25519-ifma.h",
     "file-pages.c",

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "ed25519-adx.h"
 #include "ed25519-ifma.h"
 #include "vect.h"
 
@@ -34,6 +35,9 @@ static struct modulus field = {.value = {0xffffffffffffffed, 0xffffffffffffffff,
 static struct modulus order = {.value = {0x5812631a5cf5d3ed, 0x14def9dea2f79cd6, 0, 0x1000000000000000}};
 /* d of the curve, 2d, and a square root of -1. */
 static vec256 curve_d, curve_2d, root;
+#ifdef ADX_IS_BUILT
+static bool has_adx;
+#endif
 static struct multiple base[256 / BASE_BITS * MULTIPLES_MAX];
 
 static void multiply(vec256 result, const vec256 a, const vec256 b) {
@@ -208,6 +212,9 @@ void ed25519_start(void) {
   const vec256 zero = {0};
   struct point point;
   vec256 number;
+#ifdef ADX_IS_BUILT
+  has_adx = adx_is_available();
+#endif
   prepare_modulus(&field);
   prepare_modulus(&order);
   small(number, 121666);
@@ -266,6 +273,32 @@ static void add_product(struct point *sum, const struct multiple *table, const i
   }
 }
 
+#ifdef ADX_IS_BUILT
+/* Like add_product, without Montgomery's form. A multiple in that form is the same point with Z = 38, and the sum may have any scale. */
+static void add_product_adx(struct point *sum, const struct multiple *table, const int8_t digits[DIGITS_MAX], unsigned bits) {
+  for (size_t i = 0; i < 256 / bits; i += 1) {
+    if (digits[i] == 0) continue;
+    const struct multiple *b = find(table, i, digits[i], bits);
+    const bool negative = digits[i] < 0;
+    vec256 low, high, cross, two_z, e, h, sides[2];
+    adx_subtract(low, sum->y, sum->x);
+    adx_add(high, sum->y, sum->x);
+    adx_multiply(cross, sum->t, b->product);
+    adx_multiply(low, low, negative ? b->sum : b->difference);
+    adx_multiply(high, high, negative ? b->difference : b->sum);
+    adx_scale(two_z, sum->z, 2 * 38);
+    adx_subtract(sides[negative], two_z, cross);
+    adx_add(sides[!negative], two_z, cross);
+    adx_subtract(e, high, low);
+    adx_add(h, high, low);
+    adx_multiply(sum->x, e, sides[0]);
+    adx_multiply(sum->y, sides[1], h);
+    adx_multiply(sum->t, e, h);
+    adx_multiply(sum->z, sides[0], sides[1]);
+  }
+}
+#endif
+
 #ifdef IFMA_IS_BUILT
 _Static_assert(256 / BASE_BITS + 256 / KEY_BITS == IFMA_ROWS * IFMA_LANES, "a term for each digit");
 
@@ -310,6 +343,15 @@ static void add_products(struct point *sum, const int8_t base_digits[DIGITS_MAX]
   memset(sum, 0, sizeof(*sum));
   memcpy(sum->y, field.one, sizeof(vec256));
   memcpy(sum->z, field.one, sizeof(vec256));
+#ifdef ADX_IS_BUILT
+  if (may_vectorise && has_adx) {
+    add_product_adx(sum, base, base_digits, BASE_BITS);
+    add_product_adx(sum, of_key, key_digits, KEY_BITS);
+    limb_t *const coordinates[3] = {sum->x, sum->y, sum->z};
+    for (size_t i = 0; i < 3; i += 1) multiply(coordinates[i], coordinates[i], field.one); /* Brings it below p. */
+    return;
+  }
+#endif
   add_product(sum, base, base_digits, BASE_BITS);
   add_product(sum, of_key, key_digits, KEY_BITS);
 }

@@ -22,7 +22,7 @@ void ed25519_start(void);
 bool ed25519_prepare(uint8_t table[ED25519_TABLE_BYTES], const uint8_t key[ED25519_KEY_BYTES]);
 
 /* Whether S·B = R + h·A, without cofactor, R compared as bytes, and S below the order. `hash` is SHA-512 of R, A and the message.
-   With `may_vectorise` it uses vector instructions where the processor has them: the answer is the same. */
+   With `may_vectorise` it uses AVX-512 IFMA or ADX where the processor has them: the answer is the same. */
 bool ed25519_verify(const uint8_t table[ED25519_TABLE_BYTES], const uint8_t hash[ED25519_HASH_BYTES],
                     const uint8_t signature[ED25519_SIGNATURE_BYTES], bool may_vectorise);
 

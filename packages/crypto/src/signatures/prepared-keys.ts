@@ -6,7 +6,7 @@ interface Addon {
   /** Builds a table of multiples of the key; undefined if the key is not a point of the curve. */
   prepareKey(publicKey: Uint8Array): Uint8Array | undefined;
   verifyPrepared(table: Uint8Array, hash: Uint8Array, signature: Uint8Array): boolean;
-  /** Like `verifyPrepared`, without vector instructions. */
+  /** Like `verifyPrepared`, with blst's arithmetic alone. */
   verifyPreparedScalar: Addon["verifyPrepared"];
 }
 
@@ -37,7 +37,7 @@ const MESSAGE_BYTES_MAX = 448;
 /**
  * Wraps `primitives` so that signatures of frequently used keys are verified with precomputed multiples of
  * the key (native/ed25519.c), in a third of the time or less. The verdicts do not change. Returns
- * `primitives` itself if the addon was not built. `vectors: false` disables AVX-512 IFMA.
+ * `primitives` itself if the addon was not built. `vectors: false` disables AVX-512 IFMA and ADX.
  */
 export function withPreparedKeys(
   primitives: Primitives,
