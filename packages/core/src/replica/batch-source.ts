@@ -14,6 +14,7 @@ export interface BatchSourceOptions {
   readonly handler: RequestHandler;
   readonly port: Port;
   readonly parameters: Pick<Parameters, "batchDelay">;
+  readonly mergesGroups?: boolean | undefined;
   readonly checkpointer: Pick<Checkpointer, "holds">;
   readonly epoch: Pick<EpochState, "hasEnded">;
 }
@@ -25,7 +26,7 @@ export class BatchSource implements Batches {
 
   constructor(options: BatchSourceOptions) {
     this.#options = options;
-    this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay);
+    this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay, options.mergesGroups);
   }
 
   /** Called when `BATCH_TIMER` expires. */

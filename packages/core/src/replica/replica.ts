@@ -129,7 +129,7 @@ export class Replica {
     this.#handler = handler;
     const isBehind = (): boolean => checkpointer.behind;
     this.#clock = new ClockReader({ ...options, ...common, time, orderer, handler, isBehind });
-    this.#batches = new BatchSource({ hash, handler, port: this.#port, parameters, checkpointer, epoch });
+    this.#batches = new BatchSource({ ...options, handler, port: this.#port, checkpointer, epoch });
     const { anchors } = checkpointer;
     this.#status = new StatusExchange({
       orderer,
@@ -182,7 +182,12 @@ export class Replica {
 
   /** Handles a client's request, whose signature the driver has checked. */
   submit(request: Request): void {
-    this.#handler.submit(request);
+    this.submitAll([request]);
+  }
+
+  /** Handles requests that have arrived together. The replica considers a proposal only when all of them are queued. */
+  submitAll(requests: readonly Request[]): void {
+    for (const request of requests) this.#handler.submit(request);
     this.#pump.afterOrdering();
   }
 

@@ -171,6 +171,15 @@ class Bench {
   }
 }
 
+test("requests that arrive in one turn of the event loop share a batch", async () => {
+  const bench = await Bench.open();
+  const { key, sign } = bench.client(0);
+  const operations = [encodeOperation(OperationKind.Command, encodePut("key", Uint8Array.of(1)))];
+  for (const timestamp of [1, 2, 3])
+    void bench.drivers[0]?.submit(Request.create({ client: key, timestamp, operations }, digestOf, sign));
+  expect(await bench.reply(key, 1)).toMatchObject({ type: "proven", count: 3 });
+});
+
 test("commands through every coordinator execute everywhere and are answered with one proof", async () => {
   const bench = await Bench.open();
   for (let round = 1; round <= 5; round += 1) {

@@ -14,15 +14,14 @@ import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { EffectGate } from "@destiny/core/log/effect-gate";
 import { type Driven, drivenQueries } from "@destiny/core/replica/driven";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
-import { approvalChecks, changeOf } from "@destiny/core/wire/change";
-import { assignCheck, requestCheck } from "@destiny/core/wire/client-checks";
+import { assignCheck } from "@destiny/core/wire/client-checks";
 import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import type { Hash } from "@destiny/core/wire/value";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
-import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
+import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../../store/state/checkpoint.ts";
 import type { Store } from "../../store/store.ts";
@@ -32,6 +31,7 @@ import { Ingress } from "./ingress.ts";
 import { JobRunner, type JobRunnerOptions } from "./jobs.ts";
 import { MessageLog } from "./message-log.ts";
 import { PageReader } from "./page-reader.ts";
+import { RequestIntake } from "./request-intake.ts";
 import { Timers } from "./timers.ts";
 import type { Verifier } from "./verifier.ts";
 
@@ -111,6 +111,7 @@ export class ReplicaDriver<R extends Driven> {
   readonly #timers: Timers;
   readonly #jobs: JobRunner;
   readonly #ingress: Ingress;
+  readonly #intake: RequestIntake;
   readonly #frames: FrameCache = new FrameCache();
   readonly #log: MessageLog;
   readonly #pages: PageReader;
@@ -142,6 +143,7 @@ export class ReplicaDriver<R extends Driven> {
       complete: this.#complete.bind(this),
       failed: (error) => this.#fail(error),
     });
+    this.#intake = new RequestIntake(verifier, (requests) => this.#step(() => this.#submitAll(requests)));
     this.#ingress = new Ingress({
       verifier,
       recorder: options.recorder,
@@ -200,21 +202,9 @@ export class ReplicaDriver<R extends Driven> {
     if (this.#started && !this.#stopped) this.#ingress.onFrame(from, frame);
   }
 
-  /** Verifies a client's request and passes it to the replica. Returns whether the signature is valid. */
+  /** Verifies a client's request and passes it to the replica at the end of the turn. Returns whether the signature is valid. */
   submit(request: Request): MaybePromise<boolean> {
-    const { verifier } = this.#options;
-    const checks = [requestCheck(request)];
-    return andThen(verifier.verifyClients(checks), (verdicts) => {
-      applyVerdicts(checks, verdicts);
-      // A coordinator does not verify its own batch again.
-      const change = request.valid === true ? changeOf(request) : null;
-      if (change === null) return this.#submitVerified(request);
-      const approvals = approvalChecks(change);
-      return andThen(verifier.verifyClients(approvals), (approved) => {
-        applyVerdicts(approvals, approved);
-        return this.#submitVerified(request);
-      });
-    });
+    return this.#intake.submit(request);
   }
 
   /** Like {@link submit}, for a client's request to be assigned another coordinator. */
@@ -247,9 +237,9 @@ export class ReplicaDriver<R extends Driven> {
     this.#ingress.close();
   }
 
-  #submitVerified(request: Request): boolean {
-    this.#step(() => this.replica.submit(request));
-    return request.valid === true;
+  #submitAll(requests: readonly Request[]): void {
+    if (this.replica.submitAll !== undefined) this.replica.submitAll(requests);
+    else for (const request of requests) this.replica.submit(request);
   }
 
   #complete(job: Job, result: JobResult): void {

@@ -103,6 +103,17 @@ export class Verifier {
     );
   }
 
+  /** The verdict of one check of a client's signature over its request. */
+  verifyRequest(check: ClientCheck): MaybePromise<boolean> {
+    return (
+      this.#knownVerdict(check) ??
+      andThen(this.#options.signatures.verify(this.#signatureToVerify(check)), (good) => {
+        this.#remember(check, good);
+        return good;
+      })
+    );
+  }
+
   /** Whether a client has signed this request for a certified read at this replica. */
   isReadSigned(
     { client, topic, request, signature }: ReadRequest,
@@ -120,10 +131,8 @@ export class Verifier {
     for (const index of some) signed.push(this.#signatureToVerify(checks[index] as ClientCheck));
     return andThen(this.#options.signatures.verifyMany(signed), (found) => {
       for (const [at, index] of some.entries()) {
-        const { statement, signature } = checks[index] as ClientCheck;
-        const good = found[at] === true;
-        verdicts[index] = good;
-        if (statement.type === "request") this.#requestVerdicts.set(statement.digest, signature, good);
+        verdicts[index] = found[at] === true;
+        this.#remember(checks[index] as ClientCheck, found[at] === true);
       }
       return indexes.length === 0 ? verdicts : this.#verifyRequests(checks, indexes, verdicts);
     });
@@ -213,6 +222,10 @@ export class Verifier {
     if (check.subject.valid !== null) return check.subject.valid;
     if (check.type !== "client" || check.statement.type !== "request") return null;
     return this.#requestVerdicts.get(check.statement.digest, check.signature);
+  }
+
+  #remember({ statement, signature }: ClientCheck, good: boolean): void {
+    if (statement.type === "request") this.#requestVerdicts.set(statement.digest, signature, good);
   }
 
   #signatureToVerify({ client, statement, signature }: ClientCheck): Signed {
