@@ -40,6 +40,8 @@ const FLOOR_BYTES = 12;
  */
 export class ClientTable implements PagedState {
   readonly pageCount: number = PAGES;
+  readonly #records = new Map<Digest, ClientRecord>();
+  /** The same records, divided into the pages of the state. */
   readonly #pages: Map<Digest, ClientRecord>[] = Array.from({ length: PAGES }, () => new Map());
   readonly #dirtyPages = new Set<number>(Array.from({ length: PAGES }, (_, index) => index));
   /** Clients whose records have changed since the last call of `takeDirty` or `takeRecords`. */
@@ -47,7 +49,6 @@ export class ClientTable implements PagedState {
   readonly #n: number;
   readonly #repliesMax: number;
   readonly #keptReplies: KeptReplies;
-  #size = 0;
   #timestampFloor = 0;
   /** Clients whose clocks are behind continue above this timestamp, so that the floor does not overtake their requests. */
   #advisedTimestamp = 0;
@@ -61,16 +62,16 @@ export class ClientTable implements PagedState {
 
   /** Number of clients in the table. */
   get size(): number {
-    return this.#size;
+    return this.#records.size;
   }
 
   has(client: Digest): boolean {
-    return this.#find(client) !== undefined;
+    return this.#records.get(client) !== undefined;
   }
 
   /** The highest timestamp that is used up for this client: only requests with a higher timestamp execute. */
   last(client: Digest): number {
-    return Math.max(this.#find(client)?.last ?? 0, this.#timestampFloor);
+    return Math.max(this.#records.get(client)?.last ?? 0, this.#timestampFloor);
   }
 
   /** The timestamp above which the client should sign its next request or assignment. */
@@ -80,18 +81,18 @@ export class ClientTable implements PagedState {
 
   /** The client's coordinator: the assigned replica, or else the default derived from the client's key. */
   coordinator(client: Digest): ReplicaId {
-    const assigned = this.#find(client)?.coordinator ?? null;
+    const assigned = this.#records.get(client)?.coordinator ?? null;
     // A coordinator that was assigned in an earlier, larger epoch may no longer exist. The default applies
     // then.
     return assigned !== null && assigned < this.#n ? assigned : defaultCoordinatorOf(client, this.#n);
   }
 
   nonce(client: Digest): number {
-    return this.#find(client)?.nonce ?? 0;
+    return this.#records.get(client)?.nonce ?? 0;
   }
 
   reply(client: Digest, timestamp: number): KeptReply | undefined {
-    return this.#find(client)?.replies.find(({ reply }) => reply.timestamp === timestamp)?.reply;
+    return this.#records.get(client)?.replies.find(({ reply }) => reply.timestamp === timestamp)?.reply;
   }
 
   /**
@@ -99,7 +100,7 @@ export class ClientTable implements PagedState {
    * executed.
    */
   hasForgotten(client: Digest, timestamp: number): boolean {
-    const record = this.#find(client);
+    const record = this.#records.get(client);
     if (record === undefined || timestamp > record.last) return false;
     const [oldest] = record.replies;
     return oldest === undefined || timestamp < oldest.reply.timestamp;
@@ -110,14 +111,14 @@ export class ClientTable implements PagedState {
    * not be signed again.
    */
   hasExpired(client: Digest, timestamp: number): boolean {
-    return timestamp <= this.#timestampFloor || timestamp === this.#find(client)?.last;
+    return timestamp <= this.#timestampFloor || timestamp === this.#records.get(client)?.last;
   }
 
   /** Evicts clients if the table holds more than `clientsMax`. Returns the evicted clients whose coordinator changes by that. */
   evict(clientsMax: number): readonly Digest[] {
     const clients: Digest[] = [];
-    if (this.#size <= clientsMax) return clients;
-    const timestamps = new Float64Array(this.#size);
+    if (this.#records.size <= clientsMax) return clients;
+    const timestamps = new Float64Array(this.#records.size);
     for (const page of this.#pages) {
       for (const [client, { last, nonce }] of page) {
         timestamps[clients.length] = Math.max(last, nonce);
@@ -138,7 +139,7 @@ export class ClientTable implements PagedState {
   #remove(client: Digest): void {
     for (const entry of this.#recordFor(client).replies) this.#keptReplies.forget(entry);
     this.#pages[pageOf(client)]?.delete(client);
-    this.#size -= 1;
+    this.#records.delete(client);
   }
 
   /** Records an executed request and keeps its reply. Drops the oldest replies if a limit is exceeded. */
@@ -193,7 +194,7 @@ export class ClientTable implements PagedState {
   takeRecords(all: boolean): readonly (readonly [Digest, Uint8Array | null])[] {
     const clients = all ? this.#pages.flatMap((page) => [...page.keys()]) : [...this.#changedClients];
     const records = clients.map((client): readonly [Digest, Uint8Array | null] => {
-      const record = this.#find(client);
+      const record = this.#records.get(client);
       if (record === undefined) return [client, null];
       const out = Writer.pooled(256 * (record.replies.length + 1) + record.bytes);
       writeRecord(client, record, out);
@@ -212,6 +213,7 @@ export class ClientTable implements PagedState {
 
   /** Replaces the whole table by the clients' records and the floor's record, if there is one. Throws {@link DecodeError}. */
   loadRecords(records: readonly Uint8Array[]): void {
+    this.#records.clear();
     for (const page of this.#pages) page.clear();
     this.#loadFloor(records.find((bytes) => bytes.length === FLOOR_BYTES));
     const ofClients = records.filter((bytes) => bytes.length !== FLOOR_BYTES);
@@ -219,9 +221,8 @@ export class ClientTable implements PagedState {
       const input = new Reader(bytes);
       const [client, record] = readRecord(input);
       input.end();
-      this.#pages[pageOf(client)]?.set(client, record);
+      this.#insert(client, record);
     }
-    this.#size = ofClients.length;
     this.#keptReplies.load(this.#allReplies());
     this.#changedClients.clear();
   }
@@ -239,14 +240,14 @@ export class ClientTable implements PagedState {
 
   load(pages: readonly Uint8Array[]): void {
     if (pages.length !== PAGES) throw new DecodeError("a client table of another shape");
-    this.#size = 0;
+    this.#records.clear();
     for (const [index, bytes] of pages.entries()) {
       const input = new Reader(bytes.slice());
       const page = readPage(input);
       if (index === 0) this.#loadFloor(input.remaining === 0 ? undefined : input.raw(FLOOR_BYTES));
       input.end();
       this.#pages[index] = page;
-      this.#size += page.size;
+      for (const [client, record] of page) this.#records.set(client, record);
       this.#dirtyPages.add(index);
     }
     this.#keptReplies.load(this.#allReplies());
@@ -259,22 +260,21 @@ export class ClientTable implements PagedState {
   }
 
   #allReplies(): QueuedReply[] {
-    return this.#pages.flatMap((page) => [...page.values()].flatMap(({ replies }) => replies));
+    return [...this.#records.values()].flatMap(({ replies }) => replies);
   }
 
-  #find(client: Digest): ClientRecord | undefined {
-    return this.#pages[pageOf(client)]?.get(client);
+  #insert(client: Digest, record: ClientRecord): void {
+    this.#records.set(client, record);
+    this.#pages[pageOf(client)]?.set(client, record);
   }
 
   #recordFor(client: Digest): ClientRecord {
-    const index = pageOf(client);
-    this.#dirtyPages.add(index);
+    this.#dirtyPages.add(pageOf(client));
     this.#changedClients.add(client);
-    const found = this.#find(client);
+    const found = this.#records.get(client);
     if (found !== undefined) return found;
     const record: ClientRecord = { last: 0, coordinator: null, nonce: 0, replies: [], bytes: 0 };
-    this.#pages[index]?.set(client, record);
-    this.#size += 1;
+    this.#insert(client, record);
     return record;
   }
 }
@@ -295,8 +295,7 @@ function writeRecord(client: Digest, record: ClientRecord, out: Writer): void {
   for (const { reply } of record.replies) {
     out.u48(reply.timestamp).digest(reply.request).u48(reply.seq).u16(reply.entry);
     out.u32(reply.index).u32(reply.count).u8(reply.path.length);
-    for (const digest of reply.path) out.digest(digest);
-    out.u32(reply.results.length);
+    out.digests(reply.path).u32(reply.results.length);
     for (const result of reply.results) out.bytes(result);
   }
 }

@@ -215,11 +215,13 @@ export class Executor {
     const lastInBatch = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {
       if (this.#hasEnded) break;
-      if (this.#isBeyondLimit(request, entry) || this.#executeHostRequest(request, delivery.seq)) continue;
+      if (this.#isBeyondLimit(request, entry)) continue;
+      if (request.mayBeControl && this.#executeHostRequest(request, delivery.seq)) continue;
       const last = lastInBatch?.get(request.client) ?? lastOrdered(request.client, clients, time);
       if (!this.#isNext(request, last) || !this.#isEffective(request, delivery.coordinator)) continue;
       lastInBatch?.set(request.client, request.timestamp);
-      this.#run(request, entry);
+      if (request.mayBeControl) this.#runControl(request, entry);
+      else this.#runner.run(request, entry);
     }
     if (!this.#hasEnded) this.#runner.endEntry(entry);
     return entry.executed;
@@ -278,12 +280,13 @@ export class Executor {
     );
     if (this.isTooFarAhead(request.client, request.timestamp)) return false;
     if (request.valid !== true) return false;
-    if (this.isAdmission(request)) return true;
+    if (request.mayBeControl && this.isAdmission(request)) return true;
     if (!this.maySubmit(request.client)) return false;
     return !partitioned || clients.coordinator(request.client) === coordinator;
   }
 
-  #run(request: Request, entry: RunningEntry): void {
+  /** Executes a change or a readmission. A request that only resembles one is run like any other request. */
+  #runControl(request: Request, entry: RunningEntry): void {
     const { epoch } = this.#options;
     const isChange = epoch?.accepts(request) === true;
     if (!isChange && !this.isAdmission(request)) return this.#runner.run(request, entry);

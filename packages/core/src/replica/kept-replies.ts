@@ -28,6 +28,8 @@ export interface QueuedReply {
   readonly reply: KeptReply;
   /** The total size of the reply's results. */
   readonly resultBytes: number;
+  /** Estimated memory size of the reply, including overhead. */
+  readonly bytes: number;
   older: QueuedReply | null;
   newer: QueuedReply | null;
 }
@@ -36,12 +38,8 @@ export interface QueuedReply {
 export function queued(client: Digest, reply: KeptReply): QueuedReply {
   let resultBytes = 0;
   for (const result of reply.results) resultBytes += result.length;
-  return { client, reply, resultBytes, older: null, newer: null };
-}
-
-/** Estimated memory size of a reply, including overhead. */
-function bytesOf({ reply: { path, results }, resultBytes }: QueuedReply): number {
-  return REPLY_BYTES + path.length * DIGEST_BYTES + results.length * RESULT_BYTES + resultBytes;
+  const bytes = REPLY_BYTES + reply.path.length * DIGEST_BYTES + reply.results.length * RESULT_BYTES + resultBytes;
+  return { client, reply, resultBytes, bytes, older: null, newer: null };
 }
 
 /**
@@ -73,7 +71,7 @@ export class KeptReplies {
     if (this.#newest === null) this.#oldest = entry;
     else this.#newest.newer = entry;
     this.#newest = entry;
-    this.#bytes += bytesOf(entry);
+    this.#bytes += entry.bytes;
   }
 
   /** Removes a reply, which must be in the queue. */
@@ -85,7 +83,7 @@ export class KeptReplies {
     else newer.older = older;
     // A dead entry in the old generation would otherwise keep younger entries alive.
     entry.newer = null;
-    this.#bytes -= bytesOf(entry);
+    this.#bytes -= entry.bytes;
   }
 
   /** Replaces the queue by the replies of a loaded state, given in any order. */

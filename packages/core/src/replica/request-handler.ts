@@ -93,7 +93,8 @@ export class RequestHandler {
     if (!this.#isNew(request)) return this.#answerAgain(request);
     const refusal = this.#policyRefusal(client);
     if (refusal !== null) return this.#refuse(request, refusal);
-    if (this.#options.executor.isAdmission(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
+    if (request.mayBeControl && this.#options.executor.isAdmission(request))
+      return this.#refuse(request, RefusalCode.NotAdmitted);
     if (this.#options.executor.isTooFarAhead(client, timestamp))
       return this.#refuse(request, RefusalCode.TooFarAhead);
     this.#accept(request);
@@ -200,11 +201,16 @@ export class RequestHandler {
    * retry.
    */
   onExecuted(answered: readonly Answered[]): readonly Answered[] {
-    const relays = this.#options.parameters.replies === "proven";
-    const held = answered.filter(({ client, timestamp, wasDeferred }) =>
-      wasDeferred === true ? this.#coordinates(client) : relays && this.#queue.has(client, timestamp),
-    );
-    for (const { client, timestamp } of answered) this.onTaken(client, timestamp);
+    const { parameters, orderer } = this.#options;
+    const held: Answered[] = [];
+    for (const each of answered) {
+      const { client, timestamp, wasDeferred } = each;
+      const wasHeld = this.#queue.settle(client, timestamp);
+      if (wasDeferred === true ? this.#coordinates(client) : wasHeld && parameters.replies === "proven")
+        held.push(each);
+      orderer.routing.served(client, timestamp);
+    }
+    this.#hostWaits.settle();
     return held;
   }
 
@@ -350,9 +356,8 @@ export class RequestHandler {
 
   #mayPropose(request: Request): boolean {
     const { executor, orderer } = this.#options;
-    const anyone =
-      orderer.routing.partitioned && (executor.isAdmission(request) || this.#isHostRequest(request));
-    return anyone || this.#coordinates(request.client);
+    const isOfHost = request.mayBeControl && (executor.isAdmission(request) || this.#isHostRequest(request));
+    return (isOfHost && orderer.routing.partitioned) || this.#coordinates(request.client);
   }
 
   #isReading(request: Request): boolean {
@@ -367,7 +372,7 @@ export class RequestHandler {
    * Whether the request is a clock reading or a `Ready`. Replicas submit these requests, and get no reply.
    */
   #isHostRequest(request: Request): boolean {
-    return this.#isReading(request) || this.#isReady(request);
+    return request.mayBeControl && (this.#isReading(request) || this.#isReady(request));
   }
 
   /**
@@ -376,8 +381,10 @@ export class RequestHandler {
    */
   #isNew(request: Request): boolean {
     const { clients, time, epoch } = this.#options;
-    if (epoch?.isReady(request) === true) return epoch.awaits(request);
-    if (time?.isReading(request) === true) return request.timestamp > time.lastReading(request.client);
+    if (request.mayBeControl) {
+      if (epoch?.isReady(request) === true) return epoch.awaits(request);
+      if (time?.isReading(request) === true) return request.timestamp > time.lastReading(request.client);
+    }
     return request.timestamp > lastOrdered(request.client, clients, time);
   }
 

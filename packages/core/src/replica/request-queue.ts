@@ -89,14 +89,16 @@ export class RequestQueue {
     return batch;
   }
 
-  /** Forgets a client's requests up to the timestamp, which have executed or never will. */
-  settle(client: Digest, timestamp: number): void {
+  /**
+   * Forgets a client's requests up to the timestamp, which have executed or never will. Returns whether the request with that
+   * timestamp was held.
+   */
+  settle(client: Digest, timestamp: number): boolean {
     const ofClient = this.#heldRequests.get(client);
-    if (ofClient === undefined) return;
-    for (const [held, request] of ofClient) {
-      if (held > timestamp) continue;
-      this.#forget(request);
-    }
+    if (ofClient === undefined) return false;
+    const wasHeld = ofClient.has(timestamp);
+    for (const request of ofClient.values()) if (request.timestamp <= timestamp) this.#forget(request);
+    return wasHeld;
   }
 
   /** Calls {@link settle} for every client, with the timestamp that `last` returns. */
@@ -115,10 +117,6 @@ export class RequestQueue {
       this.#unpark(request);
       this.#enqueue(request);
     }
-  }
-
-  has(client: Digest, timestamp: number): boolean {
-    return this.#heldRequests.get(client)?.has(timestamp) === true;
   }
 
   get(client: Digest, timestamp: number): Request | undefined {
@@ -170,6 +168,7 @@ export class RequestQueue {
    * requests are matched by digest and not by identity.
    */
   giveBack(batch: readonly Request[], may: (request: Request) => boolean): readonly Request[] {
+    if (this.#heldRequests.size === 0) return [];
     const left = batch.flatMap((request) => this.#find(request) ?? []);
     if (left.length === 0) return [];
     const queued = new Set(this.#queue);
@@ -233,7 +232,7 @@ export class RequestQueue {
 
   #forget(request: Request): void {
     const ofClient = this.#heldRequests.get(request.client);
-    if (ofClient === undefined || !this.#isHeld(request)) return;
+    if (ofClient?.get(request.timestamp) !== request) return;
     this.#unpark(request);
     ofClient.delete(request.timestamp);
     if (ofClient.size === 0) this.#heldRequests.delete(request.client);

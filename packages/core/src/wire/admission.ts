@@ -1,3 +1,4 @@
+import { Control } from "./control-operations.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { APPROVALS, type Approval } from "./approval.ts";
 import { Reader, unlessMalformed } from "./reader.ts";
@@ -6,8 +7,6 @@ import { readIdentity, type SubsystemIdentity, writeIdentity } from "./subsystem
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** First byte of an admission operation. It differs from the first bytes of the service's operations. */
-const ADMIT = 2;
 
 /**
  * The replacement of a replica's external trusted subsystem, which administrators approve
@@ -77,7 +76,7 @@ export class Admission {
 
 /** Encodes an admission as an operation. */
 export function encodeAdmission({ replica, predecessor, subsystem, approved }: Admission): Uint8Array {
-  const out = new Writer(512).u8(ADMIT).u16(replica).u48(predecessor);
+  const out = new Writer(512).u8(Control.Admit).u16(replica).u48(predecessor);
   writeIdentity(subsystem, out);
   if (approved !== null)
     APPROVALS.write(approved.approvals, out.digest(approved.evidence).digest(approved.digest));
@@ -92,7 +91,7 @@ const admissionCache = new WeakMap<Request, Admission | null>();
  */
 export function admissionOf(request: Request): Admission | null {
   const [operation] = request.operations;
-  if (request.operations.length !== 1 || operation?.[0] !== ADMIT) return null;
+  if (request.operations.length !== 1 || operation?.[0] !== Control.Admit) return null;
   const known = admissionCache.get(request);
   if (known !== undefined) return known;
   const admission = parse(operation);

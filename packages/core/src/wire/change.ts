@@ -1,3 +1,4 @@
+import { Control } from "./control-operations.ts";
 import { type Digest, REPLICAS_MAX } from "../kernel/ids.ts";
 import {
   type Administrators,
@@ -14,8 +15,6 @@ import type { Request } from "./request.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-/** First byte of a proposed change. It differs from the first bytes of all other operations. */
-const PROPOSE = 5;
 
 /**
  * A change of members, keys or versions, which administrators approve and which begins an epoch
@@ -60,7 +59,7 @@ export function digestOfChange(change: Change, hash: Hash): Digest {
 
 /** Encodes a change as an operation, which must be the only operation of its request. */
 export function encodeChange(approved: ApprovedChange): Uint8Array {
-  const out = new Writer(approved.change.description.length + 1_024).u8(PROPOSE);
+  const out = new Writer(approved.change.description.length + 1_024).u8(Control.Propose);
   APPROVED_CHANGE.write(approved, out);
   return out.finish();
 }
@@ -78,7 +77,7 @@ const changeCache = new WeakMap<Request, ApprovedChange | null>();
 /** The change that a request proposes, parsed once and cached; null for any other request. */
 export function changeOf(request: Request): ApprovedChange | null {
   const operation = request.operations[0];
-  if (operation?.[0] !== PROPOSE || request.operations.length !== 1) return null;
+  if (operation?.[0] !== Control.Propose || request.operations.length !== 1) return null;
   const known = changeCache.get(request);
   if (known !== undefined) return known;
   const approved = unlessMalformed(() => {

@@ -31,6 +31,7 @@ export function requestCheck(request: Request): ClientCheck {
 /** Appends the checks of a request that have not been performed yet. */
 export function addRequestChecks(request: Request, checks: Check[]): void {
   if (request.valid === null) checks.push(requestCheck(request));
+  if (!request.mayBeControl) return;
   const change = changeOf(request);
   if (change !== null) checks.push(...approvalChecks(change));
   const admission = admissionOf(request);

@@ -155,8 +155,7 @@ function readRefusal(input: Reader): Refusal {
 function writeProven(reply: ProvenReply, out: Writer): Writer {
   out.digest(reply.client).u48(reply.timestamp).u48(reply.seq).u16(reply.entry);
   out.u32(reply.index).u32(reply.count).u8(reply.path.length);
-  for (const digest of reply.path) out.digest(digest);
-  return writeResults(reply.results, out.bytes(reply.aggregate));
+  return writeResults(reply.results, out.digests(reply.path).bytes(reply.aggregate));
 }
 
 function readProven(input: Reader): ProvenReply {

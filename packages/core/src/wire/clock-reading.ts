@@ -1,9 +1,8 @@
+import { Control } from "./control-operations.ts";
 import { Reader } from "./reader.ts";
 import type { Request } from "./request.ts";
 import { Writer } from "./writer.ts";
 
-/** First byte of a reading. It differs from the first bytes of all other operations. */
-const READING = 3;
 const READING_BYTES = 13;
 const WITH_ELAPSED_BYTES = 19;
 
@@ -21,14 +20,14 @@ export interface ClockReading {
 
 /** Encodes a reading as an operation. */
 export function encodeReading({ round, clock, elapsed }: ClockReading): Uint8Array {
-  const out = new Writer(WITH_ELAPSED_BYTES).u8(READING).u48(round).u48(clock);
+  const out = new Writer(WITH_ELAPSED_BYTES).u8(Control.Reading).u48(round).u48(clock);
   return (elapsed === undefined ? out : out.u48(elapsed)).finish();
 }
 
 /** The reading that is a request's only operation; null for any other request. */
 export function readingOf({ operations }: Request): ClockReading | null {
   const operation = operations[0];
-  if (operation?.[0] !== READING || operations.length !== 1) return null;
+  if (operation?.[0] !== Control.Reading || operations.length !== 1) return null;
   if (operation.length !== READING_BYTES && operation.length !== WITH_ELAPSED_BYTES) return null;
   const input = new Reader(operation.subarray(1));
   const reading = { round: input.u48(), clock: input.u48() };

@@ -1,5 +1,5 @@
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
-import { invariant } from "../kernel/invariant.ts";
+import { invariant, violated } from "../kernel/invariant.ts";
 import type { Hash } from "./value.ts";
 
 /** Tags for domain separation: a leaf cannot be confused with an inner node or with another kind of leaf. */
@@ -92,7 +92,7 @@ function parents(level: readonly Digest[], hash: Hash): Digest[] {
 }
 
 function node(left: Digest, right: Digest, hash: Hash): Digest {
-  invariant(left.length === DIGEST_BYTES && right.length === DIGEST_BYTES, "a digest has 32 bytes");
+  if (left.length !== DIGEST_BYTES || right.length !== DIGEST_BYTES) violated("a digest has 32 bytes");
   for (let i = 0; i < DIGEST_BYTES; i += 1) {
     NODE[1 + i] = left.charCodeAt(i);
     NODE[1 + DIGEST_BYTES + i] = right.charCodeAt(i);

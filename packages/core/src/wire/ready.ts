@@ -1,10 +1,9 @@
+import { Control } from "./control-operations.ts";
 import type { Digest } from "../kernel/ids.ts";
 import { Reader } from "./reader.ts";
 import type { Request } from "./request.ts";
 import { Writer } from "./writer.ts";
 
-/** First byte of the operation. It differs from the first bytes of all other operations. */
-const READY = 6;
 const READY_BYTES = 41;
 
 /**
@@ -25,14 +24,14 @@ export function readyFields(
   hostKey: Digest,
   { epoch, serial, change }: Ready,
 ): Parameters<typeof Request.create>[0] {
-  const operation = new Writer(READY_BYTES).u8(READY).u32(epoch).u32(serial).digest(change).finish();
+  const operation = new Writer(READY_BYTES).u8(Control.Ready).u32(epoch).u32(serial).digest(change).finish();
   return { client: hostKey, timestamp: serial + 1, operations: [operation] };
 }
 
 /** The `Ready` that is a request's only operation; null for any other request. */
 export function readyOf({ operations, timestamp }: Request): Ready | null {
   const operation = operations[0];
-  if (operation?.[0] !== READY || operation.length !== READY_BYTES || operations.length !== 1) return null;
+  if (operation?.[0] !== Control.Ready || operation.length !== READY_BYTES || operations.length !== 1) return null;
   const input = new Reader(operation.subarray(1));
   const ready = { epoch: input.u32(), serial: input.u32(), change: input.digest() };
   return timestamp === ready.serial + 1 ? ready : null;

@@ -1,6 +1,7 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { Authenticity } from "./check.ts";
+import { mayBeControl } from "./control-operations.ts";
 import { LIMITS } from "./limits.ts";
 import { DecodeError, Reader } from "./reader.ts";
 import type { Hash } from "./value.ts";
@@ -30,6 +31,8 @@ export class Request implements Authenticity {
   readonly predecessor: number;
   /** One operation per command, in the order in which they execute. */
   readonly operations: readonly Uint8Array[];
+  /** False if the request is certainly for the service, so that no check for a control operation is needed. */
+  readonly mayBeControl: boolean;
   readonly signature: Uint8Array;
   /** The digest that the client signs: the SHA-256 of all bytes before the signature. */
   readonly digest: Digest;
@@ -55,6 +58,7 @@ export class Request implements Authenticity {
     this.timestamp = fields.timestamp;
     this.predecessor = fields.predecessor;
     this.operations = fields.operations;
+    this.mayBeControl = mayBeControl(fields.operations);
     this.signature = fields.signature;
     this.digest = fields.digest;
     this.bytes = fields.bytes;

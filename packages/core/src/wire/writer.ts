@@ -85,6 +85,19 @@ export class Writer {
     return this;
   }
 
+  /** Writes digests without their number. */
+  digests(digests: readonly Digest[]): this {
+    const length = digests.length * DIGEST_BYTES;
+    const bytes = this.#length + length > this.#bytes.length ? this.#grow(length) : this.#bytes;
+    for (const digest of digests) {
+      if (digest.length !== DIGEST_BYTES) violated("a digest has 32 bytes");
+      const at = this.#length;
+      for (let i = 0; i < DIGEST_BYTES; i += 1) bytes[at + i] = digest.charCodeAt(i);
+      this.#length = at + DIGEST_BYTES;
+    }
+    return this;
+  }
+
   /** Writes bytes without a length prefix. */
   raw(source: Uint8Array): this {
     const at = this.#length;

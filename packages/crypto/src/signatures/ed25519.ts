@@ -60,10 +60,10 @@ export function isSoundPoint(bytes: Uint8Array): boolean {
 }
 
 function beginsWithSoundPoint(bytes: Uint8Array): boolean {
-  if (!isBelowPrime(bytes)) return false;
-  // Fast path without a copy: the first byte rules out all small-order points.
+  // Fast path without a copy: the first byte rules out all small-order points, and all numbers from p on.
   const first = bytes[0] ?? 0;
   if (first > 1 && first !== 0x26 && first !== 0xc7 && first < 0xec) return true;
+  if (!isBelowPrime(bytes)) return false;
   const unsigned = Uint8Array.from(bytes.subarray(0, PUBLIC_KEY_BYTES));
   unsigned[31] = (unsigned[31] ?? 0) & 0x7f;
   return !SMALL_ORDER_POINTS.has(Buffer.from(unsigned.buffer).toString("latin1"));

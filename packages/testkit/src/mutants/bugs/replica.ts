@@ -53,9 +53,9 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "a client that executes for the second time is not noted as changed: checkpoints differ",
     source: "S10; S13",
     file: CLIENT_TABLE,
-    find: "this.#changedClients.add(client);\n    const found = this.#find(client);\n    if (found !== undefined) return found;",
+    find: "this.#changedClients.add(client);\n    const found = this.#records.get(client);\n    if (found !== undefined) return found;",
     replace:
-      "const found = this.#find(client);\n    if (found !== undefined) return found;\n    this.#changedClients.add(client);",
+      "const found = this.#records.get(client);\n    if (found !== undefined) return found;\n    this.#changedClients.add(client);",
   },
   "eviction-without-floor": {
     title: "evicts a client and does not raise the floor: the client's requests execute again",

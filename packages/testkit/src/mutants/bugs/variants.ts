@@ -32,8 +32,8 @@ const EXECUTION: readonly PlantedBug[] = plant("destiny", 3, {
     title: "executes whatever a batch holds that a NewView proposed again, signed by its client or not",
     source: "dqbft.md 12, adversary (h); H8",
     file: EXECUTOR,
-    find: "if (request.valid !== true) return false;\n    if (this.isAdmission",
-    replace: "if (this.isAdmission",
+    find: "if (request.valid !== true) return false;\n    if (request.mayBeControl &&",
+    replace: "if (request.mayBeControl &&",
     test: [NEW_VIEW, "adversary (h): a batch with a forged"],
   },
   "unknown-instance-referenced": {
