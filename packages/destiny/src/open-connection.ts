@@ -55,18 +55,18 @@ export async function openConnection(
           return client.cluster.replyScheme.kind !== "plain";
         },
       },
-      execute: ({ bytes, resultBytesMax, sequencing }, call, receipt) =>
-        bundler
-          .execute(bytes, {
-            deadlineMillis: call.timeoutMillis ?? timeoutMillis,
-            receipt,
-            sequencing,
-            ...(resultBytesMax !== undefined && { resultBytesMax }),
-            ...(call.signal !== undefined && { signal: call.signal }),
-          })
-          .catch((error: unknown) => {
-            throw surroundings.links === undefined ? error : doubted(error);
-          }),
+      execute: ({ bytes, resultBytesMax, sequencing }, call, receipt) => {
+        const { signal } = call;
+        const deadlineMillis = call.timeoutMillis ?? timeoutMillis;
+        const executed = bundler.execute(bytes, {
+          deadlineMillis,
+          resultBytesMax,
+          signal,
+          receipt,
+          sequencing,
+        });
+        return surroundings.links === undefined ? executed : executed.catch(rethrowDoubted);
+      },
       close: () => client.close(),
     });
   } catch (error) {
@@ -93,9 +93,9 @@ function checkSeed(seed: Uint8Array): Uint8Array {
 }
 
 /** Through a gateway, a refusal is that gateway's word: the command may have gone on all the same. */
-function doubted(error: unknown): unknown {
+function rethrowDoubted(error: unknown): never {
   const told = toDestinyError(error);
   if (!(error instanceof RefusedError && told instanceof DestinyError) || error.replicas.length === 0)
-    return error;
-  return new DestinyError(told.code, told.message, { cause: error, mayHaveExecuted: true });
+    throw error;
+  throw new DestinyError(told.code, told.message, { cause: error, mayHaveExecuted: true });
 }

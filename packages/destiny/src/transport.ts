@@ -89,13 +89,16 @@ async function answer<T>(
       throw toErrorAfterReply(error);
     }
   };
-  const own = { ...reply, outcomes: reply.outcomes.slice(position, position + 1) };
-  if (order.isWanted) order.answered = { operation: operation.bytes, reply: own };
+  const outcome = reply.outcomes[position];
+  if (order.isWanted) {
+    const outcomes = reply.outcomes.slice(position, position + 1);
+    order.answered = { operation: operation.bytes, reply: { ...reply, outcomes } };
+  }
   try {
-    return { value: decode(resultOf(own.outcomes[0])), seq: reply.seq, prove };
+    return { value: decode(resultOf(outcome)), seq: reply.seq, prove };
   } catch (error) {
     // A result that the call cannot use, such as the store's request to try again, is not the call's outcome.
-    if (own.outcomes[0]?.ok === true) order.answered = undefined;
+    if (outcome?.ok === true) order.answered = undefined;
     throw toErrorAfterReply(error);
   }
 }

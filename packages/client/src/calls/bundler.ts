@@ -31,7 +31,7 @@ export interface ExecuteOptions {
    * Cancels the operation: the promise rejects with the signal's reason. An operation that was already sent
    * may still execute.
    */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   readonly receipt?: ReceiptOption | undefined;
   readonly sequencing?: Sequencing | undefined;
 }
