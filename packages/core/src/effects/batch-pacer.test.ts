@@ -53,14 +53,17 @@ function completeWithOneWaiting(pacer: BatchPacer, delays: readonly number[]): b
   return delays.length > before;
 }
 
-test.each([true, false])("mergesGroups %s: the delay restarts for the clients that were just answered", (merges) => {
-  const { pacer, delays } = made(merges);
-  begin(pacer);
-  expect(completeWithOneWaiting(pacer, delays)).toBe(merges);
-  expect(pacer.ready({ count: 2, ...idle })).toBe(true);
-  pacer.proposed(2);
-  expect(completeWithOneWaiting(pacer, delays)).toBe(merges);
-});
+test.each([true, false])(
+  "mergesGroups %s: the delay restarts for the clients that were just answered",
+  (merges) => {
+    const { pacer, delays } = made(merges);
+    begin(pacer);
+    expect(completeWithOneWaiting(pacer, delays)).toBe(merges);
+    expect(pacer.ready({ count: 2, ...idle })).toBe(true);
+    pacer.proposed(2);
+    expect(completeWithOneWaiting(pacer, delays)).toBe(merges);
+  },
+);
 
 test("if the answered clients do not send again, the delay restarts only at every ninth occasion", () => {
   const { pacer, delays } = made(true);

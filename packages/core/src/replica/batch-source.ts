@@ -26,7 +26,12 @@ export class BatchSource implements Batches {
 
   constructor(options: BatchSourceOptions) {
     this.#options = options;
-    this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay, options.mergesGroups);
+    this.#pacer = new BatchPacer(
+      options.port,
+      BATCH_TIMER,
+      options.parameters.batchDelay,
+      options.mergesGroups,
+    );
   }
 
   /** Called when `BATCH_TIMER` expires. */

@@ -215,13 +215,11 @@ export class Executor {
     const lastInBatch = requests.length > 1 ? new Map<Digest, number>() : null;
     for (const request of requests) {
       if (this.#hasEnded) break;
-      if (this.#isBeyondLimit(request, entry)) continue;
-      if (request.mayBeControl && this.#executeHostRequest(request, delivery.seq)) continue;
+      if (this.#isBeyondLimit(request, entry) || this.#executeHostRequest(request, delivery.seq)) continue;
       const last = lastInBatch?.get(request.client) ?? lastOrdered(request.client, clients, time);
       if (!this.#isNext(request, last) || !this.#isEffective(request, delivery.coordinator)) continue;
       lastInBatch?.set(request.client, request.timestamp);
-      if (request.mayBeControl) this.#runControl(request, entry);
-      else this.#runner.run(request, entry);
+      this.#run(request, entry);
     }
     if (!this.#hasEnded) this.#runner.endEntry(entry);
     return entry.executed;
@@ -256,6 +254,7 @@ export class Executor {
 
   /** Executes the request if it is a reading of a clock or a `Ready`, which get no reply. Returns whether it is one of these. */
   #executeHostRequest(request: Request, seq: SequenceNumber): boolean {
+    if (!request.mayBeControl) return false;
     const { epoch, taken } = this.#options;
     if (this.#runner.takeReading(request)) return true;
     if (epoch?.isReady(request) !== true) return false;
@@ -285,8 +284,8 @@ export class Executor {
     return !partitioned || clients.coordinator(request.client) === coordinator;
   }
 
-  /** Executes a change or a readmission. A request that only resembles one is run like any other request. */
-  #runControl(request: Request, entry: RunningEntry): void {
+  #run(request: Request, entry: RunningEntry): void {
+    if (!request.mayBeControl) return this.#runner.run(request, entry);
     const { epoch } = this.#options;
     const isChange = epoch?.accepts(request) === true;
     if (!isChange && !this.isAdmission(request)) return this.#runner.run(request, entry);

@@ -38,7 +38,8 @@ export interface QueuedReply {
 export function queued(client: Digest, reply: KeptReply): QueuedReply {
   let resultBytes = 0;
   for (const result of reply.results) resultBytes += result.length;
-  const bytes = REPLY_BYTES + reply.path.length * DIGEST_BYTES + reply.results.length * RESULT_BYTES + resultBytes;
+  const bytes =
+    REPLY_BYTES + reply.path.length * DIGEST_BYTES + reply.results.length * RESULT_BYTES + resultBytes;
   return { client, reply, resultBytes, bytes, older: null, newer: null };
 }
 

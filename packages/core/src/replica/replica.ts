@@ -309,17 +309,10 @@ export class Replica {
 
   #createPump(): Pump {
     return new Pump({
-      port: this.#port,
-      helpDelay: this.#options.parameters.pullDelay,
-      orderer: this.#orderer,
-      batches: this.#batches,
-      checkpointer: this.#checkpointer,
-      proofs: this.#proofs,
-      clock: this.#clock,
-      epochs: this.#epochs,
-      reads: this.reads,
-      queries: this.queries,
-      history: this.#history,
+      ...{ port: this.#port, helpDelay: this.#options.parameters.pullDelay, history: this.#history },
+      ...{ orderer: this.#orderer, batches: this.#batches, checkpointer: this.#checkpointer },
+      ...{ proofs: this.#proofs, clock: this.#clock, epochs: this.#epochs },
+      ...{ reads: this.reads, queries: this.queries },
     });
   }
 

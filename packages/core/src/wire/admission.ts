@@ -1,12 +1,11 @@
-import { Control } from "./control-operations.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { APPROVALS, type Approval } from "./approval.ts";
+import { Control } from "./control-operations.ts";
 import { Reader, unlessMalformed } from "./reader.ts";
 import type { Request } from "./request.ts";
 import { readIdentity, type SubsystemIdentity, writeIdentity } from "./subsystem-identity.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
-
 
 /**
  * The replacement of a replica's external trusted subsystem, which administrators approve

@@ -1,4 +1,3 @@
-import { Control } from "./control-operations.ts";
 import { type Digest, REPLICAS_MAX } from "../kernel/ids.ts";
 import {
   type Administrators,
@@ -8,13 +7,13 @@ import {
   hasEnoughApprovals,
 } from "./approval.ts";
 import type { ClientCheck } from "./check.ts";
+import { Control } from "./control-operations.ts";
 import { bytes, digest, encoded, type Field, list, record, u32 } from "./fields.ts";
 import { LIMITS } from "./limits.ts";
 import { Reader, unlessMalformed } from "./reader.ts";
 import type { Request } from "./request.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
-
 
 /**
  * A change of members, keys or versions, which administrators approve and which begins an epoch

@@ -7,9 +7,9 @@ import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Sign
 const SLICE_MILLIS = 2;
 /**
  * Signatures that are verified at once in one turn of the event loop, without and with a worker thread. The first
- * number takes one or two slices. Further signatures are queued.
+ * number takes about as long as a slice. Further signatures are queued.
  */
-const AT_ONCE_MAX = 128;
+const AT_ONCE_MAX = 64;
 const AT_ONCE_WITH_THREAD_MAX = 16;
 /** Up to this many queued signatures are verified inline, because the round trip to the thread costs more. */
 const INLINE_MAX = 8;
