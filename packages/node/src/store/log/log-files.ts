@@ -18,13 +18,9 @@ import { crc32 } from "node:zlib";
 import type { LogDevice } from "@destiny/core/log/log-device";
 import { syncData, syncDirectory, writeAll } from "@destiny/system/files/writing";
 import type { DiskHealth } from "../file/disk-health.ts";
+import { DiskSpeed } from "./disk-speed.ts";
 
 const SEGMENT_NAME = /^(\d{15})\.log$/;
-/**
- * A disk whose syncs take less than this is synced on the event loop, because two changes of threads take about as long.
- * A slower disk is synced on another thread, so that the replica works meanwhile.
- */
-const QUICK_SYNC_MILLIS = 1;
 /** A group of this size is always synced on another thread. */
 const LARGE_GROUP_BYTES = 262_144;
 
@@ -40,8 +36,7 @@ export class LogFiles implements LogDevice {
   lastWriteMillis = 0;
   readonly #options: LogFilesOptions;
   #written: { readonly segment: number; readonly fd: number } | null = null;
-  /** Falls with each quick sync and rises with each slow one, so that single delays do not count. */
-  #slowness = 0;
+  readonly #speed = new DiskSpeed();
 
   constructor(options: LogFilesOptions) {
     this.#options = options;
@@ -73,8 +68,7 @@ export class LogFiles implements LogDevice {
     for (const part of parts) bytes += part.length;
     const synced = (): void => {
       this.lastWriteMillis = performance.now() - start;
-      const step = this.lastWriteMillis > QUICK_SYNC_MILLIS ? 1 : -1;
-      if (bytes < LARGE_GROUP_BYTES) this.#slowness = Math.max(0, Math.min(16, this.#slowness + step));
+      if (bytes < LARGE_GROUP_BYTES) this.#speed.add(this.lastWriteMillis);
       durable();
     };
     try {
@@ -83,7 +77,7 @@ export class LogFiles implements LogDevice {
       // A full disk shortens a write without an error. Writing again throws the error.
       if (writevSync(fd, parts, offset) < bytes) writeAll(fd, Buffer.concat(parts), offset);
       if (offset === 0) return health.watch(Promise.all([syncData(fd), syncFolder(folder)]), synced);
-      if (bytes >= LARGE_GROUP_BYTES || this.#slowness > 8) return health.watch(syncData(fd), synced);
+      if (bytes >= LARGE_GROUP_BYTES || this.#speed.isSlow) return health.watch(syncData(fd), synced);
       fdatasyncSync(fd);
     } catch (error) {
       return health.fail(error);
