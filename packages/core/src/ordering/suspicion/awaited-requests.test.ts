@@ -135,3 +135,16 @@ test("proposing a request again and again without its predecessor is no progress
   awaited.onExecuted(batch);
   expect([[...running], starts.length]).toEqual([["a"], before]);
 });
+
+test("each skipped request that executes later is progress, once", () => {
+  const { awaited, starts } = new Stage();
+  const chain = [5, 6, 7].map(
+    (timestamp) => ({ client: "a", timestamp, predecessor: timestamp - 1 }) as Request,
+  );
+  for (const { timestamp } of chain) awaited.expect("a", timestamp);
+  awaited.onProposed(chain);
+  awaited.onExecuted(chain);
+  const before = starts.length;
+  for (const timestamp of [5, 5, 6, 5]) awaited.served("a", timestamp);
+  expect(starts.length).toBe(before + 2);
+});

@@ -23,6 +23,8 @@ export class AwaitedRequests {
    * stopwatch for ever by proposing requests that have executed long ago, or requests without their predecessors.
    */
   readonly #staleTimestamps = new Map<Digest, number>();
+  /** For each awaited client, the timestamp up to which an executed request is no progress. */
+  readonly #servedTimestamps = new Map<Digest, number>();
 
   /**
    * A wait expires by time, or when the coordinator has made `slotsMax` proposals without the request. The second
@@ -40,7 +42,10 @@ export class AwaitedRequests {
   expect(client: Digest, timestamp: number): void {
     const before = this.#expectedTimestamps.get(client);
     if (before === undefined && this.#expectedTimestamps.size >= ITEMS_MAX) return;
-    if (before === undefined) this.#staleTimestamps.set(client, timestamp - 1);
+    if (before === undefined) {
+      this.#staleTimestamps.set(client, timestamp - 1);
+      this.#servedTimestamps.set(client, timestamp - 1);
+    }
     this.#expectedTimestamps.set(client, Math.max(before ?? 0, timestamp));
     this.#updateStopwatch(client);
   }
@@ -55,9 +60,16 @@ export class AwaitedRequests {
     const expected = this.#expectedTimestamps.get(client);
     if (expected === undefined) return;
     if (expected > timestamp) {
-      this.#staleTimestamps.set(client, Math.max(this.#staleTimestamps.get(client) ?? 0, timestamp));
+      const stale = this.#staleTimestamps.get(client) ?? 0;
+      this.#staleTimestamps.set(client, Math.max(stale, timestamp));
+      // Proposing a skipped request again is no progress, but executing that request is.
+      if (timestamp > (this.#servedTimestamps.get(client) ?? 0)) {
+        this.#servedTimestamps.set(client, timestamp);
+        if (timestamp <= stale) this.#watch.stop(Duty.Proposal, client);
+      }
       return this.#updateStopwatch(client);
     }
+    this.#servedTimestamps.delete(client);
     this.#staleTimestamps.delete(client);
     this.#expectedTimestamps.delete(client);
     this.#watch.stop(Duty.Proposal, client);
