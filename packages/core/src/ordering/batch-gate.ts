@@ -1,4 +1,6 @@
 import { type AgreementProtocol, type InstanceAddress, Verdict } from "../agreement/agreement.ts";
+import { hasFeature } from "../kernel/features.ts";
+import type { Parameters } from "../parameters.ts";
 import { isWellFormedBatch, requestsOf } from "../wire/batch.ts";
 import { Body } from "../wire/catch-up.ts";
 import type { Check } from "../wire/check.ts";
@@ -6,13 +8,23 @@ import { addRequestChecks, assignCheck } from "../wire/client-checks.ts";
 import { type AssignRequest, type Message, Proposal } from "../wire/messages.ts";
 import type { Hash, Value } from "../wire/value.ts";
 
+/** What the verdict on a batch depends on, apart from the batch. */
+export interface BatchRules {
+  readonly hash: Hash;
+  readonly parameters: Pick<Parameters, "featureLevel">;
+}
+
 /**
  * Backups reject a fresh batch that is malformed or has an invalid client signature. If a view change decides
  * such a batch anyway, execution skips the invalid parts (dqbft.md 4.4, H8).
  */
-export function judgeBatch(value: Value, hash: Hash): Verdict {
+export function judgeBatch(value: Value, { hash, parameters }: BatchRules): Verdict {
   if (!isWellFormedBatch(value, hash)) return Verdict.Fault;
-  return requestsOf(value, hash).every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
+  const requests = requestsOf(value, hash);
+  // At earlier feature levels such a batch executes as a no-op, so its other requests would only seem to be served.
+  if (!hasFeature(parameters, "predecessors") && requests.some(({ predecessor }) => predecessor > 0))
+    return Verdict.Fault;
+  return requests.every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
 }
 
 /** A batch together with clients' requests for other coordinators, which execute after its commands. */
@@ -24,8 +36,8 @@ export interface BatchWithMoves {
 /**
  * Whether the batch and its assignments are valid. Depends only on their bytes, so correct replicas agree.
  */
-export function isValidWithMoves({ value, assignments }: BatchWithMoves, hash: Hash): boolean {
-  return judgeBatch(value, hash) === Verdict.Accept && assignments.every(({ valid }) => valid === true);
+export function isValidWithMoves({ value, assignments }: BatchWithMoves, rules: BatchRules): boolean {
+  return judgeBatch(value, rules) === Verdict.Accept && assignments.every(({ valid }) => valid === true);
 }
 
 /** The checks of the client signatures in a batch and its assignments that are not verified yet. */

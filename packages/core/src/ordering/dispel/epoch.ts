@@ -1,8 +1,7 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import type { Hash } from "../../wire/value.ts";
-import { isValidWithMoves } from "../batch-gate.ts";
+import { type BatchRules, isValidWithMoves } from "../batch-gate.ts";
 import { ReliableBroadcasts } from "../reliable-broadcast.ts";
 import { BinaryConsensus } from "./binary-consensus.ts";
 import {
@@ -21,11 +20,10 @@ import { RoundVotes, type Supports } from "./round-votes.ts";
  */
 const PATIENCE = 2;
 
-export interface EpochOptions {
+export interface EpochOptions extends BatchRules {
   readonly seq: SequenceNumber;
   readonly self: ReplicaId;
   readonly faults: FaultModel;
-  readonly hash: Hash;
   /** Replicas not heard from lately. The epoch does not wait for their batches. */
   readonly silent: ReadonlySet<ReplicaId>;
   /** Makes a batch durable before any later message is sent. */
@@ -131,7 +129,7 @@ export class Epoch {
     if (!isWanted) {
       if (from !== proposer) return null;
       if (this.#broadcasts.first(proposer) !== null) return Misbehaviour.Equivocation;
-      if (!isValidWithMoves(batch, this.#options.hash)) return Misbehaviour.BadValue;
+      if (!isValidWithMoves(batch, this.#options)) return Misbehaviour.BadValue;
     }
     this.#broadcasts.keep(proposer, batch);
     this.#hasBegun = true;

@@ -162,7 +162,7 @@ export class Instances {
     const { limits, context } = this.#options;
     const batch = present(value, "a new proposal must have its value");
     const commands = requestsOf(batch, context.hash).length;
-    return mayDisseminate(view, limits.n, commands) ? judgeBatch(batch, context.hash) : Verdict.Fault;
+    return mayDisseminate(view, limits.n, commands) ? judgeBatch(batch, context) : Verdict.Fault;
   }
 
   #orderSuperior(): Superior {

@@ -64,5 +64,5 @@ export function isAcceptable(
   { hash, parameters }: Pick<OrdererContext, "hash" | "parameters">,
 ): boolean {
   const hasRoom = block.value.bytes.length === 0 || block.seq <= low + WINDOWS_AHEAD * parameters.orderWindow;
-  return hasRoom && isValidWithMoves(block, hash);
+  return hasRoom && isValidWithMoves(block, { hash, parameters });
 }

@@ -271,7 +271,7 @@ class MirBft implements Orderer {
     const leader = this.#schedule.leaderOf(seq);
     const requests = requestsOf(batch, hash);
     const isOwner = requests.every(({ client }) => this.#schedule.ownerOf(client, turn) === leader);
-    const verdict = isOwner ? judgeBatch(batch, hash) : Verdict.Fault;
+    const verdict = isOwner ? judgeBatch(batch, this.#context) : Verdict.Fault;
     if (verdict === Verdict.Fault) this.#accuseLeader(view, seq);
     return verdict;
   }

@@ -36,7 +36,13 @@ class Stage {
     const outbox = { push: (effect: Effect) => void this.effects.push(effect) };
     const ports = Array.from({ length: N }, (_, coordinator) => new Port(outbox, coordinator));
     const ways = { self: 0, faults, port: new Port(outbox, COMPOSITION), ports };
-    this.preOrdering = new PreOrdering({ ...ways, hash, observer: undefined, window: WINDOW });
+    this.preOrdering = new PreOrdering({
+      ...ways,
+      hash,
+      parameters: {},
+      observer: undefined,
+      window: WINDOW,
+    });
     const { preOrdering, summaries } = this;
     this.repair = new Repair({ ...ways, preOrdering, summaries, ordered: () => this.ordered });
   }

@@ -16,7 +16,7 @@ function move(valid: boolean | null): AssignRequest {
 }
 
 function judge(value: Value, view = HOME_VIEW): Verdict {
-  return judgeContribution({ view, value }, N, hash);
+  return judgeContribution({ view, value }, N, { hash, parameters: {} });
 }
 
 /** The same bytes, as they come from elsewhere. */

@@ -1,13 +1,13 @@
 import { type AgreementProtocol, type InstanceAddress, Verdict } from "../../agreement/agreement.ts";
 import { ASSIGNMENTS } from "../../wire/assignments.ts";
-import { isWellFormedBatch, requestsOf } from "../../wire/batch.ts";
+import { requestsOf } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
 import { assignCheck } from "../../wire/client-checks.ts";
 import { type AssignRequest, type Message, Proposal } from "../../wire/messages.ts";
 import { DecodeError, Reader, unlessMalformed } from "../../wire/reader.ts";
 import { type Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
-import { batchChecks, judgeBatch, valueIn } from "../batch-gate.ts";
+import { type BatchRules, batchChecks, judgeBatch, valueIn } from "../batch-gate.ts";
 
 /** The first four bytes of a filler. A batch has its request count there, which is never this large. */
 const MARK = 0xffff_ffff;
@@ -78,7 +78,7 @@ function parse(bytes: Uint8Array): Filler {
 export function judgeContribution(
   { view, value }: Pick<Proposal, "view" | "value">,
   n: number,
-  hash: Hash,
+  rules: BatchRules,
 ): Verdict {
   if (value === null) return Verdict.Fault;
   const filler = fillerOf(value);
@@ -86,8 +86,8 @@ export function judgeContribution(
     const valid = filler.wellFormed && filler.moves.every((move) => move.valid === true);
     return valid ? Verdict.Accept : Verdict.Fault;
   }
-  if (view % n !== 0 && requestsOf(value, hash).length > 0) return Verdict.Fault;
-  return isWellFormedBatch(value, hash) ? judgeBatch(value, hash) : Verdict.Fault;
+  if (view % n !== 0 && requestsOf(value, rules.hash).length > 0) return Verdict.Fault;
+  return judgeBatch(value, rules);
 }
 
 /**

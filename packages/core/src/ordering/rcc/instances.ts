@@ -95,9 +95,9 @@ export class Instances {
   }
 
   #superior(instance: ReplicaId): Superior {
-    const { faults, hash, superior } = this.#context;
+    const { faults, superior } = this.#context;
     return {
-      judge: (proposal) => judgeContribution(proposal, faults.n, hash),
+      judge: (proposal) => judgeContribution(proposal, faults.n, this.#context),
       proposed: (proposal) => void this.#notices.push({ type: "proposed", instance, proposal }),
       contradicted: (first, second) => {
         this.#notices.push({ type: "contradicted", proof: new Contradiction(instance, first, second) });

@@ -209,10 +209,10 @@ class Single implements Orderer {
   }
 
   #superior(): Superior {
-    const { hash, superior, observer } = this.#context;
+    const { superior, observer } = this.#context;
     return {
       judge: ({ view, value }) => {
-        const verdict = judgeBatch(present(value, "a new proposal must have its value"), hash);
+        const verdict = judgeBatch(present(value, "a new proposal must have its value"), this.#context);
         if (verdict === Verdict.Fault) this.#watch.accuse(view);
         return verdict;
       },
