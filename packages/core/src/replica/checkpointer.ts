@@ -53,7 +53,7 @@ export interface CheckpointerOptions extends StateFormsOptions {
   /** Peers that have sent no status for two periods. */
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly timer: TimerId;
-  /** The timer that continues a partly hashed checkpoint. */
+  /** The timer that continues a partly hashed checkpoint, or a partly read answer to a peer. */
   readonly takingTimer: TimerId;
   readonly history?: HistoryObserver | undefined;
   readonly orderer: () => Orderer;
@@ -125,7 +125,7 @@ export class Checkpointer {
     const { orderWindow: window, checkpointPeriod: period } = parameters;
     this.#checkpoints = new Checkpoints({ self, faults, port, jobs, window, period, unheard, proven });
     const newest = (): Anchor | null => this.#anchors.newest;
-    this.#snapshots = new Snapshots({ port, newest });
+    this.#snapshots = new Snapshots({ port, newest, later: () => this.#setTimer() });
     this.#trigger = new TransferTrigger(window);
     this.#transfer = new StateTransfer({
       ...{ self, n: faults.n, port, timer, newest },
@@ -211,9 +211,10 @@ export class Checkpointer {
     this.#hashSlice(SLICE_BYTES);
   }
 
-  /** Hashes the next slice of the pending checkpoint. Called when `takingTimer` expires. */
+  /** Does the next slice of the pending checkpoint, and of the answers to peers. Called when `takingTimer` expires. */
   proceed(): void {
     this.#isTimerSet = false;
+    this.#snapshots.proceed();
     this.#hashSlice(SLICE_BYTES);
   }
 

@@ -8,7 +8,7 @@ export const STATUS_TIMER: TimerId = 1;
 export const HELP_TIMER: TimerId = 2;
 export const BATCH_TIMER: TimerId = 3;
 export const TRANSFER_TIMER: TimerId = 4;
-/** Expires when the replica should do the next slice of the work of taking a checkpoint. */
+/** Expires when the replica should do the next slice of the work of taking or serving a checkpoint. */
 export const TAKING_TIMER: TimerId = 5;
 /** Expires when the replica should read its clock for the agreed time. */
 export const TIME_TIMER: TimerId = 6;

@@ -3,6 +3,7 @@ import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { type FetchNodes, type FetchState, StateDigests } from "../../wire/state-transfer.ts";
+import { type Answering, PendingAnswers } from "./pending-answers.ts";
 
 /**
  * The maximum number of one peer's requests that are answered in one status period. That is at most 64 MiB of
@@ -33,6 +34,8 @@ export interface Snapshot {
   readonly bytes: number;
   /** Answers a request. Returns false if the snapshot has no such part. */
   answer(from: ReplicaId, request: Request, port: Port): boolean;
+  /** Like {@link answer}, and yields after each slice of the work. Absent if answers take little time. */
+  answerInSlices?(from: ReplicaId, request: Request, port: Port): Iterator<void, boolean>;
 }
 
 interface SavedSnapshot {
@@ -54,6 +57,8 @@ export interface SnapshotsOptions {
   readonly port: Port;
   /** The newest stable checkpoint known. */
   readonly newest: () => Anchor | null;
+  /** Arranges a call of `proceed` in a later event. If absent, each request is answered at once. */
+  readonly later?: () => void;
 }
 
 /**
@@ -69,9 +74,11 @@ export class Snapshots {
   /** Peers that wait for the pin, each with the checkpoint that it requested. */
   readonly #waiting = new Map<ReplicaId, SequenceNumber>();
   #unpinnedPeriods = 0;
+  readonly #pendingAnswers: PendingAnswers | null;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
+    this.#pendingAnswers = options.later === undefined ? null : new PendingAnswers(options.later);
   }
 
   /**
@@ -102,8 +109,26 @@ export class Snapshots {
     const held = this.#saved.get(request.seq);
     if (held === undefined) return this.#decline(from, request);
     this.#pinFor(from, held);
-    if (held.snapshot.answer(from, request, this.#options.port)) return;
-    this.#options.port.report(from, Misbehaviour.NotForUs);
+    const { port } = this.#options;
+    const slices = this.#pendingAnswers && held.snapshot.answerInSlices?.(from, request, port);
+    if (slices) this.#pendingAnswers?.start(from, this.#whileSaved(from, request, slices));
+    else if (!held.snapshot.answer(from, request, port)) port.report(from, Misbehaviour.NotForUs);
+  }
+
+  /** Continues the unfinished answers. */
+  proceed(): void {
+    this.#pendingAnswers?.proceed();
+  }
+
+  /** Runs the slices of an answer. Declines the request if its checkpoint is dropped meanwhile, as the disk then deletes the nodes. */
+  *#whileSaved(from: ReplicaId, request: Request, slices: Iterator<void, boolean>): Answering {
+    const held = this.#saved.get(request.seq);
+    let slice = slices.next();
+    for (; slice.done !== true; slice = slices.next()) {
+      yield;
+      if (this.#saved.get(request.seq) !== held) return this.#decline(from, request);
+    }
+    if (!slice.value) this.#options.port.report(from, Misbehaviour.NotForUs);
   }
 
   /**

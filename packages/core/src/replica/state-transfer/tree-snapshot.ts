@@ -6,6 +6,12 @@ import { type EntryProof, proofOf } from "../../state-tree/proof.ts";
 import { FetchNodes, NODES_BYTES_MAX, type NodePlace, StatePages } from "../../wire/state-transfer.ts";
 import type { Request, Snapshot } from "./snapshots.ts";
 
+/**
+ * Nodes that are read and verified in one slice of an answer, which takes a few milliseconds. A command needs about ten consecutive events
+ * at a replica, and a slice can delay each of them.
+ */
+const SLICE_NODES = 96;
+
 /** The state tree at a checkpoint. Unchanged nodes are shared with the live tree. */
 export class TreeSnapshot implements Snapshot {
   readonly #root: Branch;
@@ -22,12 +28,26 @@ export class TreeSnapshot implements Snapshot {
   }
 
   answer(from: ReplicaId, request: Request, port: Port): boolean {
+    const slices = this.answerInSlices(from, request, port);
+    let slice = slices.next();
+    while (slice.done !== true) slice = slices.next();
+    return slice.value;
+  }
+
+  *answerInSlices(from: ReplicaId, request: Request, port: Port): Generator<void, boolean> {
     if (!(request instanceof FetchNodes)) return false;
-    const nodes = this.#find(request.places);
-    if (nodes === null || exceedsLimit(nodes)) return false;
-    this.#nodes.prefetch(nodes);
-    const pieces = nodes.map((node) => this.#nodes.peek(node));
-    const { seq, ticket } = request;
+    const { seq, ticket, places } = request;
+    const found: Node[] = [];
+    const pieces: Uint8Array[] = [];
+    for (let first = 0; first < places.length; first += SLICE_NODES) {
+      if (first > 0) yield;
+      const nodes = this.#find(places.slice(first, first + SLICE_NODES));
+      if (nodes === null) return false;
+      found.push(...nodes);
+      if (exceedsLimit(found)) return false;
+      this.#nodes.prefetch(nodes);
+      for (const node of nodes) pieces.push(this.#nodes.peek(node));
+    }
     port.send(from, new StatePages({ seq, ticket, pieces }));
     return true;
   }
