@@ -222,6 +222,17 @@ test("what has changed goes to the disk between checkpoints too, once it is much
   expect(stage.disk.nodes.size).toBe(other.disk.nodes.size);
 });
 
+test("sealing keeps pace with batches that change more than a slice, so the next checkpoint finds the previous one done", () => {
+  const stage = new Stage().put(0, 3_000, 1);
+  const taking = stage.form.take(new Uint8Array(0));
+  const SLICE_BYTES = 10_000;
+  let batches = 0;
+  for (; taking.advance(SLICE_BYTES) === null; batches += 1) stage.put(50 * batches, 50 * batches + 50, 2);
+  // The checkpoint has about 1 MB of pages, and each batch changes about 130 kB.
+  expect(batches).toBeGreaterThan(2);
+  expect(batches).toBeLessThan(10);
+});
+
 test("a state that comes from others costs what differs, on the way and on the disk", () => {
   const source = new Stage().put(0, 3_000, 1).answered(1, 1);
   source.take();

@@ -37,9 +37,16 @@ const TREE_MARK = 0;
  * higher limit takes more memory, but fewer branches are written twice.
  */
 const CHANGED_BYTES_MAX = 67_108_864;
+/**
+ * Sealing proceeds at least this many times as fast as commands change pages. Otherwise large batches outrun the slices, unsealed pages
+ * pile up in memory, and the next checkpoint has to seal them all at once.
+ */
+const SEALED_PER_CHANGED = 2;
 
 /** Entries copied per slice during the migration from the flat form: a few milliseconds of work. */
 const ENTRIES_PER_SLICE = 256;
+
+const REUSED_KEY_BYTES_MAX = 64;
 
 /** The parts of the replicated state other than the orderer's part. */
 export interface StateParts {
@@ -69,6 +76,8 @@ export class TreeForm implements StateForm {
   #orphanIds: readonly number[] = [];
   /** The running early write of changes, ahead of the next checkpoint. */
   #earlyWrite: Sealing | null = null;
+  /** The tree's `changedBytes` at the previous slice of sealing. */
+  #changedAtSlice = 0;
 
   /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
   constructor(nodes: HotNodes, { clients, members, service, direct = [] }: StateParts, isNext = false) {
@@ -115,7 +124,7 @@ export class TreeForm implements StateForm {
     const sealing = new Sealing(root, this.#nodes);
     return {
       advance: (bytes) =>
-        sealing.advance(bytes)
+        sealing.advance(this.#paced(bytes))
           ? this.#takenState(part, root, { dropped: idsOf(replaced).concat(orphanIds) })
           : null,
     };
@@ -125,9 +134,10 @@ export class TreeForm implements StateForm {
    * Writes about `bytes` bytes of changes to the disk, once the changes have exceeded `CHANGED_BYTES_MAX`.
    */
   writeEarly(bytes: number): void {
+    const slice = this.#paced(bytes);
     if (this.#earlyWrite === null && this.#tree.changedBytes > CHANGED_BYTES_MAX)
       this.#earlyWrite = new Sealing(this.#captureRoot(), this.#nodes);
-    if (this.#earlyWrite?.advance(bytes) === true) this.#earlyWrite = null;
+    if (this.#earlyWrite?.advance(slice) === true) this.#earlyWrite = null;
   }
 
   /** Whether {@link writeEarly} has begun to write changes and has not finished. */
@@ -165,7 +175,15 @@ export class TreeForm implements StateForm {
     return this.#takenState(part, root, keepOnly(collected, this.#nodes));
   }
 
+  /** The size of the next slice of sealing: `bytes`, or more if commands have changed many pages since the previous slice. */
+  #paced(bytes: number): number {
+    const growth = this.#tree.changedBytes - this.#changedAtSlice;
+    this.#changedAtSlice = this.#tree.changedBytes;
+    return Math.max(bytes, SEALED_PER_CHANGED * growth);
+  }
+
   #captureRoot(): Branch {
+    this.#changedAtSlice = 0;
     const { root, replaced } = this.#tree.capture();
     this.#replacedNodes = this.#replacedNodes.concat(replaced);
     return root;
@@ -274,6 +292,8 @@ export class PartEntries implements Entries {
   readonly tree: TreeView;
   readonly #tree: StateTree;
   readonly #part: Part;
+  /** One array for each length of a short key, because making an array takes longer than filling it. */
+  readonly #reusedKeys = new Array<Uint8Array | undefined>(REUSED_KEY_BYTES_MAX + 1);
 
   constructor(tree: StateTree, part: Part) {
     this.#tree = tree;
@@ -282,18 +302,27 @@ export class PartEntries implements Entries {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#tree.get(partKey(this.#part, key));
+    return this.#tree.get(this.#keyOf(key));
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
-    return this.#tree.put(partKey(this.#part, key), value);
+    return this.#tree.put(this.#keyOf(key), value);
   }
 
   delete(key: Uint8Array): boolean {
-    return this.#tree.delete(partKey(this.#part, key));
+    return this.#tree.delete(this.#keyOf(key));
   }
 
   *entries(): Generator<Entry> {
     for (const { key, value } of this.#tree.part(this.#part)) yield { key: key.subarray(1), value };
+  }
+
+  /** The key in the tree. The result is valid until the next call, which suffices because the tree copies what it keeps. */
+  #keyOf(key: Uint8Array): Uint8Array {
+    if (key.length > REUSED_KEY_BYTES_MAX) return partKey(this.#part, key);
+    const full = this.#reusedKeys[key.length] ?? partKey(this.#part, key);
+    this.#reusedKeys[key.length] = full;
+    for (let i = 0; i < key.length; i += 1) full[1 + i] = key[i] as number;
+    return full;
   }
 }
