@@ -1,5 +1,5 @@
 // What a state costs that grows: memory, restarts, lost disks, checkpoints. Usage: npm run bench:state -- --help
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { formatTable, note, printJson, printLine } from "@destiny/cli/output/print";
@@ -24,6 +24,7 @@ const REPLICAS = 3;
 const OBSERVED = 2;
 /** One of those that send their state to it. */
 const SENDER = 0;
+const LOST_FOLDER = "lost-data";
 const VALUE_BYTES = 500;
 const PUTS = 600;
 /** Commands under one signature while the cluster is filled. */
@@ -147,13 +148,15 @@ async function measure(keys: number, minutes: number): Promise<Row> {
     const row = { keys, ...puts, load, viewChanges, ...memoryOf(pidOf(cluster)) };
     note(JSON.stringify(row)); // The rest may take long.
     const restart = await timeOfStart(cluster);
-    const fetch = await timeOfFetch(cluster, keys);
+    const bytes = bytesOf(keys);
+    const fetchAlone = () => timeOfFetch(cluster, bytes).finally(() => deleteLostData(cluster));
+    const fetch = await fetchAlone();
     const fetchProcessorSeconds = processorSecondsOf(pidOf(cluster));
-    const again = [await timeOfFetch(cluster, keys), await timeOfFetch(cluster, keys)];
+    const again = [await fetchAlone(), await fetchAlone()];
     await cluster.stopReplica(OBSERVED);
     const without = await putUntil(pause(10_000), cluster, client, keys);
     await cluster.startReplica(OBSERVED);
-    const beside = await putUntil(timeOfFetch(cluster, keys), cluster, client, keys);
+    const beside = await putUntil(timeOfFetch(cluster, bytes), cluster, client, keys);
     await client.close();
     return {
       ...{ ...row, fetchProcessorSeconds, without, beside },
@@ -279,15 +282,21 @@ async function timeOfStart(
   return { seconds: (end - start) / 1_000, sinceReady: (end - ready) / 1_000 };
 }
 
-/** A start without the data folder. The speed is in MB a second. */
+/** A start without the data folder. The speed is in MB a second, of `bytes` of keys and values. */
 async function timeOfFetch(
   cluster: LocalCluster,
-  keys: number,
+  bytes: number,
 ): Promise<{ readonly seconds: number; readonly speed: number }> {
+  const folder = cluster.replicaDirectory(OBSERVED);
   const { seconds, sinceReady } = await timeOfStart(cluster, () =>
-    rmSync(join(cluster.replicaDirectory(OBSERVED), "data"), { recursive: true }),
+    renameSync(join(folder, "data"), join(folder, LOST_FOLDER)),
   );
-  return { seconds, speed: Math.round(bytesOf(keys) / 1e6 / sinceReady) };
+  return { seconds, speed: Math.round(bytes / 1e6 / sinceReady) };
+}
+
+/** Deletes the data that {@link timeOfFetch} has moved aside. Deleting gigabytes stops the clients in this process, so no put may be under way. */
+function deleteLostData(cluster: LocalCluster): void {
+  rmSync(join(cluster.replicaDirectory(OBSERVED), LOST_FOLDER), { recursive: true });
 }
 
 function tenths(seconds: number): number {
