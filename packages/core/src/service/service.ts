@@ -21,7 +21,7 @@ export interface Service {
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
    * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the
    * service does not know the operation. `invocation` is absent in clusters below feature level 3. A service
-   * that wraps another must pass `invocation` on.
+   * that wraps another must pass `invocation` on. The caller must not change the result.
    */
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array;
   /** Answers a question without changing the state. A throw becomes a failed outcome. */

@@ -57,10 +57,12 @@ export function decodeValue(result: Uint8Array): Uint8Array | undefined {
   return undefined;
 }
 
+const EXISTED = Uint8Array.of(1);
+const WAS_ABSENT = Uint8Array.of(0);
+
+/** The result of a put or a delete. All calls share two arrays, which the caller must not change. */
 export function encodeExisted(existed: boolean): Uint8Array {
-  const result = new Uint8Array(1);
-  result[0] = existed ? 1 : 0;
-  return result;
+  return existed ? EXISTED : WAS_ABSENT;
 }
 
 export function encodeValue(value: Uint8Array | undefined): Uint8Array {
