@@ -22,7 +22,7 @@ export class HostRequestWaits {
     // The name begins with the key, because MirBFT derives the coordinator from the key's bytes.
     const name = `${request.client} ${kind}`;
     this.#requests.set(name, request);
-    this.#orderer.routing.expect({ ...request, client: name }, coordinator);
+    this.#orderer.routing.expect(request.withClient(name), coordinator);
   }
 
   /** The request that the wait with this name is for; undefined if there is none, or if the request is no longer wanted. */

@@ -89,8 +89,8 @@ const admissionCache = new WeakMap<Request, Admission | null>();
  * admission must be the only operation of its request.
  */
 export function admissionOf(request: Request): Admission | null {
-  const [operation] = request.operations;
-  if (request.operations.length !== 1 || operation?.[0] !== Control.Admit) return null;
+  const operation = request.soleOperation;
+  if (operation?.[0] !== Control.Admit) return null;
   const known = admissionCache.get(request);
   if (known !== undefined) return known;
   const admission = parse(operation);

@@ -40,9 +40,12 @@ export function noop(hash: Hash): Value {
 export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
   let size = 4;
   for (const request of requests) size += 4 + request.bytes.length;
-  const out = new Writer(size).u32(requests.length);
-  for (const request of requests) out.bytes(request.bytes);
-  const bytes = out.finish();
+  const bytes = new Uint8Array(size);
+  const out = new Writer(bytes).u32(requests.length);
+  for (const request of requests) {
+    out.bytes(request.bytes);
+    request.moveInto(bytes, out.length - request.bytes.length);
+  }
   const isSummarised = hash.toValue !== undefined && bytes.length >= SUMMARISED_BYTES_MIN;
   const value = isSummarised ? summarised(bytes, requests, hash) : Value.of(bytes, hash);
   value.meaning = new Batch(requests, true);

@@ -75,8 +75,8 @@ const changeCache = new WeakMap<Request, ApprovedChange | null>();
 
 /** The change that a request proposes, parsed once and cached; null for any other request. */
 export function changeOf(request: Request): ApprovedChange | null {
-  const operation = request.operations[0];
-  if (operation?.[0] !== Control.Propose || request.operations.length !== 1) return null;
+  const operation = request.soleOperation;
+  if (operation?.[0] !== Control.Propose) return null;
   const known = changeCache.get(request);
   if (known !== undefined) return known;
   const approved = unlessMalformed(() => {

@@ -25,9 +25,8 @@ export function encodeReading({ round, clock, elapsed }: ClockReading): Uint8Arr
 }
 
 /** The reading that is a request's only operation; null for any other request. */
-export function readingOf({ operations }: Request): ClockReading | null {
-  const operation = operations[0];
-  if (operation?.[0] !== Control.Reading || operations.length !== 1) return null;
+export function readingOf({ soleOperation: operation }: Request): ClockReading | null {
+  if (operation?.[0] !== Control.Reading) return null;
   if (operation.length !== READING_BYTES && operation.length !== WITH_ELAPSED_BYTES) return null;
   const input = new Reader(operation.subarray(1));
   const reading = { round: input.u48(), clock: input.u48() };

@@ -92,9 +92,15 @@ export class Reader {
   /** Reads a 32-bit length and returns a view of that many bytes. */
   bytes(lengthMax: number): Uint8Array {
     const length = this.u32();
-    if (length > lengthMax)
-      throw new DecodeError(`a field of ${length} bytes, above its limit of ${lengthMax}`);
+    if (length > lengthMax) tooLong(length, lengthMax);
     return this.raw(length);
+  }
+
+  /** Like {@link bytes}, without making a view. */
+  skipBytes(lengthMax: number): void {
+    const length = this.u32();
+    if (length > lengthMax) tooLong(length, lengthMax);
+    this.#consume(length);
   }
 
   /**
@@ -119,6 +125,10 @@ export class Reader {
     this.#offset = at + count;
     return at;
   }
+}
+
+function tooLong(length: number, lengthMax: number): never {
+  throw new DecodeError(`a field of ${length} bytes, above its limit of ${lengthMax}`);
 }
 
 function endsTooEarly(): never {

@@ -29,10 +29,8 @@ export function readyFields(
 }
 
 /** The `Ready` that is a request's only operation; null for any other request. */
-export function readyOf({ operations, timestamp }: Request): Ready | null {
-  const operation = operations[0];
-  if (operation?.[0] !== Control.Ready || operation.length !== READY_BYTES || operations.length !== 1)
-    return null;
+export function readyOf({ soleOperation: operation, timestamp }: Request): Ready | null {
+  if (operation?.[0] !== Control.Ready || operation.length !== READY_BYTES) return null;
   const input = new Reader(operation.subarray(1));
   const ready = { epoch: input.u32(), serial: input.u32(), change: input.digest() };
   return timestamp === ready.serial + 1 ? ready : null;

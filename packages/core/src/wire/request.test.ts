@@ -1,5 +1,7 @@
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
+import { encodeBatch, requestsOf } from "./batch.ts";
+import { LIMITS } from "./limits.ts";
 import { DecodeError, Reader } from "./reader.ts";
 import { PREDECESSOR_DISTANCE_MAX, Request } from "./request.ts";
 import { Writer } from "./writer.ts";
@@ -34,4 +36,33 @@ test("a predecessor below the first timestamp is malformed", () => {
   const { bytes } = create(TIMESTAMP - 5);
   bytes.set(new Writer(6).u48(5).finish(), 32);
   expect(() => read(bytes)).toThrow(DecodeError);
+});
+
+test("a decoded bundle gives its operations, and keeps no view of any of them", () => {
+  const operations = [Uint8Array.of(1, 2), new Uint8Array(0), Uint8Array.of(3)];
+  const fields = { client: "a".repeat(32), timestamp: TIMESTAMP, operations };
+  const bundle = read(Request.create(fields, digestOf, () => new Uint8Array(64)).bytes);
+  expect(bundle.operations).toEqual(operations);
+  expect(bundle).toMatchObject({ count: 3, soleOperation: undefined });
+  expect(bundle.operations[0]).not.toBe(bundle.operations[0]);
+  expect(read(create(0).bytes).soleOperation).toEqual(Uint8Array.of(1));
+});
+
+test("a batch does not keep the frame in which a bundle has arrived", () => {
+  const operations = [Uint8Array.of(1, 2), Uint8Array.of(3)];
+  const fields = { client: "a".repeat(32), timestamp: TIMESTAMP, operations };
+  const bundle = read(Request.create(fields, digestOf, () => new Uint8Array(64).fill(7)).bytes);
+  const before = read(bundle.bytes);
+  const value = encodeBatch([create(0), bundle], digestOf);
+  const [, kept] = requestsOf(value, digestOf);
+  expect(kept).toEqual(before);
+  expect(kept?.bytes.buffer).toBe(value.bytes.buffer);
+  expect(kept?.signature.buffer).toBe(value.bytes.buffer);
+});
+
+test("a bundle is refused if one of its operations exceeds the limit", () => {
+  const operations = [Uint8Array.of(1), new Uint8Array(LIMITS.operationBytesMax + 1)];
+  const fields = { client: "a".repeat(32), timestamp: TIMESTAMP, operations };
+  const { bytes } = Request.create(fields, digestOf, () => new Uint8Array(64));
+  expect(() => read(bytes)).toThrow(/above its limit of 524288/);
 });

@@ -15,6 +15,9 @@ const COUNT_BITS = 13;
 /** The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's clock. */
 export const PREDECESSOR_DISTANCE_MAX: number = 2 ** (32 - COUNT_BITS) - 1;
 
+/** The operations from which bundles were created. Simulated replicas share one request, and need not each decode it. */
+const CREATED_BUNDLES = new WeakMap<Request, readonly Uint8Array[]>();
+
 /**
  * One or more commands that a client has signed together. They execute in order, at most once, and get one
  * reply.
@@ -29,15 +32,17 @@ export class Request implements Authenticity {
    * (docs/adr/call-order.md).
    */
   readonly predecessor: number;
-  /** One operation per command, in the order in which they execute. */
-  readonly operations: readonly Uint8Array[];
+  /** The number of commands. */
+  readonly count: number;
+  /** The operation of a request with one command; undefined for a bundle. */
+  readonly soleOperation: Uint8Array | undefined;
   /** False if the request is certainly for the service, so that no check for a control operation is needed. */
   readonly mayBeControl: boolean;
-  readonly signature: Uint8Array;
+  signature: Uint8Array;
   /** The digest that the client signs: the SHA-256 of all bytes before the signature. */
   readonly digest: Digest;
   /** The whole encoded request, including the signature, exactly as the client sent it. */
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
   valid: boolean | null = null;
   /**
    * The results of the last execution and their Merkle leaf. Simulated replicas share this object, so equal
@@ -49,7 +54,8 @@ export class Request implements Authenticity {
     client: Digest;
     timestamp: number;
     predecessor: number;
-    operations: readonly Uint8Array[];
+    count: number;
+    soleOperation: Uint8Array | undefined;
     signature: Uint8Array;
     digest: Digest;
     bytes: Uint8Array;
@@ -57,11 +63,38 @@ export class Request implements Authenticity {
     this.client = fields.client;
     this.timestamp = fields.timestamp;
     this.predecessor = fields.predecessor;
-    this.operations = fields.operations;
-    this.mayBeControl = mayBeControl(fields.operations);
+    this.count = fields.count;
+    this.soleOperation = fields.soleOperation;
+    this.mayBeControl = mayBeControl(fields.soleOperation);
     this.signature = fields.signature;
     this.digest = fields.digest;
     this.bytes = fields.bytes;
+  }
+
+  /**
+   * One operation per command, in the order in which they execute. A decoded bundle makes new views of its bytes at each call: a
+   * replica keeps a request until the next checkpoint, and the garbage collector would copy and mark a view for each command.
+   */
+  get operations(): readonly Uint8Array[] {
+    if (this.soleOperation !== undefined) return [this.soleOperation];
+    const created = CREATED_BUNDLES.get(this);
+    if (created !== undefined) return created;
+    const body = new Reader(this.bytes.subarray(HEADER_BYTES));
+    const operations: Uint8Array[] = [];
+    for (let i = 0; i < this.count; i += 1) operations.push(body.raw(body.u32()));
+    return operations;
+  }
+
+  /** Makes a decoded bundle a view of the copy of its bytes at offset `at` of a batch, so that the client's frame can be freed. */
+  moveInto(batch: Uint8Array, at: number): void {
+    if (this.count === 1 || CREATED_BUNDLES.has(this)) return;
+    this.bytes = batch.subarray(at, at + this.bytes.length);
+    this.signature = this.bytes.subarray(-SIGNATURE_BYTES);
+  }
+
+  /** A copy that names another client. Its bytes and its signature stay those of this request. */
+  withClient(client: Digest): Request {
+    return Object.assign(new Request({ ...this, client }), { valid: this.valid });
   }
 
   /** Makes a request. `sign` gets the digest and returns 64 bytes. */
@@ -85,7 +118,20 @@ export class Request implements Authenticity {
     const signature = sign(digest);
     invariant(signature.length === SIGNATURE_BYTES, "a signature has 64 bytes");
     const bytes = out.raw(signature).finish();
-    return new Request({ client, timestamp, predecessor, operations, signature, digest, bytes });
+    const count = operations.length;
+    const soleOperation = count === 1 ? operations[0] : undefined;
+    const request = new Request({
+      client,
+      timestamp,
+      predecessor,
+      count,
+      soleOperation,
+      signature,
+      digest,
+      bytes,
+    });
+    if (count > 1) CREATED_BUNDLES.set(request, operations);
+    return request;
   }
 
   /** Reads the next request. Its operations are views into the reader's bytes. Throws {@link DecodeError}. */
@@ -102,11 +148,11 @@ export class Request implements Authenticity {
       throw new DecodeError("a predecessor below the first timestamp");
     const predecessor = distance === 0 ? 0 : timestamp - distance;
     if (count === 0) throw new DecodeError("a request without commands");
-    const operations: Uint8Array[] = [];
-    for (let i = 0; i < count; i += 1) operations.push(body.bytes(LIMITS.operationBytesMax));
+    const soleOperation = count === 1 ? body.bytes(LIMITS.operationBytesMax) : undefined;
+    if (count > 1) for (let i = 0; i < count; i += 1) body.skipBytes(LIMITS.operationBytesMax);
     const digest = hash(bytes.subarray(0, bytes.length - body.remaining));
     const signature = body.raw(SIGNATURE_BYTES);
     body.end();
-    return new Request({ client, timestamp, predecessor, operations, signature, digest, bytes });
+    return new Request({ client, timestamp, predecessor, count, soleOperation, signature, digest, bytes });
   }
 }

@@ -58,7 +58,7 @@ export class BatchTrace implements BatchObserver {
     trace.entry = delivery.entry;
     trace.coordinator = this.#memberAt(delivery.coordinator);
     trace.executed = this.#now();
-    for (const { operations } of requestsOf(delivery.value, digestOf)) trace.commands += operations.length;
+    for (const { count } of requestsOf(delivery.value, digestOf)) trace.commands += count;
     while (this.#commandsByCoordinator.length <= delivery.coordinator) this.#commandsByCoordinator.push(0);
     this.#commandsByCoordinator[delivery.coordinator] =
       (this.#commandsByCoordinator[delivery.coordinator] ?? 0) + trace.commands;

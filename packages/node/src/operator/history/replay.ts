@@ -151,9 +151,10 @@ export class Replay {
 
 function describeDifference(record: EntryRecord, executed: readonly ExecutedRequest[]): Finding {
   const place = { kind: "result", slot: record.seq, entry: record.entry } as const;
-  const commands = executed.flatMap(({ request, results }) =>
-    results.map((result, index) => ({ request, index, result, operation: request.operations[index] })),
-  );
+  const commands = executed.flatMap(({ request, results }) => {
+    const { operations } = request;
+    return results.map((result, index) => ({ request, index, result, operation: operations[index] }));
+  });
   const checksums = shortChecksumsOf(checksumsOf(executed));
   const found = commands[checksums.findIndex((byte, at) => byte !== record.checksums[at]) >> 1];
   if (checksums.length !== record.checksums.length || found?.operation === undefined) {

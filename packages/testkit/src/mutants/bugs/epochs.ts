@@ -174,7 +174,7 @@ const TESTED = plant("destiny", 3, {
       "ends the wait for a Ready at any request of its host: a primary blocks a change with old requests",
     source: "a real bug",
     file: "packages/core/src/replica/host-request-waits.ts",
-    find: "{ ...request, client: name }",
+    find: "request.withClient(name)",
     replace: "request",
     test: [
       LIES,
