@@ -164,7 +164,7 @@ export class HttpGateway {
   #trackResponse(socket: Duplex, response: ServerResponse): void {
     this.#responses.set(socket, response);
     this.#connections.markBusy(socket);
-    response.once("finish", () => {
+    response.on("finish", () => {
       if (this.#responses.get(socket) === response) this.#connections.markIdle(socket);
     });
   }

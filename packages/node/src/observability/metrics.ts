@@ -117,13 +117,12 @@ function httpRecorder(registry: Registry): Pick<Metrics, "httpAnswered"> {
     labelNames: ["method", "status"],
     bounds: TIME_BUCKETS,
   });
-  const series = new Map<string, Buckets>();
+  const seriesByMethod = new Map<string, Map<number, Buckets>>();
   return {
     httpAnswered(method, status, seconds) {
-      const key = `${method} ${status}`;
-      const buckets = series.get(key) ?? addSeries({ method, status });
-      series.set(key, buckets);
-      buckets.add(seconds);
+      const series = seriesByMethod.get(method) ?? new Map<number, Buckets>();
+      if (!series.has(status)) seriesByMethod.set(method, series.set(status, addSeries({ method, status })));
+      series.get(status)?.add(seconds);
     },
   };
 }

@@ -1,7 +1,7 @@
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Outcome } from "@destiny/core/wire/reply";
 import { HttpError, httpErrorOfOutcome } from "../http/http-error.ts";
-import type { RouteContext } from "./backend.ts";
+import type { GatewayReply, RouteContext } from "./backend.ts";
 
 /** An operation's outcome, and the headers that say where the operation is in the order. */
 interface Executed {
@@ -13,33 +13,46 @@ interface Executed {
  * Submits a command or answers a query under the gateway's key, and returns the outcome. Rejects like
  * `GatewayBackend.execute` and `GatewayReads.read`.
  */
-export async function executeOutcome(
+export function executeOutcome(
   kind: OperationKind,
   body: Uint8Array,
-  { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter, address }: RouteContext,
+  context: RouteContext,
 ): Promise<Executed> {
-  const { reads } = backend;
-  const operation = encodeOperation(kind, body);
-  const reply = await (kind === OperationKind.Query
-    ? reads.read(operation, deadlineMillis, localAfter ?? null, address)
-    : reads.alsoAsBarrier(backend.execute(operation, deadlineMillis, isUrgent, resultBytesMax)));
-  const headers = {
-    "Destiny-Seq": String(reply.seq),
-    "Destiny-Entry": String(reply.entry),
-    "Destiny-Token": reads.tokens.format(reply),
-  };
-  return { outcome: reply.outcome, headers };
+  return submit(kind, body, context).then((reply) => ({
+    outcome: reply.outcome,
+    headers: headersOf(reply, context),
+  }));
 }
 
 /** As {@link executeOutcome}, and rejects with an {@link HttpError} if the operation has failed. */
-export async function execute(
+export function execute(
   kind: OperationKind,
   body: Uint8Array,
   context: RouteContext,
 ): Promise<Pick<Executed, "headers"> & { readonly result: Uint8Array }> {
-  const { outcome, headers } = await executeOutcome(kind, body, context);
-  if (!outcome.ok) throw httpErrorOfOutcome(outcome);
-  return { result: outcome.result, headers };
+  return submit(kind, body, context).then((reply) => {
+    if (!reply.outcome.ok) throw httpErrorOfOutcome(reply.outcome);
+    return { result: reply.outcome.result, headers: headersOf(reply, context) };
+  });
+}
+
+function submit(
+  kind: OperationKind,
+  body: Uint8Array,
+  { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter, address }: RouteContext,
+): Promise<GatewayReply> {
+  const operation = encodeOperation(kind, body);
+  return kind === OperationKind.Query
+    ? backend.reads.read(operation, deadlineMillis, localAfter ?? null, address)
+    : backend.reads.alsoAsBarrier(backend.execute(operation, deadlineMillis, isUrgent, resultBytesMax));
+}
+
+function headersOf(reply: GatewayReply, { backend }: RouteContext): Executed["headers"] {
+  return {
+    "Destiny-Seq": String(reply.seq),
+    "Destiny-Entry": String(reply.entry),
+    "Destiny-Token": backend.reads.tokens.format(reply),
+  };
 }
 
 /**
