@@ -1,5 +1,7 @@
+import { hasFeature } from "@destiny/core/kernel/features";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { openBls } from "@destiny/crypto/bls/open";
+import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
 import { inProcessSigner } from "@destiny/crypto/trusted/in-process";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
@@ -11,10 +13,23 @@ import type { TestCluster } from "./test-cluster.ts";
 /** A signer that keeps the rules. */
 export type PlayedSigner = Pick<TrustedSubsystem, "certify" | "close">;
 
-/** The signer of a replica that has never run, for a test that plays the replica. Its counters are in memory. */
+/**
+ * The signer of a replica that has never run, for a test that plays the replica. Its counters are in memory. As in a
+ * replica from feature level 4, an Ed25519 share is also the certificate.
+ */
 export function playSigner(cluster: TestCluster, id: ReplicaId): PlayedSigner {
   const { signerDirectory } = loadReplicaConfiguration(cluster.local.replicaDirectory(id));
   const cryptography = signerCryptographyOf(openBls(() => undefined));
   const { machine, born, identity } = openKeys(readSignerKey(signerDirectory), "T0", cryptography);
-  return { certify: inProcessSigner(machine, born, identity).certify, close: () => cryptography.close() };
+  const signer = inProcessSigner(machine, born, identity);
+  const sharesCertify = hasFeature(cluster.local.genesis.parameters, "shareCertificates");
+  return {
+    certify: async (requests) =>
+      (await signer.certify(requests)).map((outcome) =>
+        sharesCertify && outcome.ok && outcome.share?.length === SIGNATURE_BYTES
+          ? { ...outcome, certificate: outcome.share }
+          : outcome,
+      ),
+    close: () => cryptography.close(),
+  };
 }

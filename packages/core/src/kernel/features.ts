@@ -49,6 +49,8 @@ const FIRST_LEVEL = {
   predecessors: 4,
   /** Replicas ask each other how far they have executed, so a gateway's read needs no slot. Earlier versions cannot decode the question. */
   polls: 4,
+  /** If commit certificates list Ed25519 signatures, the primary's share is also the certificate of its Prepare. */
+  shareCertificates: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

@@ -13,7 +13,7 @@ export interface CertifiedStatement {
 export interface Share {
   readonly signer: number;
   readonly share: Uint8Array;
-  /** True if this replica made the share, so that verification may be skipped. */
+  /** True if this replica has made the share or verified it already, so that verification may be skipped. */
   readonly own?: boolean;
 }
 

@@ -8,6 +8,7 @@ import {
   schemeOf,
   statementOf,
 } from "@destiny/core/wire/claim";
+import { sameBytes } from "@destiny/core/wire/reply";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { CertificateScheme, Combined, Share, ShareSigner } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -47,6 +48,14 @@ interface HostShare {
   readonly statement: Uint8Array;
 }
 
+/** A job for the trusted subsystem. */
+interface TrustedJob {
+  readonly job: Job;
+  readonly request: CertifyRequest;
+  /** Whether the share is also the job's individual certificate. */
+  readonly shareCertifies: boolean;
+}
+
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
@@ -55,7 +64,7 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
  */
 export class JobRunner {
   readonly #options: JobRunnerOptions;
-  #trustedRequests: { readonly job: Job; readonly request: CertifyRequest }[] = [];
+  #trustedRequests: TrustedJob[] = [];
   #hostShares: HostShare[] = [];
   /** Shares made by this replica, which need no verification. */
   readonly #ownShares = new WeakSet<Uint8Array>();
@@ -76,7 +85,14 @@ export class JobRunner {
   certify({ job, claim }: Effect & { type: "certify" }): void {
     this.#runningCount += 1;
     if (claim.type === "request") return this.#signRequest(job, claim);
-    if (isTrusted(claim)) return this.#askSubsystem(job, requestOfClaim(claim));
+    if (claim.type === "slot" && this.#options.keys.shareCertificates !== undefined)
+      return this.#askSubsystem({
+        job,
+        request: requestOfClaim({ ...claim, shareOnly: true }),
+        shareCertifies: true,
+      });
+    if (isTrusted(claim))
+      return this.#askSubsystem({ job, request: requestOfClaim(claim), shareCertifies: false });
     const share = { job, signer: this.#signerOf(claim), statement: this.#statementOf(claim) };
     if (this.#schemeFor(claim).kind === "list") return this.#certifyShareAtOnce(share);
     this.#hostShares.push(share);
@@ -90,9 +106,13 @@ export class JobRunner {
       this.#options.recorder.combined(secondsSince(start));
       this.#complete(job, { type: "combined", aggregate: aggregate ?? null, culprits });
     };
+    const verified = this.#options.keys.shareCertificates?.validShareFor(claim) ?? null;
     const marked: Share[] = [];
-    for (const { signer, share } of shares) marked.push({ signer, share, own: this.#ownShares.has(share) });
-    const combined = this.#schemeFor(claim).combine(this.#statementOf(claim), marked);
+    for (const { signer, share } of shares) {
+      const isVerified = verified?.signer === signer && sameBytes(verified.share, share);
+      marked.push({ signer, share, own: isVerified || this.#ownShares.has(share) });
+    }
+    const combined = this.#schemeFor(claim).combine(verified?.statement ?? this.#statementOf(claim), marked);
     if (combined instanceof Promise) this.#failOnRejection(combined.then(complete));
     else complete(combined);
   }
@@ -103,16 +123,16 @@ export class JobRunner {
     return present(this.#options[scheme], "a scheme that the protocol asks for");
   }
 
-  #askSubsystem(job: Job, request: CertifyRequest): void {
+  #askSubsystem(trusted: TrustedJob): void {
     const { subsystem, recorder } = this.#options;
     if (subsystem.certifyThen === undefined) {
-      this.#trustedRequests.push({ job, request });
+      this.#trustedRequests.push(trusted);
       return this.#schedule();
     }
     const start = this.#certifyTimer.start();
-    subsystem.certifyThen(request, (outcome) => {
+    subsystem.certifyThen(trusted.request, (outcome) => {
       recorder.certified(1, secondsSince(start));
-      this.#completeTrusted(job, outcome);
+      this.#completeTrusted(trusted, outcome);
     });
   }
 
@@ -140,16 +160,17 @@ export class JobRunner {
   }
 
   /** Sends the requests to the trusted subsystem as one ordered batch, because its counters only increase. */
-  async #certifySlots(slots: readonly { job: Job; request: CertifyRequest }[]): Promise<void> {
+  async #certifySlots(slots: readonly TrustedJob[]): Promise<void> {
     const start = this.#certifyTimer.start();
     const outcomes = await this.#options.subsystem.certify(slots.map(({ request }) => request));
     this.#options.recorder.certified(slots.length, secondsSince(start));
-    for (const [index, { job }] of slots.entries()) this.#completeTrusted(job, outcomes[index]);
+    for (const [index, slot] of slots.entries()) this.#completeTrusted(slot, outcomes[index]);
   }
 
-  #completeTrusted(job: Job, outcome: CertifyOutcome | undefined): void {
+  #completeTrusted({ job, shareCertifies }: TrustedJob, outcome: CertifyOutcome | undefined): void {
     if (outcome?.ok !== true) return this.#complete(job, { type: "refused" });
-    const { share = NO_BYTES, certificate, old } = outcome;
+    const { share = NO_BYTES, old } = outcome;
+    const certificate = shareCertifies ? share : outcome.certificate;
     if (outcome.share !== undefined) this.#ownShares.add(outcome.share);
     const result = { type: "certified", share, certificate } as const;
     this.#complete(job, old === undefined ? result : { ...result, old });

@@ -4,6 +4,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { type Claim, viewNamedBy } from "@destiny/core/wire/claim";
 import { GENESIS_ROSTER, type Roster } from "@destiny/core/wire/roster";
 import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
+import type { ShareCertificates } from "./share-certificates.ts";
 
 /** Maximum number of cached schemes, one per configuration. The scheme opened first is evicted first. */
 const SCHEMES_MAX = 8;
@@ -22,10 +23,13 @@ export interface KeyTablesOptions {
   readonly tau: CertificateScheme;
   /** Builds that scheme with some replicas' keys replaced; absent if the cluster has no readmission. */
   readonly replaced?: (keys: ReadonlyMap<ReplicaId, Uint8Array>) => CertificateScheme;
+  /** Present if a primary's share is also the certificate of its Prepare. */
+  readonly shareCertificates?: ShareCertificates | undefined;
 }
 
 /** The keys that verify trusted subsystems' certificates, for every known configuration (hybster.md 10.1). */
 export class KeyTables {
+  readonly shareCertificates: ShareCertificates | undefined;
   readonly #options: KeyTablesOptions;
   readonly #schemes = new Map<Configuration, CertificateScheme>();
   /** Each genesis identity as a one-element list, allocated once because most replicas keep that identity. */
@@ -34,6 +38,7 @@ export class KeyTables {
 
   constructor(options: KeyTablesOptions) {
     this.#options = options;
+    this.shareCertificates = options.shareCertificates;
     this.#genesisIdentities = options.identities.map((identity) => [identity]);
   }
 

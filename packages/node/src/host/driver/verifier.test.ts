@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { present } from "@destiny/core/kernel/invariant";
 import { type Check, LATER } from "@destiny/core/wire/check";
-import { type Claim, statementOf } from "@destiny/core/wire/claim";
+import { type Claim, type SlotClaim, statementOf } from "@destiny/core/wire/claim";
 import { requestCheck } from "@destiny/core/wire/client-checks";
 import { toDigest } from "@destiny/core/wire/reader";
 import { Request } from "@destiny/core/wire/request";
@@ -10,8 +10,9 @@ import { ListScheme } from "@destiny/crypto/certificates/list";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
-import { expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { KeyTables } from "./key-tables.ts";
+import { ShareCertificates } from "./share-certificates.ts";
 import { Verifier } from "./verifier.ts";
 
 const preamble: Preamble = { cluster: digestOf(Uint8Array.of(1)), configuration: 0 };
@@ -20,10 +21,15 @@ const keys = [0, 1, 2].map(() => ed25519.keyFromSeed(randomBytes(32)));
 const keyOf = (replica: number): Ed25519Key => present(keys[replica], "a key");
 const scheme = new ListScheme({ threshold: 2, keys: keys.map(({ publicKey }) => publicKey) });
 
-function openVerifier(): Verifier {
+function openVerifier(shareCertificates?: ShareCertificates): Verifier {
   const identities = keys.map(({ publicKey }) => ({ bootEpoch: 1, publicKey }));
   const signatures = new SignatureVerifier(ed25519, false);
-  return new Verifier({ preamble, keys: new KeyTables({ tau: scheme, identities }), pi: scheme, signatures });
+  return new Verifier({
+    preamble,
+    keys: new KeyTables({ tau: scheme, identities, shareCertificates }),
+    pi: scheme,
+    signatures,
+  });
 }
 
 /** A check of each kind that names replica 1, with the signature of replica `signer`. */
@@ -82,4 +88,48 @@ test("the verdicts keep their places in a batch that is verified in several part
   const expected = Array.from({ length: 260 }, (_, index) => index !== 3 && index !== 257);
   const checks = expected.map((good, index) => requestCheck(requestSignedBy(good ? 0 : 1, index + 1)));
   expect(await openVerifier().verify([...genuine, ...checks])).toEqual([true, true, true, ...expected]);
+});
+
+describe("a primary's share as the certificate of its Prepare", () => {
+  const claim: SlotClaim = {
+    type: "slot",
+    instance: 0,
+    value: { view: 0, seq: 1 },
+    message: Uint8Array.of(7),
+  };
+  const certificate = keyOf(1).sign(statementOf(claim, preamble, digestOf));
+  const prepare = { type: "identity", signer: 1, claim, certificate } as const;
+
+  test("counts only from feature level 4, at which a separate certificate no longer counts", () => {
+    const separate = genuine.slice(0, 1);
+    const [earlier, later] = [openVerifier(), openVerifier(new ShareCertificates(preamble))];
+    expect([earlier.verify([prepare]), earlier.verify(separate)]).toEqual([[false], [true]]);
+    expect([later.verify([prepare]), later.verify(separate)]).toEqual([[true], [false]]);
+  });
+
+  test("is verified once, and is then known to be valid for its own claim only", () => {
+    const verifyShare = vi.spyOn(scheme, "verifyShare");
+    onTestFinished(() => verifyShare.mockRestore());
+    const shares = new ShareCertificates(preamble);
+    const again = { ...prepare, claim: { ...claim }, certificate: certificate.slice() };
+    expect(openVerifier(shares).verify([prepare, again])).toEqual([true, true]);
+    expect(verifyShare).toHaveBeenCalledTimes(1);
+    expect(shares.validShareFor(claim)).toMatchObject({ signer: 1, share: certificate });
+    expect(shares.validShareFor({ ...claim, message: Uint8Array.of(8) })).toBeNull();
+  });
+
+  test.each([
+    ["another signer", { signer: 2 }],
+    ["another signature", { certificate: keyOf(2).sign(statementOf(claim, preamble, digestOf)) }],
+    ["another message", { claim: { ...claim, message: Uint8Array.of(8) } }],
+    ["another instance", { claim: { ...claim, instance: 1 } }],
+    ["another view", { claim: { ...claim, value: { view: 3, seq: 1 } } }],
+    ["another slot", { claim: { ...claim, value: { view: 0, seq: 2 } } }],
+  ])("does not lend its verdict to %s", (_, change) => {
+    const shares = new ShareCertificates(preamble);
+    const verifier = openVerifier(shares);
+    const forged = { ...prepare, ...change };
+    expect([verifier.verify([prepare]), verifier.verify([forged])]).toEqual([[true], [false]]);
+    expect(shares.validShareFor(forged.claim)).toBeNull();
+  });
 });

@@ -176,8 +176,12 @@ export class Verifier {
   }
 
   #verifyIdentity(check: IdentityCheck): MaybePromise<boolean> {
-    const [identity, ...others] = this.#options.keys.identitiesOf(check.signer, check.claim);
+    const { keys } = this.#options;
+    const { signer, claim, certificate } = check;
+    const [identity, ...others] = keys.identitiesOf(signer, claim);
     if (identity === undefined) return false;
+    if (claim.type === "slot" && keys.shareCertificates !== undefined)
+      return keys.shareCertificates.verify(claim, signer, certificate, keys.tauOf(claim));
     return others.length === 0
       ? this.#isSignedBy(identity, check)
       : this.#isSignedByAny([identity, ...others], check);

@@ -17,6 +17,7 @@ import { epochOf } from "../../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../../genesis/genesis.ts";
 import { canReadmit, openSchemes } from "../../genesis/open-schemes.ts";
 import { KeyTables } from "../driver/key-tables.ts";
+import { ShareCertificates } from "../driver/share-certificates.ts";
 import { Verifier } from "../driver/verifier.ts";
 import { admissionVerifier } from "./subsystems.ts";
 
@@ -74,8 +75,10 @@ export async function openVerifier(
 ): Promise<KeysAndVerifier> {
   const queue = new CheckQueue(backend);
   const { commits: tau, replies: pi, fast: sigma } = await openSchemes(genesis, backend, queue);
+  const sharesCertify = tau.kind === "list" && hasFeature(parametersOf(genesis), "shareCertificates");
   const keys = new KeyTables({
     ...{ tau, identities: signerIdentitiesOf(genesis) },
+    shareCertificates: sharesCertify ? new ShareCertificates(preambleOf(genesis)) : undefined,
     replaced: (replaced) => replaceKeys({ backend, queue }, genesis.schemes.commits, replaced),
   });
   const admission = canReadmit(genesis) ? admissionVerifier(genesis, { backend, queue }) : undefined;
