@@ -15,7 +15,7 @@ export class Jobs {
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   /** Created with the first job, because a process may hold tens of thousands of idle instances. */
-  #continuations: Map<Ticket, Continuation> | null = null;
+  #continuations: Map<Ticket, { readonly claim: Claim; readonly resume: Continuation }> | null = null;
   #nextTicket: Ticket = 1;
 
   constructor(port: Port) {
@@ -23,12 +23,12 @@ export class Jobs {
   }
 
   certify(claim: Claim, then: Continuation): void {
-    this.#port.certify(this.#registerContinuation(then), claim);
+    this.#port.certify(this.#registerContinuation(claim, then), claim);
   }
 
   /** Combines shares, and leaves the senders of invalid shares to `then`. {@link combineFrom} handles them. */
   combine(claim: Claim, shares: readonly Share[], then: Continuation): void {
-    this.#port.combine(this.#registerContinuation(then), claim, shares);
+    this.#port.combine(this.#registerContinuation(claim, then), claim, shares);
   }
 
   /**
@@ -45,17 +45,19 @@ export class Jobs {
     this.combine(claim, shares, (result) => then(endCombining(result, source, this.#port)));
   }
 
-  complete(ticket: Ticket, result: JobResult): void {
-    const then = this.#continuations?.get(ticket);
+  /** Passes the result to the job's callback. Returns the job's claim, or undefined for an unknown ticket. */
+  complete(ticket: Ticket, result: JobResult): Claim | undefined {
+    const job = this.#continuations?.get(ticket);
     this.#continuations?.delete(ticket);
-    then?.(result);
+    job?.resume(result);
+    return job?.claim;
   }
 
-  #registerContinuation(then: Continuation): Ticket {
+  #registerContinuation(claim: Claim, resume: Continuation): Ticket {
     const ticket = this.#nextTicket;
     this.#nextTicket += 1;
     this.#continuations ??= new Map();
-    this.#continuations.set(ticket, then);
+    this.#continuations.set(ticket, { claim, resume });
     return ticket;
   }
 }

@@ -24,32 +24,26 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
   readonly #proposalWindow: number;
   readonly #makeSlot: (seq: SequenceNumber) => Slot;
   #slots: (Slot | undefined)[] = new Array<Slot | undefined>(FIRST_CAPACITY);
-  #low: SequenceNumber = 0;
+  /** Low watermark: everything up to it is executed and covered by a stable checkpoint. Only {@link advance} changes it. */
+  low: SequenceNumber = 0;
+  /** High watermark: the last slot that may be in use. Only {@link advance} changes it. */
+  high: SequenceNumber;
 
   constructor(window: number, make: (seq: SequenceNumber) => Slot) {
     invariant(window >= 1, "a window must have at least one slot");
     this.window = window;
+    this.high = window;
     this.#proposalWindow = proposalWindowOf(window);
     this.#makeSlot = make;
   }
 
-  /** Low watermark: everything up to it is executed and covered by a stable checkpoint. Never decreases. */
-  get low(): SequenceNumber {
-    return this.#low;
-  }
-
-  /** High watermark: the last slot that may be in use. */
-  get high(): SequenceNumber {
-    return this.#low + this.window;
-  }
-
   /** Whether a primary may propose in this slot. */
   mayPropose(seq: SequenceNumber): boolean {
-    return seq > this.#low && seq <= this.#low + this.#proposalWindow;
+    return seq > this.low && seq <= this.low + this.#proposalWindow;
   }
 
   contains(seq: SequenceNumber): boolean {
-    return seq > this.#low && seq <= this.high;
+    return seq > this.low && seq <= this.high;
   }
 
   /** The slot, if it is in use. */
@@ -63,10 +57,10 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
     const existing = this.find(seq);
     if (existing !== undefined) return existing;
     invariant(this.contains(seq), "the slot must lie between the watermarks");
-    while (seq - this.#low > this.#slots.length) this.#grow();
+    while (seq - this.low > this.#slots.length) this.#grow();
     const index = seq & (this.#slots.length - 1);
     const found = this.#slots[index];
-    invariant(found === undefined || found.seq <= this.#low, "two live slots never share a place");
+    invariant(found === undefined || found.seq <= this.low, "two live slots never share a place");
     const slot = this.#makeSlot(seq);
     this.#slots[index] = slot;
     return slot;
@@ -74,12 +68,13 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
 
   /** Raises the low watermark and discards the slots up to and including `low`. */
   advance(low: SequenceNumber): void {
-    if (low <= this.#low) return;
+    if (low <= this.low) return;
     for (let index = 0; index < this.#slots.length; index += 1) {
       const slot = this.#slots[index];
       if (slot !== undefined && slot.seq <= low) this.#slots[index] = undefined;
     }
-    this.#low = low;
+    this.low = low;
+    this.high = low + this.window;
   }
 
   #grow(): void {

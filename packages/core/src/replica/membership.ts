@@ -57,9 +57,12 @@ export class Membership implements Members, PagedState {
   #newestRoster: Roster = GENESIS_ROSTER;
   #dirty = true;
   readonly #tables = new Map<Configuration, Digest>();
+  /** Follows from the newest roster, and changes only with that roster. */
+  ownSince: Configuration;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
+    this.ownSince = this.#findOwnSince();
   }
 
   get configuration(): Configuration {
@@ -70,7 +73,7 @@ export class Membership implements Members, PagedState {
     return this.#executedRoster.configuration;
   }
 
-  get ownSince(): Configuration {
+  #findOwnSince(): Configuration {
     const { self, identities } = this.#options;
     if (identities === null) return 0;
     const current = this.#newestRoster.identity(self, this.configuration);
@@ -140,7 +143,12 @@ export class Membership implements Members, PagedState {
 
   /** Restores a roster from this replica's log. */
   recover(roster: Roster): void {
-    if (roster.configuration > this.configuration) this.#newestRoster = roster;
+    if (roster.configuration > this.configuration) this.#setNewestRoster(roster);
+  }
+
+  #setNewestRoster(roster: Roster): void {
+    this.#newestRoster = roster;
+    this.ownSince = this.#findOwnSince();
   }
 
   /** After a restart, gives the driver the known keys, which it needs to verify the first message. */
@@ -169,7 +177,7 @@ export class Membership implements Members, PagedState {
   /** Adopts a newer roster, and persists it before any message certified in the new configuration is sent. */
   #adoptRoster(roster: Roster): void {
     if (roster.configuration <= this.configuration) return;
-    this.#newestRoster = roster;
+    this.#setNewestRoster(roster);
     this.#options.push({ type: "persist", record: { instance: ROOT, seq: 0, message: roster } });
     this.#options.push({ type: "configure", roster });
   }

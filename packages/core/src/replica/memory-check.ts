@@ -29,7 +29,7 @@ const STATUSES_WITHOUT_MILESTONES = 2;
  * after the copy was made. A replica that signs raises its *milestone*, a counter that it persists and sends
  * to its peers.
  *
- * After a start, this outbox holds back all signatures until f + 1 peers report no later milestone of this
+ * After a start, this class holds back all signatures until f + 1 peers report no later milestone of this
  * replica than the replica knows. If f + 1 peers report a later one, the replica never signs. If fewer than f
  * + 1 peers run, peers that form a quorum with this replica suffice after one status period, so a cluster can
  * start with f replicas down. A replica that knows that its data is lost adopts the milestone that f + 1
@@ -39,7 +39,7 @@ const STATUSES_WITHOUT_MILESTONES = 2;
  * that remembers nothing. A faulty peer gains nothing by posing as that version, because it can also claim to
  * remember nothing.
  */
-export class MemoryCheck implements Outbox {
+export class MemoryCheck {
   readonly #self: ReplicaId;
   readonly #faults: FaultModel;
   readonly #outbox: Outbox;
@@ -88,8 +88,8 @@ export class MemoryCheck implements Outbox {
     return this.#withheldEffects !== null;
   }
 
-  push(effect: Effect): void {
-    if (effect.type !== "certify") return this.#outbox.push(effect);
+  /** Passes a `certify` effect to the outbox, at once or when signing is safe. */
+  certify(effect: Effect): void {
     if (this.#withheldEffects !== null) return void this.#withheldEffects.push(effect);
     if (!this.#hasSignedSinceStart) this.#announceFirstSignature();
     this.#hasSignedSinceMilestone = true;
@@ -180,7 +180,7 @@ export class MemoryCheck implements Outbox {
   #releaseWithheldEffects(): void {
     const withheld = this.#withheldEffects ?? [];
     this.#withheldEffects = null;
-    for (const effect of withheld) this.push(effect);
+    for (const effect of withheld) this.certify(effect);
   }
 
   /** Persists and broadcasts a new milestone, so that peers learn of this run before its first signature. */

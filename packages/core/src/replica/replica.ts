@@ -26,6 +26,7 @@ import { BatchSource } from "./batch-source.ts";
 import { CheckpointWork } from "./checkpoint-work.ts";
 import { Checkpointer, type CheckpointerOptions, type RestoredCheckpoint } from "./checkpointer.ts";
 import { createProofs } from "./create-proofs.ts";
+import { EffectFilter } from "./effect-filter.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
 import { Epochs } from "./epochs/epochs.ts";
 import { fromGenesis, historyInEpoch, observerInEpoch } from "./epochs/slot-offset.ts";
@@ -33,7 +34,6 @@ import type { ExecutionProofs } from "./execution-proofs.ts";
 import { createExecutionState, type ExecutionState, type StateHooks } from "./execution-state.ts";
 import { lastOrdered } from "./executor.ts";
 import type { HistoryObserver } from "./history-observer.ts";
-import { LogRequests } from "./log-requests.ts";
 import { MemoryCheck } from "./memory-check.ts";
 import { Pump } from "./pump.ts";
 import { Readmission } from "./readmission.ts";
@@ -98,7 +98,7 @@ export class Replica {
   constructor(given: ReplicaOptions) {
     const { self, faults, parameters, hash, memory: origin, identities = null } = given;
     this.#memory = origin === undefined ? null : new MemoryCheck({ ...given, origin });
-    const outbox = new LogRequests(this.#memory ?? given.outbox, () => this.#checkpointer.isFetching);
+    const outbox = new EffectFilter(given.outbox, this.#memory, () => this.#checkpointer.isFetching);
     const options = { ...given, outbox, replies: repliesOf(given, parameters) };
     this.#options = options;
     this.#port = new Port(options.outbox, ROOT);
@@ -130,10 +130,9 @@ export class Replica {
     const isBehind = (): boolean => checkpointer.behind;
     this.#clock = new ClockReader({ ...options, ...common, time, orderer, handler, isBehind });
     this.#batches = new BatchSource({ ...options, handler, port: this.#port, checkpointer, epoch });
-    const { anchors } = checkpointer;
     this.#status = new StatusExchange({
       orderer,
-      anchors,
+      anchors: checkpointer.anchors,
       silence,
       messages: options.ordering.messages,
       ...common,
@@ -216,8 +215,9 @@ export class Replica {
       if (this.#orderer.complete(job, result)) this.#pump.afterOrdering();
       return;
     }
-    this.#jobs.complete(job.ticket, result);
-    this.#pump.run();
+    const claim = this.#jobs.complete(job.ticket, result);
+    // As in `receive`: shares and proofs of execution cannot enable any other progress.
+    if (claim?.type !== "execution" || this.#epoch.hasEnded) this.#pump.run();
   }
 
   /** Start-up step 1: loads the saved state, if there is one. Throws DecodeError if it is invalid. */

@@ -32,11 +32,11 @@ export interface RootHandlers {
   readonly polls: Polls | undefined;
 }
 
-const UNCHECKED_KINDS: readonly (abstract new (...args: never[]) => Message)[] = [
+const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
   ...[ExecSig, ExecProof, Poll, PollAnswer, CheckpointSig, Status, Milestones],
   ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadShare],
   ...[HandoverShare, FetchAnchor],
-];
+]);
 
 /**
  * The checks that authenticate a message addressed to the replica itself; null for a message of any other
@@ -49,8 +49,7 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
   // The messages in `UNCHECKED_KINDS` need no check on arrival. A share is verified when it is combined, a proof of
   // execution by the client, and a piece of a state against the certified root. For the rest, the
   // authenticated link suffices.
-  const isUnchecked = UNCHECKED_KINDS.some((kind) => message instanceof kind);
-  return isUnchecked ? [] : null;
+  return UNCHECKED_KINDS.has(message.constructor) ? [] : null;
 }
 
 /** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */

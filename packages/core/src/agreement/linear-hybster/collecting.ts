@@ -1,5 +1,5 @@
 import { endCombining } from "../../effects/combining.ts";
-import { peersOf, type ReplicaId, type SequenceNumber } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { Certificate, MessageKind, type Vote } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
@@ -40,8 +40,8 @@ export class Collecting {
    */
   combine(slot: Slot): void {
     const { faults, instance, port } = this.#context;
-    if (!faults.pairDecides && !this.#isCollector(slot)) return;
     if (slot.commit !== null || slot.combining !== null || slot.proposal === null || !slot.certified) return;
+    if (!faults.pairDecides && !this.#isCollector(slot)) return;
     const shares = slot.supporting(faults.quorum);
     if (shares.length < faults.quorum) return;
     slot.combining = slot.proposal;
@@ -80,9 +80,9 @@ export class Collecting {
   #publish(commit: Certificate): void {
     const { self, faults, port } = this.#context;
     if (!faults.pairDecides) return port.broadcast(commit);
-    for (const peer of peersOf(self, faults.n)) {
-      if ((this.#lastShareSlots.get(peer) ?? Number.NEGATIVE_INFINITY) < commit.seq - ACTIVE_SIGNER_SLOTS)
-        port.send(peer, commit);
+    for (let peer = 0; peer < faults.n; peer += 1) {
+      const lastShare = this.#lastShareSlots.get(peer) ?? Number.NEGATIVE_INFINITY;
+      if (peer !== self && lastShare < commit.seq - ACTIVE_SIGNER_SLOTS) port.send(peer, commit);
     }
   }
 }

@@ -92,7 +92,7 @@ export class CatchUp<Slot extends WaitingSlot> {
 
   /** Starts the timer if a slot is waiting. */
   arm(): void {
-    if (this.#progress.decided < this.#lastWantedSlot()) this.start();
+    if (!this.#isTimerSet && this.#progress.decided < this.#lastWantedSlot()) this.start();
   }
 
   start(): void {

@@ -110,7 +110,7 @@ class Dqbft implements Orderer {
 
   /** Proposes batches in this replica's own D-instance while the replica is its primary. */
   propose(batches: Batches): void {
-    const { waiting } = batches;
+    let { waiting } = batches;
     if (!waiting && !this.#hasBatchInFlight) return;
     const { instances, submissions } = this.#state;
     const { self } = this.#context;
@@ -123,6 +123,7 @@ class Dqbft implements Orderer {
       if (value === null) return;
       submissions.add(own.propose(value, []), value);
       this.#router.settle(self);
+      ({ waiting } = batches);
     }
   }
 

@@ -65,6 +65,8 @@ export class FailureDetector {
   readonly #unfilledSlots: SequenceNumber[];
   /** Instances whose window is full. Their primaries cannot propose, so the wait for proposals is paused. */
   readonly #fullWindows = new Set<InstanceId>();
+  /** Instances whose stopwatches do not reflect their latest progress yet. See {@link onProgress}. */
+  readonly #outdated = new Set<InstanceId>();
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
@@ -80,7 +82,7 @@ export class FailureDetector {
       return this.#blame.watch({ instance, agreement, period, help });
     });
     this.#expectations = new Expectations(faults.n);
-    this.#unorderedSlots = new Array<SequenceNumber>(faults.n).fill(0);
+    this.#unorderedSlots = instances.all.map(() => 0);
     this.#unfilledSlots = new Array<SequenceNumber>(faults.n).fill(0);
   }
 
@@ -89,16 +91,19 @@ export class FailureDetector {
   }
 
   onComplaint(complaint: Complaint): void {
+    this.#updateOutdated();
     this.#blame.receive(complaint);
   }
 
   /** Handles proof that a primary has signed two proposals for one slot, which ends the primary's view. */
   convict(proof: Contradiction): void {
+    this.#updateOutdated();
     this.#blame.convict(proof);
   }
 
   /** Called at each tick of the timer that drives the stopwatches of all instances. */
   onTimer(): void {
+    this.#updateOutdated();
     this.#blame.onTimer();
   }
 
@@ -119,6 +124,7 @@ export class FailureDetector {
 
   /** Whether the O-primary must wait for a stable checkpoint before it proposes again. */
   get isOrderWindowFull(): boolean {
+    this.#updateOrderPause();
     return this.#fullWindows.has(this.#options.instances.orderInstance);
   }
 
@@ -204,7 +210,22 @@ export class FailureDetector {
     for (const client of this.#expectations.of(instance)) this.#expectFrom(instance, client);
   }
 
-  /** Updates an instance's stopwatches after an event of the instance. */
+  /**
+   * Called after an event of an instance, or an O-slot that refers to it. Stopwatches advance only at ticks, and
+   * most waits end between two ticks. So while a tick is coming, the stopwatches are updated once, before that tick.
+   * A wait for the O-primary also counts slots, and is therefore updated at once.
+   */
+  onProgress(instance: InstanceId): void {
+    if (this.#blame.isTicking && this.#unorderedSlots[instance] === 0) this.#outdated.add(instance);
+    else this.updateStopwatches(instance);
+  }
+
+  #updateOutdated(): void {
+    for (const instance of this.#outdated) this.updateStopwatches(instance);
+    this.#outdated.clear();
+  }
+
+  /** Updates an instance's stopwatches at once. */
   updateStopwatches(instance: InstanceId): void {
     this.#watch(instance).follow();
     const { context, instances } = this.#options;
@@ -212,11 +233,11 @@ export class FailureDetector {
     const { known, low } = instances.of(instance);
     const isFull = known >= low + proposalWindowOf(context.parameters.disseminationWindow);
     this.#pauseWhileWindowIsFull(instance, Duty.Proposal, isFull);
-    this.updateOrderStopwatches(instance);
+    this.#updateOrderStopwatches(instance);
   }
 
-  /** Updates the stopwatches that compare a D-instance with the order, after an O-slot that refers to the D-instance. */
-  updateOrderStopwatches(instance: ReplicaId): void {
+  /** Updates the stopwatches that compare a D-instance with the order. */
+  #updateOrderStopwatches(instance: ReplicaId): void {
     const { context, log, instances } = this.#options;
     const due = this.#unorderedSlots[instance] ?? 0;
     if (due > 0 && due !== log.next(instance)) this.awaitOrder(instance);

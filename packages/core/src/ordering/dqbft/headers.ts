@@ -26,7 +26,7 @@ export class Headers {
   }
 
   get(instance: ReplicaId, seq: SequenceNumber): Proposal | undefined {
-    return this.#proposalsOf(instance).get(seq)?.header;
+    return this.#bySlot[instance]?.get(seq)?.header;
   }
 
   /** The D-instance's headers above slot `seq`, in ascending order. */

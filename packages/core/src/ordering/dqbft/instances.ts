@@ -49,6 +49,8 @@ export class Instances {
   readonly #options: InstancesOptions;
   #notices: Notice[] = NO_NOTICES;
   readonly #ports: readonly Port[];
+  /** The last proposal of a D-instance that was judged. A backup asks twice: when it stores a proposal, and before it votes. */
+  #lastJudged: { readonly proposal: Proposal; readonly verdict: Verdict } | null = null;
 
   constructor(options: InstancesOptions) {
     this.#options = options;
@@ -158,11 +160,15 @@ export class Instances {
     else this.#notices.push(notice);
   }
 
-  #judgeBatch({ view, value }: Proposal): Verdict {
+  #judgeBatch(proposal: Proposal): Verdict {
+    if (this.#lastJudged?.proposal === proposal) return this.#lastJudged.verdict;
     const { limits, context } = this.#options;
-    const batch = present(value, "a new proposal must have its value");
+    const batch = present(proposal.value, "a new proposal must have its value");
     const commands = requestsOf(batch, context.hash).length;
-    return mayDisseminate(view, limits.n, commands) ? judgeBatch(batch, context) : Verdict.Fault;
+    const mayPropose = mayDisseminate(proposal.view, limits.n, commands);
+    const verdict = mayPropose ? judgeBatch(batch, context) : Verdict.Fault;
+    this.#lastJudged = { proposal, verdict };
+    return verdict;
   }
 
   #orderSuperior(): Superior {

@@ -64,9 +64,8 @@ export class NoticeRouter {
       if (proposed !== null) this.#onAccepted(proposed);
       else if (!moved && !this.#state.instances.hasNotices) break;
     }
-    for (const instance of this.#state.log.takeMoved())
-      this.#failures.detector.updateOrderStopwatches(instance);
-    if (touched !== null) this.#failures.detector.updateStopwatches(touched);
+    for (const instance of this.#state.log.takeMoved()) this.#failures.detector.onProgress(instance);
+    if (touched !== null) this.#failures.detector.onProgress(touched);
   }
 
   #noteProgress(instance: InstanceId): void {
@@ -167,7 +166,7 @@ export class NoticeRouter {
       if (overwritten !== null) this.#context.superior.dropped(overwritten);
     }
     this.#noteProgress(instance);
-    if (instance !== touched) this.#failures.detector.updateStopwatches(instance);
+    if (instance !== touched) this.#failures.detector.onProgress(instance);
   }
 
   #onOrdered(seq: SequenceNumber, list: OrderList): void {

@@ -48,6 +48,11 @@ export class OrderLog {
     return this.#decidedSeq;
   }
 
+  /** The last slot of each D-instance that the accepted O-slots will execute. */
+  get acceptedCut(): readonly SequenceNumber[] {
+    return this.#acceptedReferences.cut;
+  }
+
   /** The next slot of a D-instance to be ordered: the first that the accepted O-slots will not execute. */
   next(instance: InstanceId): SequenceNumber {
     return this.#acceptedReferences.next(instance);
@@ -84,7 +89,7 @@ export class OrderLog {
     const overwritten = seq <= this.#acceptedSeq && this.#slots.get(seq)?.list !== list;
     this.#slots.set(seq, { list, decided: true });
     if (overwritten) this.#recomputeAccepted();
-    this.#foldAccepted();
+    else if (seq > this.#acceptedSeq) this.#foldAccepted();
     this.#foldDecided();
   }
 

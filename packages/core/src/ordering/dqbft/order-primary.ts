@@ -42,15 +42,13 @@ export class OrderPrimary {
     this.#queue = new OrderQueue(
       { n: faults.n, entriesMax: parameters.orderEntriesMax, ...parameters },
       {
-        next: (instance) => log.next(instance),
+        instances: instances.all,
+        log,
         // The O-primary orders its own batch while it is being certified, so that both proposals share one
         // request to the signer, one disk sync and one frame.
         header: (instance, seq) =>
           headers.get(instance, seq) ??
           (instance === context.self ? instances.of(instance).draft?.(seq) : null),
-        certificate: (instance, seq) => instances.of(instance).certificate(seq),
-        known: (instance) => instances.of(instance).known,
-        decided: (instance) => instances.of(instance).decided,
         isSlow,
       },
       assignments,

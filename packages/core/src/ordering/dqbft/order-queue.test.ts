@@ -17,7 +17,7 @@ const LIMITS: OrderQueueLimits = {
 
 /** A queue with the D-instances around it played by the test. */
 class Stage {
-  readonly next = [1, 1, 1];
+  readonly ordered = [0, 0, 0];
   readonly decided = [0, 0, 0];
   readonly slow = new Set<number>();
   readonly headers: Headers = new Headers(3);
@@ -25,14 +25,18 @@ class Stage {
   readonly queue: OrderQueue;
 
   constructor(limits: Partial<OrderQueueLimits> = {}) {
+    const { decided } = this;
     this.queue = new OrderQueue(
       { ...LIMITS, ...limits },
       {
-        next: (instance) => this.next[instance] ?? 0,
-        known: () => Number.POSITIVE_INFINITY,
-        decided: (instance) => this.decided[instance] ?? 0,
-        certificate: (instance, seq) =>
-          seq <= (this.decided[instance] ?? 0) ? committed(instance, seq) : null,
+        log: { acceptedCut: this.ordered },
+        instances: decided.map((_, instance) => ({
+          known: Number.POSITIVE_INFINITY,
+          get decided() {
+            return decided[instance] ?? 0;
+          },
+          certificate: (seq) => (seq <= (decided[instance] ?? 0) ? committed(instance, seq) : null),
+        })),
         header: (instance, seq) => this.headers.get(instance, seq),
         isSlow: (instance) => this.slow.has(instance),
       },
@@ -51,7 +55,7 @@ class Stage {
     expect(evidence.map(({ instance, message }) => [instance, message.seq])).toEqual(
       references.map(({ instance, seq }) => [instance, seq]),
     );
-    for (const { instance, seq } of references) this.next[instance] = seq + 1;
+    for (const { instance, seq } of references) this.ordered[instance] = seq;
     return entries.map(spell);
   }
 }

@@ -1,8 +1,9 @@
+import type { Agreement } from "../../agreement/agreement.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
 import type { Evidence, Proposal } from "../../wire/messages.ts";
 import type { Assignments } from "./assignments.ts";
 import { isPessimistic } from "./gate.ts";
+import type { OrderLog } from "./order-log.ts";
 import type { Entry } from "./order-value.ts";
 
 /** The next proposal of the ordering instance: its entries, and one item of evidence per reference. */
@@ -22,16 +23,12 @@ export interface OrderQueueLimits {
 
 /** The state of the dissemination instances (D-instances), as the queue needs it. */
 export interface Disseminators {
-  /** The D-instance's first slot that has not been ordered yet. */
-  next(instance: ReplicaId): SequenceNumber;
+  /** The D-instances. No slot above `known` has a header or a certificate. */
+  readonly instances: readonly Pick<Agreement, "known" | "decided" | "certificate">[];
+  /** Has the last slot of each D-instance that is ordered already. */
+  readonly log: Pick<OrderLog, "acceptedCut">;
   /** The header of the slot's proposal in the D-instance's current view, if this replica has it. */
   header(instance: ReplicaId, seq: SequenceNumber): Proposal | null | undefined;
-  /** The proof that the slot is decided, if this replica has it. */
-  certificate(instance: ReplicaId, seq: SequenceNumber): Evidence | null;
-  /** The highest slot that this replica knows to exist. No later slot has a header or a certificate. */
-  known(instance: ReplicaId): SequenceNumber;
-  /** Every slot up to this one is decided here. */
-  decided(instance: ReplicaId): SequenceNumber;
   /** Whether the D-instance decides much later than the others (dqbft.md H35). */
   isSlow(instance: ReplicaId): boolean;
 }
@@ -54,11 +51,9 @@ export class OrderQueue {
 
   /** How many entries could be proposed now, counted up to the size of one O-value. */
   available(): number {
-    let count = Math.min(this.#assignments.waiting, this.#limits.assignmentsMax);
-    for (let instance = 0; instance < this.#limits.n && count < this.#limits.entriesMax; instance += 1) {
-      count += this.#orderableCount(instance);
-    }
-    return Math.min(count, this.#limits.entriesMax);
+    const { entriesMax, assignmentsMax } = this.#limits;
+    const moves = Math.min(this.#assignments.waiting, assignmentsMax, entriesMax);
+    return moves + this.#orderable(entriesMax - moves).length;
   }
 
   /**
@@ -68,32 +63,35 @@ export class OrderQueue {
     const { n, entriesMax, assignmentsMax } = this.#limits;
     const moves = this.#assignments.take(Math.min(assignmentsMax, entriesMax));
     const entries: Entry[] = moves.map((request) => ({ type: "assign", request }));
-    const evidence: Evidence[] = [];
-    for (let visited = 0; visited < n && entries.length < entriesMax; visited += 1) {
-      const instance = this.#nextInstance;
-      this.#nextInstance = (this.#nextInstance + 1) % n;
-      const room = Math.min(this.#orderableCount(instance), entriesMax - entries.length);
-      const first = this.#disseminators.next(instance);
-      for (let seq = first; seq < first + room; seq += 1) {
-        entries.push({ type: "reference", instance, seq });
-        evidence.push(
-          present(this.#evidence(instance, seq), "a reference that may be ordered must have evidence"),
-        );
-      }
+    const evidence = this.#orderable(entriesMax - moves.length);
+    for (const { instance, message } of evidence) {
+      entries.push({ type: "reference", instance, seq: message.seq });
+      // If the proposal is full, the next one begins with the D-instances that had no turn.
+      if (entries.length === entriesMax) this.#nextInstance = (instance + 1) % n;
     }
     return { entries, evidence };
   }
 
-  /** The number of this D-instance's slots that may be ordered now, at most `referencesPerInstanceMax`. */
-  #orderableCount(instance: ReplicaId): number {
-    const first = this.#disseminators.next(instance);
-    const countMax = Math.min(
-      this.#limits.referencesPerInstanceMax,
-      this.#disseminators.known(instance) - first + 1,
-    );
-    let count = 0;
-    while (count < countMax && this.#evidence(instance, first + count) !== null) count += 1;
-    return count;
+  /**
+   * The evidence for at most `room` slots that may be ordered now, and for at most `referencesPerInstanceMax`
+   * slots of one D-instance.
+   */
+  #orderable(room: number): Evidence[] {
+    const { n, referencesPerInstanceMax } = this.#limits;
+    const { instances, log } = this.#disseminators;
+    const cut = log.acceptedCut;
+    const found: Evidence[] = [];
+    for (let turn = 0; turn < n && found.length < room; turn += 1) {
+      const instance = (this.#nextInstance + turn) % n;
+      const ordered = cut[instance] ?? 0;
+      const last = Math.min(instances[instance]?.known ?? 0, ordered + referencesPerInstanceMax);
+      for (let seq = ordered + 1; seq <= last && found.length < room; seq += 1) {
+        const evidence = this.#evidence(instance, seq);
+        if (evidence === null) break;
+        found.push(evidence);
+      }
+    }
+    return found;
   }
 
   /**
@@ -107,12 +105,12 @@ export class OrderQueue {
     if (header && !isPessimistic(header) && this.#mayOrderOptimistically(instance, seq)) {
       return { instance, message: header };
     }
-    return this.#disseminators.certificate(instance, seq);
+    return this.#disseminators.instances[instance]?.certificate(seq) ?? null;
   }
 
   #mayOrderOptimistically(instance: ReplicaId, seq: SequenceNumber): boolean {
     if (this.#limits.ordering === "pessimistic") return false;
-    const ahead = seq - this.#disseminators.decided(instance);
+    const ahead = seq - (this.#disseminators.instances[instance]?.decided ?? 0);
     return ahead <= this.#limits.optimisticMax && !this.#disseminators.isSlow(instance);
   }
 }

@@ -81,7 +81,7 @@ export function orderListOf(value: Value): OrderList {
 export function withinLimits(list: OrderList, limits: OrderLimits): boolean {
   const { entries } = list;
   if (!list.wellFormed || entries.length > limits.entriesMax) return false;
-  if (new Set(entries.map(identityOf)).size < entries.length) return false;
+  if (entries.length > 1 && new Set(entries.map(identityOf)).size < entries.length) return false;
   const counts = new Array<number>(limits.n).fill(0);
   return entries.every((entry) => {
     if (entry.type === "assign") return true;

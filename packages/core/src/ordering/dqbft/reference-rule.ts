@@ -10,18 +10,16 @@ import type { OrderLimits, OrderList, Reference } from "./order-value.ts";
  */
 export class ReferenceRule {
   readonly #limits: OrderLimits;
-  /** For each D-instance, the slot of the last reference that was taken. */
+  /** For each D-instance, the slot of the last reference that was taken. Only this class changes the array. */
+  readonly cut: readonly SequenceNumber[];
   readonly #lastReferencedSlots: SequenceNumber[];
   readonly #referenceCounts: number[];
 
   constructor(limits: OrderLimits, cut: readonly SequenceNumber[]) {
     this.#limits = limits;
     this.#lastReferencedSlots = [...cut];
+    this.cut = this.#lastReferencedSlots;
     this.#referenceCounts = cut.map(() => 0);
-  }
-
-  get cut(): readonly SequenceNumber[] {
-    return this.#lastReferencedSlots;
   }
 
   next(instance: InstanceId): SequenceNumber {
@@ -49,9 +47,10 @@ export class ReferenceRule {
   admits(reference: Reference): boolean {
     const taken = this.#referenceCounts[reference.instance];
     if (taken === undefined) return false; // A D-instance that does not exist (dqbft.md H12).
-    const room = this.hasRoom(reference.instance);
     this.#referenceCounts[reference.instance] = taken + 1;
-    return room && reference.seq === this.next(reference.instance);
+    return (
+      taken < this.#limits.referencesPerInstanceMax && reference.seq - 1 === this.cut[reference.instance]
+    );
   }
 
   /** Records that a reference which {@link admits} accepted has been taken. */

@@ -1,5 +1,5 @@
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
-import { invariant, present } from "../../kernel/invariant.ts";
+import { invariant } from "../../kernel/invariant.ts";
 import type { Value } from "../../wire/value.ts";
 import type { OrdererSuperior } from "../orderer.ts";
 import type { Entry, OrderLimits, OrderList, Reference } from "./order-value.ts";
@@ -39,6 +39,8 @@ export class Sequencer {
   #entriesDone = 0;
   /** The position of the last checkpoint taken, stable or not. It is the same at all correct replicas. */
   #checkpoint: { readonly seq: SequenceNumber; readonly cut: readonly SequenceNumber[] };
+  /** The most slots that one D-instance has executed since that checkpoint. */
+  #advanceMax = 0;
 
   constructor(options: SequencerOptions) {
     this.#options = options;
@@ -62,8 +64,7 @@ export class Sequencer {
   }
 
   onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
-    if (seq > present(this.cut[instance], "the D-instance must exist in this cluster"))
-      this.#decidedBatchesOf(instance).set(seq, value);
+    if (seq >= this.#rule.next(instance)) this.#decidedBatchesOf(instance).set(seq, value);
     if (this.#blockingReference?.instance === instance && this.#blockingReference.seq === seq)
       this.#blockingReference = null;
   }
@@ -95,6 +96,7 @@ export class Sequencer {
     this.#executed = executed;
     this.#rule = new ReferenceRule(this.#options.limits, cut);
     this.#checkpoint = { seq: executed, cut };
+    this.#advanceMax = 0;
     this.#blockingReference = null;
     this.#entriesDone = 0;
     for (const seq of this.#decidedOrderLists.keys())
@@ -122,7 +124,8 @@ export class Sequencer {
   #runReference(reference: Reference): boolean {
     if (reference.instance >= this.#options.limits.n) return true;
     const expected = reference.seq === this.#rule.next(reference.instance);
-    const value = expected ? this.#decidedBatchesOf(reference.instance).get(reference.seq) : undefined;
+    const batches = this.#decidedBatchesOf(reference.instance);
+    const value = expected ? batches.get(reference.seq) : undefined;
     // Checked before `admits`, which counts the reference, because a blocked reference is retried.
     if (expected && value === undefined && this.#rule.hasRoom(reference.instance)) return false;
     if (!this.#rule.admits(reference)) return true; // Skipped at every replica (dqbft.md H7, H21).
@@ -130,19 +133,21 @@ export class Sequencer {
     const [seq, entry] = [this.#executed + 1, this.#entriesDone];
     this.#options.superior.execute({ seq, entry, coordinator: reference.instance, value });
     this.#rule.take(reference);
-    this.#decidedBatchesOf(reference.instance).delete(reference.seq);
+    batches.delete(reference.seq);
+    const advance = reference.seq - (this.#checkpoint.cut[reference.instance] ?? 0);
+    this.#advanceMax = Math.max(this.#advanceMax, advance);
     return true;
   }
 
   #considerCheckpoint(): void {
     const { checkpointPeriod, disseminationWindow, superior } = this.#options;
-    const advanced = this.cut.map((seq, instance) => seq - (this.#checkpoint.cut[instance] ?? 0));
     const due =
       superior.isCheckpointDue() ||
       this.#executed - this.#checkpoint.seq >= checkpointPeriod ||
-      Math.max(...advanced) >= Math.max(1, disseminationWindow / 2);
+      this.#advanceMax >= Math.max(1, disseminationWindow / 2);
     if (!due) return;
     this.#checkpoint = { seq: this.#executed, cut: [...this.cut] };
+    this.#advanceMax = 0;
     superior.checkpoint(this.#executed, this.snapshot());
   }
 

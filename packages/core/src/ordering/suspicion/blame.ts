@@ -66,6 +66,11 @@ export class Blame {
     };
   }
 
+  /** Whether the timer is set, so that {@link onTimer} will be called. */
+  get isTicking(): boolean {
+    return this.#isTimerSet;
+  }
+
   /** Creates the watch for an instance. */
   watch(options: WatchOptions): Watch {
     invariant(!this.#watches.has(options.instance), "one watch per instance");

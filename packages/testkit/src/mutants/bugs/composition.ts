@@ -108,8 +108,8 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     more: [
       {
         file: ORDER_QUEUE,
-        find: "return this.#disseminators.certificate(instance, seq);",
-        replace: "return !header ? null : this.#disseminators.certificate(instance, seq);",
+        find: "return this.#disseminators.instances[instance]?.certificate(seq) ?? null;",
+        replace: "return !header ? null : (this.#disseminators.instances[instance]?.certificate(seq) ?? null);",
       },
     ],
     test: ["packages/testkit/src/attacks/first-view.test.ts", "H33"],
@@ -134,9 +134,9 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "the O-primary counts disseminated slots against its optimism",
     source: "dqbft.md 14, qOpt on Committed",
     file: ORDER_QUEUE,
-    find: "return this.#disseminators.certificate(instance, seq);",
+    find: "return this.#disseminators.instances[instance]?.certificate(seq) ?? null;",
     replace:
-      "return this.#mayOrderOptimistically(instance, seq) ? this.#disseminators.certificate(instance, seq) : null;",
+      "return this.#mayOrderOptimistically(instance, seq) ? (this.#disseminators.instances[instance]?.certificate(seq) ?? null) : null;",
     test: ["packages/testkit/src/attacks/order.test.ts", "H30 (n7)"],
   },
   "probation-not-checked": {

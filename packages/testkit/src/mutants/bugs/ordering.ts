@@ -21,8 +21,8 @@ export const ORDERING_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "executes D-slots in the order of their references, skipped ones or not",
     source: "dqbft.md 14, execution without contiguity (H7)",
     file: HORIZON,
-    find: "return room && reference.seq === this.next(reference.instance);",
-    replace: "return room && reference.seq >= this.next(reference.instance);",
+    find: "reference.seq - 1 === this.cut[reference.instance]",
+    replace: "reference.seq >= this.next(reference.instance)",
     more: [
       {
         file: SEQUENCER,
@@ -67,8 +67,8 @@ export const ORDERING_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "takes checkpoints by O-slots only: one loaded D-instance runs out of its window",
     source: "dqbft.md 14, checkpoint trigger on O-slots only (H5)",
     file: SEQUENCER,
-    find: "Math.max(...advanced) >= Math.max(1, disseminationWindow / 2);",
-    replace: "advanced.length === 0;",
+    find: "this.#advanceMax >= Math.max(1, disseminationWindow / 2);",
+    replace: "this.#advanceMax < 0;",
     test: [FIRST_VIEW, "H5"],
   },
   "checkpoint-part-without-cut": {

@@ -244,6 +244,7 @@ export class Ordering<Slot extends TrustedSlot> {
       evidence === draft.evidence ? draft : new Proposal({ ...draft, evidence }),
       result,
     );
+    proposal.claim ??= draft.claim; // The claim does not cover the evidence.
     slot.proposal = proposal;
     this.context.port.note(slot.seq, proposal);
     if (!slot.decided) this.context.port.broadcast(proposal);

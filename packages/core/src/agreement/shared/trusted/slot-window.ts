@@ -59,7 +59,7 @@ export class SlotWindow<Slot extends TrustedSlot> implements Progress<Slot> {
     const slot = this.slots.obtain(seq);
     if (!(record instanceof Proposal)) slot.commit = record;
     else {
-      slot.logged = record.header();
+      slot.logged = { view: record.view, digest: record.digest };
       if (record.view === baseView) slot.proposal = record;
       else slot.bodies.set(record.digest, record);
     }

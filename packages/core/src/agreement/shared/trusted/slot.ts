@@ -23,8 +23,8 @@ export class TrustedSlot {
   commit: Certificate | null = null;
   /** Whether the decided value has been reported to the layer above. */
   delivered = false;
-  /** The header of the Prepare last written to the log. The log record includes the value. */
-  logged: Proposal | null = null;
+  /** Identifies the Prepare last written to the log. The log record includes the value. */
+  logged: Pick<Proposal, "view" | "digest"> | null = null;
   /**
    * Whether the layer above judged the value invalid. The verdict depends only on the bytes, so it is final.
    */
@@ -114,7 +114,7 @@ function ifHasValue(proposal: Proposal | null, digest: Digest): Proposal | null 
 /** Logs a proposal. Later effects wait until the record is durable. */
 export function persistProposal(port: Port, slot: TrustedSlot, proposal: Proposal): void {
   port.persist(slot.seq, proposal);
-  slot.logged = proposal.header();
+  slot.logged = { view: proposal.view, digest: proposal.digest };
 }
 
 /** Logs a proposal that is not logged yet, without waiting for durability. */
@@ -122,7 +122,7 @@ export function noteProposal(port: Port, slot: TrustedSlot, proposal: Proposal):
   const { view, digest } = proposal;
   if (slot.logged?.view === view && slot.logged.digest === digest) return;
   port.note(slot.seq, proposal);
-  slot.logged = proposal.header();
+  slot.logged = { view, digest };
 }
 
 /**

@@ -2,12 +2,12 @@ import { expect, test } from "vitest";
 import type { Effect } from "../effects/effects.ts";
 import { Port } from "../effects/port.ts";
 import { Pull } from "../wire/messages.ts";
-import { LogRequests } from "./log-requests.ts";
+import { EffectFilter } from "./effect-filter.ts";
 
 test("while a state is fetched, peers are asked for single slots only", () => {
   const effects: Effect[] = [];
   let isFetching = true;
-  const outbox = new LogRequests({ push: (effect) => void effects.push(effect) }, () => isFetching);
+  const outbox = new EffectFilter({ push: (effect) => void effects.push(effect) }, null, () => isFetching);
   const port = new Port(outbox, 1);
   const ask = (): number => {
     effects.length = 0;
