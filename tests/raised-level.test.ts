@@ -1,0 +1,50 @@
+import { join } from "node:path";
+import { connect } from "destiny";
+import { expect, onTestFinished, test } from "vitest";
+import { followAndAudit } from "./support/audited.ts";
+import { destiny } from "./support/command.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+
+/** From feature level 4, a batch with such a value has another digest than before. */
+const VALUE_BYTES = 1_500;
+
+// Level 4 also changes the certificates of Prepares.
+test("a cluster with long batches is raised from feature level 3 to 4, restarted, exported and audited", async () => {
+  const cluster = await TestCluster.start({
+    replicas: 3,
+    parameters: { featureLevel: 3 },
+    checkpointPeriod: 4,
+  });
+  onTestFinished(() => cluster.close());
+  const { local } = cluster;
+  const succeeds = async (...args: string[]): Promise<void> => {
+    const { code, stdout, stderr } = await destiny(...args, "--dir", local.directory);
+    expect(code, stdout + stderr).toBe(0);
+  };
+  const db = await connect(local.directory);
+  onTestFinished(() => db.close());
+  const written = new Map<string, string>();
+  const write = async (): Promise<void> => {
+    for (let i = 0; i < 6; i += 1) {
+      const key = `key-${written.size}`;
+      written.set(key, key.padEnd(VALUE_BYTES, "."));
+      await db.put(key, key.padEnd(VALUE_BYTES, "."));
+    }
+  };
+
+  await write();
+  await succeeds("upgrade");
+  await write();
+  await Promise.all([0, 1, 2].map((id) => local.kill(id)));
+  await Promise.all([0, 1, 2].map((id) => local.startReplica(id)));
+  const exported = join(local.directory, "..", "raised.export");
+  await succeeds("export", "--out", exported);
+  await write();
+
+  expect(await Promise.all([...written.keys()].map((key) => db.get(key)))).toEqual([...written.values()]);
+  expect(local.genesis.parameters.featureLevel).toBe(4);
+  const whole = await followAndAudit(local.directory);
+  expect(whole.changes.map(({ isExecuted }) => isExecuted)).toEqual([true]);
+  expect(whole.commands).toBeGreaterThanOrEqual(written.size);
+  expect((await followAndAudit(local.directory, "--from", exported)).commands).toBeGreaterThanOrEqual(6);
+});
