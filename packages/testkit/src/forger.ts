@@ -11,8 +11,8 @@ import type { TrustedClaim } from "@destiny/core/wire/claim";
 import { type Evidence, type Message, MessageKind, NOTHING, Proposal } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 import type { Value } from "@destiny/core/wire/value";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import type { Cluster } from "./cluster.ts";
 
 /** Where a proposal is certified: by default in the next slot of view 0. */
@@ -48,12 +48,12 @@ export class Forger {
 
   /** A proposal of a batch in its own D-instance, certified. */
   batch(requests: readonly Request[], place?: ProposalPosition): Proposal {
-    return this.certify(this.#self, encodeBatch(requests, digestOf), [], place);
+    return this.certify(this.#self, encodeBatch(requests, valueHash), [], place);
   }
 
   /** A proposal of the O-instance, certified; good evidence or bad is the test's to give. */
   order(entries: readonly Entry[], evidence: readonly Evidence[], place?: ProposalPosition): Proposal {
-    return this.certify(this.#cluster.oInstance, encodeOrderValue(entries, digestOf), evidence, place);
+    return this.certify(this.#cluster.oInstance, encodeOrderValue(entries, valueHash), evidence, place);
   }
 
   certify(
@@ -81,7 +81,7 @@ export class Forger {
       oLast: prepares.at(-1)?.seq ?? 0,
       prepares: prepares.map((prepare) => prepare.header()),
     };
-    const draft = ViewChange.of({ ...content, old: { view: 0, seq: 0 }, certificate: NOTHING }, digestOf);
+    const draft = ViewChange.of({ ...content, old: { view: 0, seq: 0 }, certificate: NOTHING }, valueHash);
     const { old, certificate } = this.#grant(
       departureClaim(instance, { to, digest: draft.digest, old: null }),
     );

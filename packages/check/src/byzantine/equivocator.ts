@@ -13,6 +13,7 @@ import { encodeBatch, requestsOf } from "@destiny/core/wire/batch";
 import { type Certificate, type Message, Proposal, Vote } from "@destiny/core/wire/messages";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { type Behaviour, type Powers, someOthers, toEach } from "./behaviour.ts";
 
 /** Tells one half of the replicas another value than the other half, in proposals and in votes. */
@@ -55,14 +56,14 @@ class OtherWords {
     if (message instanceof PrimeBatch) {
       return this.#remember(
         message,
-        PrimeBatch.of({ ...message, value: otherValue(message.value) }, digestOf),
+        PrimeBatch.of({ ...message, value: otherValue(message.value) }, valueHash),
       );
     }
     if (message instanceof PrimeAcks) return new PrimeAcks(message.acks.map((ack) => this.#named(ack)));
     if (message instanceof DispelBatch) {
       return this.#remember(
         message,
-        DispelBatch.of({ ...message, value: otherValue(message.value) }, digestOf),
+        DispelBatch.of({ ...message, value: otherValue(message.value) }, valueHash),
       );
     }
     if (!(message instanceof DispelVotes)) return null;
@@ -103,14 +104,14 @@ class OtherWords {
     if (!isEmpty) this.#batch = block.value;
     this.#former = block.justify;
     const fields = block.viewEnd === null ? { ...block, value } : { ...block, justify: former };
-    return HotStuffBlock.of(fields, digestOf);
+    return HotStuffBlock.of(fields, valueHash);
   }
 }
 
 /** A value that says less: a batch without its first request, or nothing at all. */
 function otherValue(value: Value): Value {
   // A copy: a value remembers its reading, and what was read elsewhere may have been a list of references.
-  const requests = requestsOf(Value.of(value.bytes, digestOf), digestOf);
-  if (requests.length > 1) return encodeBatch(requests.slice(1), digestOf);
-  return Value.of(new Uint8Array(0), digestOf);
+  const requests = requestsOf(Value.of(value.bytes, valueHash), valueHash);
+  if (requests.length > 1) return encodeBatch(requests.slice(1), valueHash);
+  return Value.of(new Uint8Array(0), valueHash);
 }

@@ -4,13 +4,14 @@ import type { Random } from "@destiny/core/kernel/random";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 
 type Fields = Record<string, unknown>;
 
 /** The message as its receiver gets it: a copy of its own, made of the bytes. Null if no bytes say it. */
 export function copied(instance: InstanceId, message: Message): Message | null {
   try {
-    return decodeFrame(encodeFrame(instance, message), digestOf).message;
+    return decodeFrame(encodeFrame(instance, message), valueHash).message;
   } catch {
     return null;
   }

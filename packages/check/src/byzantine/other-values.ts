@@ -3,7 +3,7 @@ import { encodeBatch, requestsOf } from "@destiny/core/wire/batch";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { Request } from "@destiny/core/wire/request";
 import { Value } from "@destiny/core/wire/value";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { spoilt } from "./mutation.ts";
 
 const REMEMBERED = 32;
@@ -42,14 +42,14 @@ export class OtherValues {
     // What fills a gap after a view change is empty.
     const count = length < COUNT_BYTES ? 0 : new DataView(buffer, byteOffset).getUint32(0, true);
     if (length !== COUNT_BYTES + count * REFERENCE_BYTES)
-      return Value.of(new Uint8Array(COUNT_BYTES), digestOf);
+      return Value.of(new Uint8Array(COUNT_BYTES), valueHash);
     const entries: Uint8Array[] = Array.from({ length: count }, (_, i) =>
       value.bytes.slice(COUNT_BYTES + i * REFERENCE_BYTES, COUNT_BYTES + (i + 1) * REFERENCE_BYTES),
     );
     this.#shuffle(entries, nextOf);
     const assign = this.#random.chance(0.3) ? this.#madeUpAssign() : null;
     if (assign !== null) entries.push(assign);
-    return Value.of(Buffer.concat([count32(entries.length), ...entries]), digestOf);
+    return Value.of(Buffer.concat([count32(entries.length), ...entries]), valueHash);
   }
 
   /** Other requests, some of them executed long ago, and some that their client never signed so. */
@@ -57,14 +57,14 @@ export class OtherValues {
     if (value.bytes.length >= FILLER_BYTES && value.bytes.subarray(0, 4).every((byte) => byte === 0xff)) {
       return this.#otherFiller(value);
     }
-    if (this.#random.chance(0.3)) return Value.of(new Uint8Array(0), digestOf);
+    if (this.#random.chance(0.3)) return Value.of(new Uint8Array(0), valueHash);
     // A copy: a value remembers its reading, and what was read elsewhere may have been a list of references.
-    const requests = [...requestsOf(Value.of(value.bytes, digestOf), digestOf)];
+    const requests = [...requestsOf(Value.of(value.bytes, valueHash), valueHash)];
     const heard = this.#heard[this.#random.below(this.#heard.length)];
     if (heard !== undefined) requests.splice(this.#random.below(requests.length + 1), 0, heard);
     this.#shuffle(requests, spoilt);
     // Of the bytes alone: what is noted in requests is about the true ones.
-    return Value.of(encodeBatch(requests, digestOf).bytes, digestOf);
+    return Value.of(encodeBatch(requests, valueHash).bytes, valueHash);
   }
 
   /** Of RCC: none, other, or far too many rounds, where the count of them follows the mark. */
@@ -72,7 +72,7 @@ export class OtherValues {
     const bytes = value.bytes.slice();
     const rounds = [0, 1, 2, 1000, 1024, 1025, 0xffff_ffff][this.#random.below(7)] ?? 0;
     new DataView(bytes.buffer).setUint32(4, rounds, true);
-    return Value.of(bytes, digestOf);
+    return Value.of(bytes, valueHash);
   }
 
   /** Reordered, one left out, one made up, or one doubled. */

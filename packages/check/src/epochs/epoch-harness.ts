@@ -12,10 +12,10 @@ import type { ApprovedChange, Change } from "@destiny/core/wire/change";
 import type { Epoch } from "@destiny/core/wire/handover";
 import type { Message } from "@destiny/core/wire/messages";
 import { approvalStatement, lastingOf } from "@destiny/core/wire/statement";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { EpochKeys } from "@destiny/simulator/trust/signers";
 import { FIRST_BOOT } from "@destiny/simulator/trust/signers";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { Harness, type HarnessOptions } from "../harness/harness.ts";
 import { watchedReplica } from "../harness/watched-replica.ts";
 import { Handovers } from "../oracles/handovers.ts";
@@ -158,7 +158,7 @@ export class EpochHarness extends Harness {
     if (role === undefined) return super.create(self, outbox, identities);
     const { faults, parameters, firstState, leavers } = this;
     const common = { self, role, faults, parameters, outbox, firstState, leavers };
-    return watchedReplica(new Learner({ ...common, hash: digestOf, memory: this.#memoryOf(self) }), {
+    return watchedReplica(new Learner({ ...common, hash: valueHash, memory: this.#memoryOf(self) }), {
       stepping: (cause) => this.told.stepping(self, cause),
       stepped: () => {},
       threw: (error) => this.#machine(self).onThrow(error),

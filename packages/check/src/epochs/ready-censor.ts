@@ -3,7 +3,7 @@ import { encodeBatch, requestsOf } from "@destiny/core/wire/batch";
 import { Forward } from "@destiny/core/wire/forward";
 import { readyOf } from "@destiny/core/wire/ready";
 import type { Request } from "@destiny/core/wire/request";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import type { Tally } from "../run/tally.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 
@@ -25,8 +25,8 @@ export class ReadyCensor {
     const earlier = new Map(this.#highest);
     for (const self of censors)
       harness.censors.set(self, (batch) => {
-        const requests = requestsOf(batch, digestOf).flatMap((each) => this.#inPlaceOf(each, earlier));
-        return encodeBatch(requests, digestOf);
+        const requests = requestsOf(batch, valueHash).flatMap((each) => this.#inPlaceOf(each, earlier));
+        return encodeBatch(requests, valueHash);
       });
     harness.departures.push((_host, effect) => {
       if (!("message" in effect && effect.message instanceof Forward)) return;

@@ -10,7 +10,7 @@ import {
   requestStatement,
   signerApprovalStatement,
 } from "@destiny/core/wire/statement";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { hasOwnSigner } from "../byzantine/intruder.ts";
 import type { Harness } from "../harness/harness.ts";
 import { type Observer, switchable } from "../harness/observer.ts";
@@ -165,7 +165,7 @@ function expectedOrder(
     for (const each of proofs) each.executed(replica, instance, seq);
     return votes.certifiedTo(replica, instance, seq);
   };
-  const rulebook = ordering.rulebook?.({ faults, hash: digestOf, certified });
+  const rulebook = ordering.rulebook?.({ faults, hash: valueHash, certified });
   if (rulebook !== undefined) return new ProtocolRules(rulebook);
   return new ExpectedOrder({
     n: faults.n,

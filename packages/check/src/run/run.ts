@@ -2,9 +2,9 @@ import type { Protocol } from "@destiny/core/catalogue";
 import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/messages";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Probe } from "@destiny/simulator/cluster/probe";
 import type { Parcel } from "@destiny/simulator/network/network";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { Applications } from "../applications/applications.ts";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
 import { applyIntruders, hasOwnSigner } from "../byzantine/intruder.ts";
@@ -169,7 +169,7 @@ export function sendBytes({ world, faults, faulty }: Harness): void {
 function copyOf({ instance, content }: Parcel): Message | null {
   try {
     const bytes = encodeFrame(instance, content as Message);
-    const { message } = decodeFrame(bytes, digestOf);
+    const { message } = decodeFrame(bytes, valueHash);
     return Buffer.compare(encodeFrame(instance, message), bytes) === 0 ? message : null;
   } catch {
     return null;

@@ -46,9 +46,9 @@ export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
     out.bytes(request.bytes);
     request.moveInto(bytes, out.length - request.bytes.length);
   }
-  const isSummarised = hash.toValue !== undefined && bytes.length >= SUMMARISED_BYTES_MIN;
-  const value = isSummarised ? summarised(bytes, requests, hash) : Value.of(bytes, hash);
-  value.meaning = new Batch(requests, true);
+  const batch = new Batch(requests, true);
+  const value = hash.toValue?.(bytes, batch) ?? Value.of(bytes, hash);
+  value.meaning = batch;
   return value;
 }
 
@@ -60,10 +60,12 @@ export function encodeBatch(requests: readonly Request[], hash: Hash): Value {
  * Two values never have the same bytes hashed. A summary determines its batch, because a batch has only one
  * encoding. A value that could be mistaken for a summary is replaced by its hash, after a tag of its own.
  */
-export function hashingRequestsOnce(hash: Hash): Hash {
-  const toValue = (bytes: Uint8Array): Value => {
-    const batch = bytes.length >= SUMMARISED_BYTES_MIN ? parse(bytes, hash) : null;
-    if (batch?.wellFormed !== true) return Value.withDigest(bytes, hash(escaped(bytes, hash)));
+export function hashingRequestsOnce(hash: Hash, summarisedBytesMin: number = SUMMARISED_BYTES_MIN): Hash {
+  const toValue = (bytes: Uint8Array, meaning?: object): Value => {
+    const isLong = bytes.length >= summarisedBytesMin;
+    const batch = isLong ? (meaning ?? parse(bytes, hash)) : null;
+    if (!(batch instanceof Batch && batch.wellFormed))
+      return Value.withDigest(bytes, hash(escaped(bytes, hash)));
     const value = summarised(bytes, batch.requests, hash);
     value.meaning = batch;
     return value;
@@ -81,7 +83,8 @@ function summarised(bytes: Uint8Array, requests: readonly Request[], hash: Hash)
 
 /** The bytes that are hashed for a value without a summary. They never begin as a summary does. */
 function escaped(bytes: Uint8Array, hash: Hash): Uint8Array {
-  if (bytes.length < TAG_BYTES || new Reader(bytes).u32() !== MARK) return bytes;
+  const isMarked = bytes[0] === 0xff && bytes.length >= TAG_BYTES && new Reader(bytes).u32() === MARK;
+  if (!isMarked) return bytes;
   return new Writer(TAG_BYTES + DIGEST_BYTES).u32(MARK).u8(Tag.Escaped).digest(hash(bytes)).finish();
 }
 

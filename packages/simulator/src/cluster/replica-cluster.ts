@@ -4,8 +4,8 @@ import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import { Replica, type ReplicaOptions, STATUS_TIMER } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import { clientOf } from "../clients/client.ts";
+import { valueHash } from "../trust/value-hash.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { WorldOptions } from "./world.ts";
 
@@ -66,7 +66,15 @@ export abstract class ReplicaCluster<S extends Service> extends SimulatedCluster
     const clientPolicy = { type: "anyone", clientsMax: parameters.clientsMax } as const;
     const { faults } = this;
     this.#runs += 1;
-    const common = { faults, parameters, clientPolicy, ordering, replies, hash: digestOf, runId: this.#runs };
+    const common = {
+      faults,
+      parameters,
+      clientPolicy,
+      ordering,
+      replies,
+      hash: valueHash,
+      runId: this.#runs,
+    };
     return new Replica({ ...common, ...parts });
   }
 

@@ -10,12 +10,12 @@ import { assignCheck, requestChecks } from "@destiny/core/wire/client-checks";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { applyVerdicts, hasSubject } from "@destiny/core/wire/verdicts";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Instant } from "../machine/machine.ts";
 import type { Address } from "../network/latency.ts";
 import type { Shipment } from "../network/shipment.ts";
+import { valueHash } from "../trust/value-hash.ts";
 import { Errands } from "./errands.ts";
 import type { HostSurroundings } from "./host-surroundings.ts";
 import { Performer } from "./performer.ts";
@@ -376,5 +376,5 @@ export const CLIENT_INSTANCE: InstanceId = ROOT;
 
 /** Copies a record as if it were read from a disk, so that none of its signatures is marked as verified. */
 function readAgain({ instance, seq, message }: LogRecord): LogRecord {
-  return { instance, seq, message: decodeFrame(encodeFrame(instance, message), digestOf).message };
+  return { instance, seq, message: decodeFrame(encodeFrame(instance, message), valueHash).message };
 }

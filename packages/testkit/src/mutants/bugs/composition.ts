@@ -109,7 +109,8 @@ export const COMPOSITION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
       {
         file: ORDER_QUEUE,
         find: "return this.#disseminators.instances[instance]?.certificate(seq) ?? null;",
-        replace: "return !header ? null : (this.#disseminators.instances[instance]?.certificate(seq) ?? null);",
+        replace:
+          "return !header ? null : (this.#disseminators.instances[instance]?.certificate(seq) ?? null);",
       },
     ],
     test: ["packages/testkit/src/attacks/first-view.test.ts", "H33"],
