@@ -12,9 +12,11 @@ export interface Load {
   readonly bundle: number;
 }
 
+export const LONE: Load = { name: "1x1", title: "1 client", way: "keys", clients: 1, bundle: 1 };
+
 /** The loads in the order in which they run. Bundles are last, because the disk is busy for a while after them. */
 export const LOADS: readonly Load[] = [
-  { name: "1x1", title: "1 client", way: "keys", clients: 1, bundle: 1 },
+  LONE,
   { name: "64x1", title: "64 clients", way: "keys", clients: 64, bundle: 1 },
   { name: "connect-4x16", title: "4 `connect()`, 16 calls each", way: "connections", clients: 64, bundle: 1 },
   { name: "put-64", title: "HTTP PUT, 64 connections", way: "put", clients: 64, bundle: 1 },

@@ -11,19 +11,20 @@ import { startDestiny } from "./destiny-system.ts";
 import { etcdVersion } from "./etcd-cluster.ts";
 import { startEtcd } from "./etcd-system.ts";
 import { expectH2load } from "./h2load.ts";
-import { LOADS, type Load } from "./loads.ts";
+import { LOADS, LONE, type Load } from "./loads.ts";
 import { ARRANGEMENTS, detailsTable, ofOtherBuild, type PeersRecord, ratiosTable } from "./record.ts";
 import { SkeletonSystem } from "./skeleton-system.ts";
 import type { System } from "./turn.ts";
 
 const ABOUT = `
-Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about eight minutes.
+Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about eleven minutes.
   default   three replicas as destiny init makes them: TLS, a synced log, signed commands, proven replies
   external  the same with three external signers, over TLS
   dqpbft    four replicas of dqpbft, with proven replies
   etcd      three members with its defaults: a synced log, no TLS, no signatures
   skeleton  TLS, syncs, signatures, hashes and signer processes, and nothing else
-Each cluster starts once and is warmed up once. Under each load the systems take turns, so that all see the same machine.
+Each cluster starts once and is warmed up once, half of the time by one client, because V8 optimises the code of a slot
+only after thousands of slots. Under each load the systems take turns, so that all see the same machine.
 The native client h2load calls etcd and the gateways. Figures are medians over the rounds, and a ratio is the median of the rounds' ratios.
 A turn that fails is reported and left out, and the exit status is then 1.`;
 
@@ -50,7 +51,7 @@ const command: Command = new Command("bench:peers")
   .description("compare three arrangements of Destiny with etcd and with a skeleton, on this machine")
   .option("--rounds <n>", "turns of each system under each load", whole(1, 100), 3)
   .option("--seconds <n>", "measured time of each turn", decimal(0.1, 3_600), 3)
-  .option("--warmup <n>", "seconds of load on each cluster before its first turn", decimal(0.1, 3_600), 24)
+  .option("--warmup <n>", "seconds of load on each cluster before its first turn", decimal(0.1, 3_600), 72)
   .addOption(namesOption("--loads <names...>", "only these loads", LOAD_NAMES))
   .addOption(namesOption("--systems <names...>", "only these systems", SYSTEM_NAMES))
   .option("--build <folder>", "also run each arrangement from this built checkout, under the same clients")
@@ -65,7 +66,7 @@ async function run(options: Options): Promise<void> {
   const loads = LOADS.filter(({ name }) => options.loads.includes(name));
   const record = newRecord(options);
   if (record.etcd !== null || loads.some(({ way }) => way in HTTP_CALLS)) expectH2load();
-  const systems = await startSystems(loads, options);
+  const systems = await startSystems(loads, options, record);
   for (const load of loads) await takeTurns(systems, load, record, options.out);
   for (const system of systems.values()) system.stop();
 
@@ -80,11 +81,11 @@ function newRecord({ systems, rounds, seconds, warmup }: Options): PeersRecord {
     etcd: systems.includes("etcd") ? etcdVersion() : null,
     processor: cpus()[0]?.model ?? "unknown",
     cores: availableParallelism(),
-    ...{ rounds, seconds, warmup, turns: [], failures: [] },
+    ...{ rounds, seconds, warmup, firstTurns: {}, turns: [], failures: [] },
   };
 }
 
-async function startSystems(loads: readonly Load[], options: Options): Promise<Systems> {
+async function startSystems(loads: readonly Load[], options: Options, record: PeersRecord): Promise<Systems> {
   const { systems: chosen, build, warmup } = options;
   const plans = new Map<string, ClusterPlan>();
   for (const [name, plan] of Object.entries(ARRANGEMENTS).filter(([each]) => chosen.includes(each))) {
@@ -97,8 +98,10 @@ async function startSystems(loads: readonly Load[], options: Options): Promise<S
     note(`starting and warming up ${name}`);
     const system = await startDestiny(plan);
     systems.set(name, system);
+    record.firstTurns[name] = await system.turn(LONE, record.seconds);
+    await system.turn(LONE, warmup / 2);
     // A load that fails here fails again in its turn, where it is reported.
-    for (const load of loads) await system.turn(load, warmup / loads.length).catch(() => undefined);
+    for (const load of loads) await system.turn(load, warmup / 2 / loads.length).catch(() => undefined);
   }
   if (chosen.includes("skeleton")) systems.set("skeleton", new SkeletonSystem(warmup));
   return systems;

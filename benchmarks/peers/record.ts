@@ -1,6 +1,6 @@
 // The record of a run, and the tables that follow from it.
 import { median, numberText } from "../cluster/statistics.ts";
-import { LOADS, type Load } from "./loads.ts";
+import { LOADS, LONE, type Load } from "./loads.ts";
 import type { Figures } from "./turn.ts";
 
 /** The clusters of Destiny that take every load. */
@@ -27,6 +27,8 @@ export interface PeersRecord {
   readonly rounds: number;
   readonly seconds: number;
   readonly warmup: number;
+  /** The first turn of each new cluster, under one client and before the warm-up. */
+  readonly firstTurns: Record<string, Figures>;
   readonly turns: Turn[];
   /** The turns that have failed, with the reasons. */
   readonly failures: string[];
@@ -70,17 +72,21 @@ export function detailsTable({ turns }: PeersRecord): Table {
 }
 
 /** Throughput and median latency, with the systems side by side. */
-export function speedTable({ turns }: PeersRecord): Table {
+export function speedTable({ turns, firstTurns }: PeersRecord): Table {
   const systems = [...arrangementsIn(turns), "etcd"];
   const rows = LOADS.map((load) => [
     load.title,
     ...systems.map((system) => {
       const own = turnsOf(turns, load, system);
-      const [throughput, p50] = [medianOf(own, "throughput"), medianOf(own, "p50")].map(numberText);
-      return own.length === 0 ? "" : `${throughput}/s, ${p50} ms`;
+      return own.length === 0 ? "" : speedText({ throughput: medianOf(own, "throughput"), p50: medianOf(own, "p50") });
     }),
   ]);
-  return [["Load", ...systems], rows.filter(hasFigures)];
+  const first = [`${LONE.title}, first turn after the start`, ...systems.map((system) => speedText(firstTurns[system]))];
+  return [["Load", ...systems], [first, ...rows].filter(hasFigures)];
+}
+
+function speedText(figures: Pick<Figures, "throughput" | "p50"> | undefined): string {
+  return figures === undefined ? "" : `${numberText(figures.throughput)}/s, ${numberText(figures.p50)} ms`;
 }
 
 /** Each arrangement's figures over those of its yardsticks: the median of the rounds' ratios. */
