@@ -12,6 +12,12 @@ const LIMITED_INLINING: readonly string[] = [
   "--max-inlined-bytecode-size-absolute=300",
 ];
 
+/**
+ * Most functions run once or twice for a slot. With its default budget, Node 20 optimises them only after some
+ * thousands of slots, and a command takes twice as long until then.
+ */
+const EARLY_OPTIMISATION = "--interrupt-budget=12000";
+
 /** The options of Node with which a replica runs. V8 reads them only when it starts. */
 export const RUNTIME_OPTIONS: readonly string[] = [
   // Batches are short-lived, but with the default of 16 MiB the garbage collector copies them before they are
@@ -20,7 +26,7 @@ export const RUNTIME_OPTIONS: readonly string[] = [
   // V8 counts short-lived buffers against this limit. With the default it marks the whole heap several times
   // a second under load.
   "--initial-old-space-size=256",
-  ...(process.versions.node.startsWith("20.") ? LIMITED_INLINING : []),
+  ...(process.versions.node.startsWith("20.") ? [...LIMITED_INLINING, EARLY_OPTIMISATION] : []),
 ];
 
 /**
