@@ -78,10 +78,15 @@ export function speedTable({ turns, firstTurns }: PeersRecord): Table {
     load.title,
     ...systems.map((system) => {
       const own = turnsOf(turns, load, system);
-      return own.length === 0 ? "" : speedText({ throughput: medianOf(own, "throughput"), p50: medianOf(own, "p50") });
+      return own.length === 0
+        ? ""
+        : speedText({ throughput: medianOf(own, "throughput"), p50: medianOf(own, "p50") });
     }),
   ]);
-  const first = [`${LONE.title}, first turn after the start`, ...systems.map((system) => speedText(firstTurns[system]))];
+  const first = [
+    `${LONE.title}, first turn after the start`,
+    ...systems.map((system) => speedText(firstTurns[system])),
+  ];
   return [["Load", ...systems], [first, ...rows].filter(hasFigures)];
 }
 

@@ -45,7 +45,7 @@ export interface Parameters {
   readonly ordering: "optimistic" | "pessimistic";
   /** Maximum time for which the O-primary collects references while earlier proposals are in flight. */
   readonly orderBatchDelay: Micros;
-  /** Maximum time for which a coordinator collects requests while one of its batches is in flight, and again after that batch has executed. */
+  /** Maximum time for which a coordinator collects requests while one of its batches is in flight. */
   readonly batchDelay: Micros;
   /** Size at which a batch is full. The request that crosses this size is still included. */
   readonly batchBytes: number;

@@ -7,10 +7,10 @@ const DELAY = 5;
 const busy = { full: false, idle: false };
 const idle = { ...busy, idle: true };
 
-function made(mergesGroups = false): { pacer: BatchPacer; delays: number[] } {
+function made(): { pacer: BatchPacer; delays: number[] } {
   const delays: number[] = [];
   const push = (effect: Effect): void => void (effect.type === "set-timer" && delays.push(effect.delay));
-  return { pacer: new BatchPacer(new Port({ push }, 0), 1, DELAY, mergesGroups), delays };
+  return { pacer: new BatchPacer(new Port({ push }, 0), 1, DELAY), delays };
 }
 
 /** The first of all, which is under way from here on. */
@@ -43,36 +43,4 @@ test("a full proposal never waits", () => {
   const { pacer } = made();
   begin(pacer);
   expect(pacer.ready({ count: 1, ...busy, full: true })).toBe(true);
-});
-
-/** Lets the proposal in flight complete while one item waits. Returns whether the delay has restarted. */
-function completeWithOneWaiting(pacer: BatchPacer, delays: readonly number[]): boolean {
-  expect(pacer.ready({ count: 1, ...busy })).toBe(false);
-  const before = delays.length;
-  expect(pacer.ready({ count: 1, ...idle })).toBe(false);
-  return delays.length > before;
-}
-
-test.each([true, false])(
-  "mergesGroups %s: the delay restarts for the clients that were just answered",
-  (merges) => {
-    const { pacer, delays } = made(merges);
-    begin(pacer);
-    expect(completeWithOneWaiting(pacer, delays)).toBe(merges);
-    expect(pacer.ready({ count: 2, ...idle })).toBe(true);
-    pacer.proposed(2);
-    expect(completeWithOneWaiting(pacer, delays)).toBe(merges);
-  },
-);
-
-test("if the answered clients do not send again, the delay restarts only at every ninth occasion", () => {
-  const { pacer, delays } = made(true);
-  begin(pacer);
-  const restarts: number[] = [];
-  for (let occasion = 0; occasion < 20; occasion += 1) {
-    if (completeWithOneWaiting(pacer, delays)) restarts.push(occasion);
-    pacer.onTimer();
-    begin(pacer);
-  }
-  expect(restarts).toEqual([0, 9, 18]);
 });

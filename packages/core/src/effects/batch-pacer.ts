@@ -16,9 +16,6 @@ export interface Waiting {
   readonly held?: boolean;
 }
 
-/** After an attempt to merge groups that the timer has ended, this many occasions for another attempt are passed over. */
-const OCCASIONS_AFTER_FAILURE = 8;
-
 /**
  * Decides when a proposer stops collecting items and proposes. The proposer proposes when the items fill a
  * proposal, when the delay has expired, or when no proposal is in flight and the queue has reached a target
@@ -27,10 +24,6 @@ const OCCASIONS_AFTER_FAILURE = 8;
  *
  * A single client is therefore served at once. Many clients, whose next commands arrive at about the same
  * time, share one proposal, which saves signatures.
- *
- * Clients can fall into groups that take turns: the delay of one group expires just before the other group, which was answered last, sends
- * again. With `mergesGroups`, the delay restarts when the last proposal in flight completes, so that both groups share the next proposal.
- * Callers that do not wait for answers gain nothing from the restart, so the restart is rare while it fails.
  */
 export class BatchPacer {
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
@@ -43,12 +36,8 @@ export class BatchPacer {
   #targetLength = 1;
   #isTimerSet = false;
   #hasDelayPassed = false;
-  /** The occasions to merge groups that are still passed over; infinite if groups are never merged. */
-  #occasionsToSkip: number;
-  #isMerging = false;
 
-  constructor(port: Port, timer: TimerId, delay: Micros, mergesGroups = false) {
-    this.#occasionsToSkip = mergesGroups ? 0 : Number.POSITIVE_INFINITY;
+  constructor(port: Port, timer: TimerId, delay: Micros) {
     this.#port = port;
     this.#timer = timer;
     this.#delay = delay;
@@ -62,7 +51,6 @@ export class BatchPacer {
     if (waiting.idle && this.#inFlight > 0) {
       this.#targetLength = this.#inFlight + waiting.count;
       this.#inFlight = 0;
-      if (this.#isTimerSet) this.#tryToMerge();
     }
     if (waiting.count === 0) return false;
     const isTime =
@@ -80,7 +68,6 @@ export class BatchPacer {
     this.#inFlight += count;
     this.#targetLength = Math.max(1, count);
     this.#hasDelayPassed = false;
-    this.#isMerging = false;
     if (this.#isTimerSet) this.#port.cancelTimer(this.#timer);
     this.#isTimerSet = false;
   }
@@ -89,12 +76,5 @@ export class BatchPacer {
   onTimer(): void {
     this.#isTimerSet = false;
     this.#hasDelayPassed = true;
-    if (this.#isMerging) this.#occasionsToSkip = OCCASIONS_AFTER_FAILURE;
-  }
-
-  #tryToMerge(): void {
-    this.#isMerging = this.#occasionsToSkip === 0;
-    if (this.#isMerging) this.#port.setTimer(this.#timer, this.#delay);
-    else this.#occasionsToSkip -= 1;
   }
 }

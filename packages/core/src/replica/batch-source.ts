@@ -14,7 +14,6 @@ export interface BatchSourceOptions {
   readonly handler: RequestHandler;
   readonly port: Port;
   readonly parameters: Pick<Parameters, "batchDelay">;
-  readonly mergesGroups?: boolean | undefined;
   readonly checkpointer: Pick<Checkpointer, "holds">;
   readonly epoch: Pick<EpochState, "hasEnded">;
 }
@@ -26,12 +25,7 @@ export class BatchSource implements Batches {
 
   constructor(options: BatchSourceOptions) {
     this.#options = options;
-    this.#pacer = new BatchPacer(
-      options.port,
-      BATCH_TIMER,
-      options.parameters.batchDelay,
-      options.mergesGroups,
-    );
+    this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay);
   }
 
   /** Called when `BATCH_TIMER` expires. */

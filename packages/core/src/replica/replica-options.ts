@@ -24,8 +24,6 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
    * state.
    */
   readonly leavers?: number | undefined;
-  /** Whether groups of clients that take turns are merged into one batch: see `BatchPacer`. The paper's protocols do not merge them. */
-  readonly mergesGroups?: boolean | undefined;
   readonly outbox: Outbox;
   readonly observer?: BatchObserver | undefined;
   /**

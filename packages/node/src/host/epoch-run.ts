@@ -281,7 +281,6 @@ export class EpochRun {
     const options = {
       ...{ self: configuration.id, ordering, replies, identities, memory: this.#options.memory },
       ...{ observer: observerOf?.(configuration), convert: services.convert, leavers: this.#leavers },
-      mergesGroups: true,
       needsPlainReplies: (client: Digest) =>
         localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
       ...executionOptionsOf(epoch),
