@@ -45,12 +45,16 @@ export class Jobs {
     this.combine(claim, shares, (result) => then(endCombining(result, source, this.#port)));
   }
 
-  /** Passes the result to the job's callback. Returns the job's claim, or undefined for an unknown ticket. */
-  complete(ticket: Ticket, result: JobResult): Claim | undefined {
+  /** The claim of a pending job; undefined for an unknown ticket. */
+  claimOf(ticket: Ticket): Claim | undefined {
+    return this.#continuations?.get(ticket)?.claim;
+  }
+
+  /** Passes the result to the job's callback. An unknown ticket is ignored. */
+  complete(ticket: Ticket, result: JobResult): void {
     const job = this.#continuations?.get(ticket);
     this.#continuations?.delete(ticket);
     job?.resume(result);
-    return job?.claim;
   }
 
   #registerContinuation(claim: Claim, resume: Continuation): Ticket {

@@ -215,7 +215,8 @@ export class Replica {
       if (this.#orderer.complete(job, result)) this.#pump.afterOrdering();
       return;
     }
-    const claim = this.#jobs.complete(job.ticket, result);
+    const claim = this.#jobs.claimOf(job.ticket);
+    this.#jobs.complete(job.ticket, result);
     // As in `receive`: shares and proofs of execution cannot enable any other progress.
     if (claim?.type !== "execution" || this.#epoch.hasEnded) this.#pump.run();
   }
