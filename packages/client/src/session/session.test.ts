@@ -3,7 +3,7 @@ import { type ProvenReply, RefusalCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { assignStatement, requestStatement } from "@destiny/core/wire/statement";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
-import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
+import { askedOf, ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 import {
@@ -411,10 +411,10 @@ const LIES: readonly ((cluster: ScriptedCluster, mine: Request, next: Request) =
   // Proven for another request of ours, or for somebody else.
   (cluster, mine, next) => ({ ...cluster.proven(next), timestamp: mine.timestamp }),
   (cluster, mine) => ({
-    ...cluster.proven({ ...mine, client: cluster.preamble.cluster }),
+    ...cluster.proven(askedOf(mine, { client: cluster.preamble.cluster })),
     client: mine.client,
   }),
-  (cluster, mine) => cluster.proven({ ...mine, client: cluster.preamble.cluster }),
+  (cluster, mine) => cluster.proven(askedOf(mine, { client: cluster.preamble.cluster })),
   (_cluster, mine) => new ScriptedCluster(5, "another").proven(mine),
 ];
 
@@ -438,9 +438,9 @@ test("replies to what is not under way are nothing", () => {
   const stage = answered(3);
   const ticket = stage.submit(1);
   const request = stage.takeRequest();
-  stage.reply(0, stage.cluster.proven({ ...request, timestamp: request.timestamp - 1 }));
-  stage.reply(0, stage.cluster.proven({ ...request, timestamp: request.timestamp + 1 }));
-  stage.reply(0, stage.cluster.refusal({ ...request, timestamp: request.timestamp + 1 }, RefusalCode.Busy));
+  const near = (step: number) => askedOf(request, { timestamp: request.timestamp + step });
+  for (const step of [-1, 1]) stage.reply(0, stage.cluster.proven(near(step)));
+  stage.reply(0, stage.cluster.refusal(near(1), RefusalCode.Busy));
   expect(stage.outcome(ticket)).toBeUndefined();
 });
 

@@ -22,6 +22,11 @@ export interface Asked {
   readonly operations: readonly Uint8Array[];
 }
 
+/** The fields of a request, with some of them changed. */
+export function askedOf({ client, timestamp, operations }: Asked, changes: Partial<Asked>): Asked {
+  return { client, timestamp, operations, ...changes };
+}
+
 /** Where a request executed. */
 export interface OrderPosition {
   readonly seq: number;

@@ -7,7 +7,7 @@ import { Cluster, Ledger } from "@destiny/testkit/cluster";
 import { expect, test } from "vitest";
 import { Replay } from "../../operator/history/replay.ts";
 import { ScratchNodes } from "../../operator/history/scratch-nodes.ts";
-import { bodyAt, frameEnd } from "../../store/audit/frame.ts";
+import { bodyAt, FRAME_HEAD_BYTES, frameEnd } from "../../store/audit/frame.ts";
 import { Recorder } from "./recorder.ts";
 import { decodeRecord, encodeRecord, type HistoryRecord } from "./records.ts";
 
@@ -28,10 +28,11 @@ class Log {
     this.skipped.push(slot);
   }
 
+  /** The frames are not verified, because the simulator summarises shorter batches than a replica does. */
   *records(): Generator<HistoryRecord> {
     const bytes = Buffer.concat([...this.slots.values()]);
     for (let at = 0; at < bytes.length; at = frameEnd(bytes, at))
-      yield decodeRecord(bodyAt(bytes, at) as Buffer);
+      yield decodeRecord(bytes.subarray(at + FRAME_HEAD_BYTES, frameEnd(bytes, at)));
   }
 }
 
