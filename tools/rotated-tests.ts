@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 
 /**
  * Test files of which CI runs one group for each commit, to stay within 15 minutes. They repeat what the campaigns
- * check at every commit, or test tools and pages that no replica needs. Outside CI, and in a full run, all of them run.
+ * and the unit tests check at every commit, or test tools, pages and examples that no replica needs. Outside CI, and in a full run, all of them run.
  */
 const GROUPS: readonly (readonly string[])[] = [
   [
@@ -23,6 +23,7 @@ const GROUPS: readonly (readonly string[])[] = [
     "tests/long/{browser,proxy}.test.ts",
     "tests/{experiments,misconfiguration}.test.ts",
   ],
+  ["tests/long/{auction,damaged-store,hostile-peer}.test.ts"],
 ];
 
 /** The patterns of the test files that this run leaves out. */

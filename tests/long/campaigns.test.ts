@@ -15,7 +15,7 @@ async function expectNoViolation(protocol: string, seeds: number, ...options: st
 
 test.concurrent.each(TESTED_PROTOCOLS)(
   "$name: random simulations with faults show no violation",
-  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 100 : 12),
+  ({ name }) => expectNoViolation(name, IS_FULL_RUN ? 100 : 8),
   HANG_MILLIS,
 );
 

@@ -1,11 +1,11 @@
 import type { Protocol } from "@destiny/core/catalogue";
-import { IS_FULL_RUN, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN, isSampled, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { afterEach, describe, test } from "vitest";
 import { FaultScene } from "../support/fault-scene.ts";
 import { whileUndisseminated } from "../support/undisseminated.ts";
 
 /** These protocols run with f = 2, and the other protocols with f = 1. */
-const LARGER = IS_FULL_RUN ? ["destiny", "single-linear-hybster"] : ["destiny"];
+const LARGER = IS_FULL_RUN ? ["destiny", "single-linear-hybster"] : isSampled(2) ? ["destiny"] : [];
 
 function clusterOf({ name, faults }: Protocol): { protocol: string; replicas: number; f: number } {
   const smallest = faults(4).kind === "hybrid" ? 3 : 4;

@@ -14,6 +14,9 @@ import { describeExit, LOG_FILE } from "@destiny/node/operator/local/replica-pro
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { until } from "./until.ts";
 
+/** The replicas of a test end before most optimised code has repaid its compilation. */
+const LATE_OPTIMISATION = process.versions.node.startsWith("20.") ? ["--interrupt-budget=200000"] : [];
+
 /** The size of a cluster unless a test chooses one: f = 2 in a full run, and f = 1 otherwise. */
 export const CLUSTER_SIZE: number = IS_FULL_RUN ? 5 : 3;
 /** The id of the last replica of such a cluster. */
@@ -40,12 +43,12 @@ export class TestCluster {
   readonly #stopped = new Set<ReplicaId>();
 
   private constructor(folder: string, directory: string, plan: TestPlan) {
-    const { program, module: service, runtimeOptions } = plan;
+    const { program, module: service, runtimeOptions = [] } = plan;
     this.#folder = folder;
     this.local = new LocalCluster(directory, {
       program,
       service,
-      runtimeOptions,
+      runtimeOptions: [...LATE_OPTIMISATION, ...runtimeOptions],
       onLost: ({ id, logPath }, exit) => {
         const log = readFileSync(logPath, "utf8").slice(-2_000);
         this.#lost.push(`replica ${id} ${describeExit(exit)}: ${log}`);
