@@ -4,6 +4,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { assembleCluster } from "@destiny/node/operator/founding/assemble";
 import { Command, Option } from "commander";
 import { withProgress } from "../export/describe-export.ts";
+import { warnOfRepeatedRevisions } from "../export/init-from.ts";
 import { factsOfGenesis, printGenesis, printWarnings } from "../founding/describe-genesis.ts";
 import { exportChoiceOf } from "../founding/export-choice.ts";
 import { shellWord } from "../output/command-name.ts";
@@ -15,6 +16,7 @@ import {
   keepEventsMibOption,
   keepEventsOption,
   nameOption,
+  newRevisionsOption,
   originClusterOption,
   type TermsOptions,
   termsOf,
@@ -51,6 +53,7 @@ export function assembleCommand(): Command {
     )
     .addOption(fromOption())
     .addOption(originClusterOption())
+    .addOption(newRevisionsOption())
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption("the gateways"))
@@ -87,4 +90,5 @@ async function assemble(cards: string[], options: AssembleOptions, command: Comm
     printLine(formatPairs(steps));
   }
   printWarnings(genesis, from);
+  warnOfRepeatedRevisions(genesis);
 }

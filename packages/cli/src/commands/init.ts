@@ -30,6 +30,7 @@ import {
   keepEventsMibOption,
   keepEventsOption,
   nameOption,
+  newRevisionsOption,
   originClusterOption,
   type TermsOptions,
   termsOf,
@@ -83,6 +84,7 @@ export function initCommand(): Command {
     .addOption(nameOption())
     .addOption(fromOption())
     .addOption(originClusterOption())
+    .addOption(newRevisionsOption())
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption())

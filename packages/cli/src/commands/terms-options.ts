@@ -20,6 +20,7 @@ export interface TermsOptions extends FoundingOptions {
   readonly access?: string;
   readonly from?: string;
   readonly cluster?: string;
+  readonly newRevisions?: true;
 }
 
 /** `--name`: the cluster's name. */
@@ -40,6 +41,14 @@ export function originClusterOption(): Option {
   return new Option(
     "--cluster <file>",
     "with --from: the client.json of the cluster that the export must be of",
+  );
+}
+
+/** `--new-revisions`: what the restore of an export of feature level 4 always does. */
+export function newRevisionsOption(): Option {
+  return new Option(
+    "--new-revisions",
+    "with --from: refuse old cursors and continue above old fencing tokens, also for a store below feature level 4",
   );
 }
 

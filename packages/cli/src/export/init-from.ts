@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
-import { parametersOf } from "@destiny/node/genesis/genesis";
+import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { type RestoredCluster, restoreCluster } from "@destiny/node/operator/export/restore";
 import type { ClusterPlan, InitialCluster } from "@destiny/node/operator/init/init-cluster";
 import { shellWord } from "../output/command-name.ts";
@@ -15,6 +15,7 @@ export interface FromOptions {
   readonly from: string;
   /** The `client.json` of the exported cluster. */
   readonly cluster?: string | undefined;
+  readonly newRevisions?: true | undefined;
   readonly access?: string | undefined;
   readonly json?: true | undefined;
 }
@@ -26,16 +27,33 @@ export async function initFrom(
 ): Promise<InitialCluster & { readonly restored: object }> {
   const cluster = readExportedCluster(options.cluster);
   const made = await withProgress("restoring", (told) =>
-    restoreCluster({ file: options.from, cluster, plan, signal: interruption(), ...told }),
+    restoreCluster({
+      file: options.from,
+      cluster,
+      newRevisions: options.newRevisions,
+      plan,
+      signal: interruption(),
+      ...told,
+    }),
   );
   if (options.json === undefined) describe(made, options);
   if (made.from.genesis.replicas.some(({ signer }) => signer.external))
     note(
       "warning: the exported cluster had external signers, and the new one has none. To have them again, found it with destiny assemble --from.",
     );
+  warnOfRepeatedRevisions(made.genesis);
   const { from, ...initial } = made;
   const { featureLevel } = parametersOf(made.genesis);
   return { ...initial, restored: { ...factsOfExport(from), checked: cluster !== undefined, featureLevel } };
+}
+
+/** Warns if a cluster continues with the next revision of its export. */
+export function warnOfRepeatedRevisions({ start }: Genesis): void {
+  if (start === undefined || start.restoredAt !== undefined) return;
+  note(
+    "warning: the export is below feature level 4, so the new cluster repeats the revisions, fencing tokens and lease ids that the old cluster " +
+      "gave out after the export. If clients or other systems may still hold such numbers, make the cluster again with --new-revisions.",
+  );
 }
 
 /** Reads the file of `--cluster`. */

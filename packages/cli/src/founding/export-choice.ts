@@ -1,13 +1,19 @@
 import type { OnProgress } from "@destiny/node/operator/export/export-reader";
 import type { ExportChoice } from "@destiny/node/operator/founding/first-state";
-import { readExportedCluster } from "../export/init-from.ts";
+import { type FromOptions, readExportedCluster } from "../export/init-from.ts";
 import { interruption } from "../output/interruption.ts";
 
 /** The export that `--from` and `--cluster` name; undefined without `--from`. */
 export function exportChoiceOf(
-  { from, cluster }: { readonly from?: string; readonly cluster?: string },
+  { from, cluster, newRevisions }: Partial<FromOptions>,
   onProgress: OnProgress,
 ): ExportChoice | undefined {
   if (from === undefined) return undefined;
-  return { file: from, cluster: readExportedCluster(cluster), onProgress, signal: interruption() };
+  return {
+    file: from,
+    cluster: readExportedCluster(cluster),
+    newRevisions,
+    onProgress,
+    signal: interruption(),
+  };
 }

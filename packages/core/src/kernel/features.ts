@@ -31,6 +31,8 @@ const FIRST_LEVEL = {
   frozenBuiltIns: 4,
   /** Leases measure elapsed time, which steps of the clocks do not change. */
   elapsedTime: 4,
+  /** A restore of the store continues above all earlier revisions. Below this level it continues with the export's next revision, unless the operator asks otherwise. */
+  newRevisionsAtRestore: 4,
   /** Requests restart a round of clock readings at most once, and readings execute after an entry's results have reached their limit. */
   protectedRounds: 4,
   /** One client may use only a share of the room for scheduled commands and deferred requests. */

@@ -9,7 +9,7 @@ import { clusterOf } from "../../genesis/genesis.ts";
 import { treeIn } from "../../host/export/stored-state.ts";
 import { Store } from "../../store/store.ts";
 import type { ClusterPlan } from "../init/init-cluster.ts";
-import { type RestoredCluster, restoreCluster } from "./restore.ts";
+import { openExport, type RestoredCluster, restoreCluster } from "./restore.ts";
 
 const access = [{ clients: ["client.key", "gateways"], read: [], write: ["app/"] }];
 const bed = await ExportBed.make({ name: "shop", admission: [], access, parameters: { eventsKept: 77 } });
@@ -50,6 +50,17 @@ test("every store of the new cluster has the tree, and the genesis has the old r
     await store.close();
     expect(again.equals(bytes)).toBe(true);
   }
+});
+
+test("an export of a store of feature level 3 keeps its revisions, unless new ones are asked for", async ({
+  onTestFinished,
+}) => {
+  const old = await ExportBed.make({ parameters: { featureLevel: 3 } });
+  onTestFinished(() => old.remove());
+  const file = join(old.folder, "export");
+  writeFileSync(file, bytesOf(await old.header(tree), tree));
+  expect((await openExport({ file })).at).not.toHaveProperty("restoredAt");
+  expect((await openExport({ file, newRevisions: true })).at).toHaveProperty("restoredAt");
 });
 
 test("the export of a user's service is refused without its program", async () => {

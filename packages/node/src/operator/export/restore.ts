@@ -1,6 +1,6 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Parameters } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
@@ -32,6 +32,8 @@ export interface RestoreOptions {
   readonly file: string;
   /** The cluster that the export must be of. */
   readonly cluster?: ClusterDescription | undefined;
+  /** Whether a store below feature level 4 also continues above all earlier revisions. */
+  readonly newRevisions?: boolean | undefined;
   /**
    * The new cluster. The service, the founding data and the feature level come
    * from the export. So do the name, the admitted clients and the access rules, unless the plan has them.
@@ -78,16 +80,18 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
   const onHead = ({ state }: ExportHead): void => {
     if (state !== from.state) throw new ExportError("it was replaced while it was being read");
   };
+  const at = { slot: from.slot, state: toHex(from.state), exportedFrom: from.cluster };
   return {
     from,
-    at: {
-      slot: from.slot,
-      state: toHex(from.state),
-      exportedFrom: from.cluster,
-      restoredAt: timeOfRestore(),
-    },
+    at: keepsRevisions(from.genesis) && !options.newRevisions ? at : { ...at, restoredAt: timeOfRestore() },
     source: (sink, pace) => readExportFile(file, { onHead, sink, pace, onProgress, signal }),
   };
+}
+
+/** Programs of version 0.3.0 may watch a restored store from a revision of the export. */
+function keepsRevisions(old: Genesis): boolean {
+  const isStore = old.service === undefined || isSameService(old.service, KEY_VALUE);
+  return isStore && !hasFeature(parametersOf(old), "newRevisionsAtRestore");
 }
 
 function timeOfRestore(): number {
