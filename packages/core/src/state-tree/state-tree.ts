@@ -104,7 +104,7 @@ export class StateTree implements Entries {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const bytes = this.#nodes.bytesOf(this.#pageOf(key, this.#nodes.hash(key)));
+    const bytes = this.#nodes.bytesOf(this.#find(key, this.#nodes.hash(key)).page);
     const at = pageBytes.findEntry(bytes, key);
     return at < 0 ? undefined : pageBytes.valueAt(bytes, at);
   }
@@ -112,17 +112,25 @@ export class StateTree implements Entries {
   put(key: Uint8Array, value: Uint8Array): boolean {
     invariant(key.length + value.length < PAGE_BYTES_LIMIT - 8, "an entry must fit into a page");
     const digest = this.#nodes.hash(key);
-    const page = this.#pageOf(key, digest);
+    const { branch, cell, page } = this.#find(key, digest);
     const bytes = this.#nodes.bytesOf(page);
     const at = pageBytes.findEntry(bytes, key);
     if (at >= 0 && this.#overwrite(page, bytes, at, value)) return true;
-    this.#replace(pathOf(key, digest), page, pageBytes.withEntry(bytes, at, { key, value }));
+    const next = pageBytes.withEntry(bytes, at, { key, value });
+    // The path to a writable branch is writable, and a page that has not shrunk cannot be merged.
+    if (branch.owner === this.#owner && next.length >= bytes.length)
+      this.#storeSplitting(
+        branch,
+        cell & ~(spanOf(branch.depth, page.depth) - 1),
+        this.#supersede(page, next),
+      );
+    else this.#replace(pathOf(key, digest), page, next);
     return at >= 0;
   }
 
   delete(key: Uint8Array): boolean {
     const digest = this.#nodes.hash(key);
-    const page = this.#pageOf(key, digest);
+    const { page } = this.#find(key, digest);
     const bytes = this.#nodes.bytesOf(page);
     const at = pageBytes.findEntry(bytes, key);
     if (at < 0) return false;
@@ -183,12 +191,18 @@ export class StateTree implements Entries {
   }
 
   /**
-   * Finds the page for a key. Below the root a key's path equals its digest, so the path need not be built.
+   * Finds the page for a key, and the key's cell in the page's parent. Below the root a key's path equals its
+   * digest, so the path need not be built.
    */
-  #pageOf(key: Uint8Array, digest: Digest): Page {
-    let node = this.#nodes.cellsOf(this.#root)[partOf(key)] as Node;
-    while (node instanceof Branch) node = this.#nodes.cellsOf(node)[cellOf(digest, node.depth)] as Node;
-    return node;
+  #find(key: Uint8Array, digest: Digest): { branch: Branch; cell: number; page: Page } {
+    let branch = this.#root;
+    let cell = partOf(key);
+    for (;;) {
+      const node = this.#nodes.cellsOf(branch)[cell] as Node;
+      if (!(node instanceof Branch)) return { branch, cell, page: node };
+      branch = node;
+      cell = cellOf(digest, node.depth);
+    }
   }
 
   /**
@@ -196,13 +210,17 @@ export class StateTree implements Entries {
    */
   #replace(path: Digest, page: Page, bytes: Uint8Array): void {
     const trail = this.#writablePath(path);
-    const { depth } = page;
     const branch = trail.at(-1) as Branch;
-    const cell = cellOf(path, branch.depth) & ~(spanOf(branch.depth, depth) - 1);
-    this.#release(page);
-    const part = { depth, bytes, former: page.owner === this.#owner ? 0 : page.id || page.former };
+    const cell = cellOf(path, branch.depth) & ~(spanOf(branch.depth, page.depth) - 1);
+    const part = this.#supersede(page, bytes);
     if (fits(bytes)) this.#storeMerging(trail, path, part);
     else this.#storeSplitting(branch, cell, part);
+  }
+
+  /** Releases a page, and returns the content that takes its place. */
+  #supersede(page: Page, bytes: Uint8Array): PageContent {
+    this.#release(page);
+    return { depth: page.depth, bytes, former: page.owner === this.#owner ? 0 : page.id || page.former };
   }
 
   /** Accounts for a node that was removed from the tree. */
