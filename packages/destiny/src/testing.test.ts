@@ -153,3 +153,22 @@ test.each([
     expect(String({})).toBe("[object Object]");
   },
 );
+
+test("a command cancels a scheduled command by the id that the state has kept", async () => {
+  const alarm = defineService({
+    name: "alarm",
+    initial: () => ({ id: undefined as string | undefined }),
+    commands: {
+      set(state, at: number, { schedule, cancel }) {
+        const wasSet = state.id !== undefined && cancel(state.id);
+        state.id = schedule(at, "ring");
+        return wasSet;
+      },
+      ring: () => undefined,
+    },
+  });
+  const tested = testService(alarm, { now: 0 });
+  expect([await tested.as("alice").set(10), await tested.as("bob").set(20)]).toEqual([false, true]);
+  expect(tested.advance(100)).toEqual([{ command: "ring", at: 20 }]);
+  expect(await tested.as("alice").set(200)).toBe(false);
+});

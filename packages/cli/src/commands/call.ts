@@ -1,4 +1,5 @@
-import { decodeJson, encodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { encodeWrapped } from "@destiny/core/service/plain-data";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { Command } from "commander";
 import { type Call, type Connection, DestinyError } from "destiny";
@@ -42,7 +43,7 @@ async function call(name: string, json: string | undefined, options: CallOptions
   const words = json === undefined ? [name] : [name, await jsonOf(json)];
   const file = options.receipt === undefined ? null : new ReceiptFile(options.receipt);
   const send = (db: Connection, kind: OperationKind): Promise<Json> => {
-    const prepare = () => ({ bytes: encodeOperation(kind, encodeJson(words)) });
+    const prepare = () => ({ bytes: encodeOperation(kind, encodeWrapped(words, ["argument"])) });
     const sent: Call<Json> = db.execute(prepare, { encoding: "json", decode: decodeJson });
     return file === null ? sent : file.keep(sent);
   };

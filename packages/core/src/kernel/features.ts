@@ -41,6 +41,10 @@ const FIRST_LEVEL = {
   portableBuiltIns: 4,
   /** Collections and the context refuse options that they do not know. */
   checkedOptions: 4,
+  /** `schedule` returns an id, by which a command can cancel the scheduled command. */
+  cancellation: 4,
+  /** A member that is `undefined` is dropped from plain data, and the error for a refused value names the value's path. */
+  undefinedMembers: 4,
   /** An upgrade of the service names the digest of its program. Earlier versions cannot read such a description. */
   programDigests: 4,
   /** New clusters get the parameter `checkpointBytes` and a longer checkpoint period. Earlier versions refuse that parameter. */

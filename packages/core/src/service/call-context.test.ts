@@ -195,6 +195,7 @@ test.each<[string, (context: Free) => unknown]>([
 test("a query cannot emit or schedule, and a context cannot be used after its command", () => {
   const { run, ask } = start();
   expect(() => ask((_, { emit }) => emit("a", 1))).toThrow("a query cannot call context.emit");
+  expect(() => ask((_, { cancel }) => cancel("scheduled-1"))).toThrow("a query cannot call context.cancel");
   expect(() => ask((_, { schedule }) => schedule(1, "run"))).toThrow("a query cannot call context.schedule");
   const uses: (() => unknown)[] = [];
   run((_, context) => uses.push(() => context.caller, context.random, context.emit.bind(null, "a", 1)));

@@ -1,11 +1,13 @@
 import { toHex } from "../wire/hex.ts";
 import { isWellFormed } from "../wire/utf8.ts";
 import { agreedRandom } from "./agreed-random.ts";
-import { decodeJson, encodeJson, type Json, ownedCopy, PlainDataError } from "./canonical-json.ts";
+import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { Context } from "./context.ts";
 import { freezeClass } from "./freeze-class.ts";
-import type { Invocation } from "./invocation.ts";
+import type { StateRules } from "./held-state.ts";
+import { cancelThrough, type Invocation } from "./invocation.ts";
+import { copyData, encodeData, encodeWrapped } from "./plain-data.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
 import { StateOutsideCommandError } from "./transaction.ts";
 
@@ -22,6 +24,9 @@ export interface Declarations {
 
 /** The latest time that a `Date` can hold. */
 const TIME_MAX = 8_640_000_000_000_000;
+/** The id of a scheduled command is this text and the command's number, so that no other text is taken for an id by mistake. */
+const ID_PREFIX = "scheduled-";
+const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
 const NO_KEY = new Uint8Array(0);
 
 /**
@@ -42,13 +47,13 @@ export class CallContext implements Context {
   readonly #invocation: Invocation | undefined;
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
-  readonly #checksOptions: boolean;
+  readonly #rules: StateRules;
   #hasEnded = false;
   #caller: string | undefined;
   #random: (() => number) | undefined;
 
-  constructor(invocation: Invocation | undefined, declarations: Declarations | null, checksOptions: boolean) {
-    this.#checksOptions = checksOptions;
+  constructor(invocation: Invocation | undefined, declarations: Declarations | null, rules: StateRules) {
+    this.#rules = rules;
     this.#invocation = invocation;
     this.#declarations = declarations;
   }
@@ -91,22 +96,36 @@ export class CallContext implements Context {
       invocation.emit({
         type,
         key: NO_KEY,
-        data: encodeEvent(this.#declarationsFor("emit").events, type, data),
+        data: encodeEvent(this.#declarationsFor("emit").events, type, data, this.#rules),
       });
     };
   }
 
-  get schedule(): (at: number, command: string, args?: Json) => void {
+  get schedule(): (at: number, command: string, args?: unknown) => string {
     return (at, command, args, options?: unknown) => {
       const invocation = this.#invocationFor("schedule");
       this.#refuseOptions("schedule", options);
       const { commands } = this.#declarationsFor("schedule");
-      invocation.schedule(checkTime(at), encodeScheduled(commands, command, args));
+      const number = invocation.schedule(
+        checkTime(at),
+        encodeScheduled(commands, command, args, this.#rules),
+      );
+      // Below feature level 4 there is no number, and a command that returns this value must still answer null.
+      return (typeof number === "number" ? `${ID_PREFIX}${number}` : undefined) as string;
+    };
+  }
+
+  get cancel(): (id: string) => boolean {
+    return (id) => {
+      const invocation = this.#invocationFor("cancel");
+      this.#declarationsFor("cancel");
+      return cancelThrough(invocation, numberOfId(id));
     };
   }
 
   #refuseOptions(member: string, options: unknown): void {
-    if (options !== undefined && this.#checksOptions) throw new Error(`context.${member} takes no options`);
+    if (options !== undefined && this.#rules.checksOptions)
+      throw new Error(`context.${member} takes no options`);
   }
 
   #invocationFor(member: string): Invocation {
@@ -126,7 +145,12 @@ export class CallContext implements Context {
 
 freezeClass(CallContext);
 
-function encodeEvent(events: Declarations["events"], type: string, data: unknown): Uint8Array {
+function encodeEvent(
+  events: Declarations["events"],
+  type: string,
+  data: unknown,
+  { dropsUndefined }: StateRules,
+): Uint8Array {
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
     throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
   }
@@ -136,11 +160,11 @@ function encodeEvent(events: Declarations["events"], type: string, data: unknown
   const subject = `emit ${type}`;
   const schema = events.get(type);
   return withSubjectInError(subject, () => {
-    if (schema === undefined) return encodeJson(data ?? null);
+    if (schema === undefined) return encodeData(data ?? null, ["data"], dropsUndefined);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
     // objects lack the inherited members that a schema may use.
-    const copy = data === undefined ? data : ownedCopy(data, 0);
-    return encodeJson(applySchema(schema, copy, subject) ?? null);
+    const copy = data === undefined ? data : copyData(data, ["data"], dropsUndefined);
+    return encodeData(applySchema(schema, copy, subject) ?? null, ["data"], dropsUndefined);
   });
 }
 
@@ -152,17 +176,32 @@ function checkTime(at: unknown): number {
   );
 }
 
+function numberOfId(id: unknown): number {
+  if (typeof id === "string" && ID.test(id)) return Number(id.slice(ID_PREFIX.length));
+  const given = typeof id === "string" ? JSON.stringify(id.slice(0, 60)) : `a value of the type ${typeof id}`;
+  throw new Error(
+    `cancel: the argument must be an id that schedule has returned at feature level 4 or higher, not ${given}`,
+  );
+}
+
 /**
  * Encodes a scheduled call. Its arguments are validated now, so that a mistake fails the scheduling command,
  * whose client gets the error. Nobody would get the error when the scheduled command runs.
  */
-function encodeScheduled(commands: Declarations["commands"], name: string, args: unknown): Uint8Array {
+function encodeScheduled(
+  commands: Declarations["commands"],
+  name: string,
+  args: unknown,
+  { dropsUndefined }: StateRules,
+): Uint8Array {
   if (typeof name !== "string")
     throw new Error("schedule: the second argument must be the name of a command");
   const command = commands.get(name);
   if (command === undefined) throw new Error(`schedule: the service has no command "${name}"`);
   const subject = `schedule ${name}`;
-  const call = withSubjectInError(subject, () => encodeJson(args === undefined ? [name] : [name, args]));
+  const call = withSubjectInError(subject, () =>
+    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"], dropsUndefined),
+  );
   if (command.schema !== undefined) applySchema(command.schema, (decodeJson(call) as Json[])[1], subject);
   return call;
 }

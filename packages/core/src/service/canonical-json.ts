@@ -4,13 +4,31 @@ import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
 /** Plain data: the values that survive encoding as JSON and decoding unchanged. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
+/** Plain data whose objects may also have members that are `undefined`. Such members are dropped. */
+export type JsonInput = Json | readonly JsonInput[] | { readonly [key: string]: JsonInput | undefined };
+
 /**
  * Thrown for a value that is not plain data, and for a forbidden operation on the state. The message is equal
  * at all replicas, so a reply may contain it.
  */
 export class PlainDataError extends TypeError {
   override readonly name = "PlainDataError";
+  readonly #path: Step[] = [];
+
+  /** The keys and indexes that lead from the checked value to the refused one. Empty for any other error. */
+  static pathOf(error: unknown): readonly Step[] {
+    return error instanceof PlainDataError ? error.#path : [];
+  }
+
+  /** Notes that an error arose in the member or item `step`, and returns the error. */
+  static within(step: Step, error: unknown): unknown {
+    if (error instanceof PlainDataError) error.#path.unshift(step);
+    return error;
+  }
 }
+
+/** A key of an object, or an index of a list. */
+export type Step = string | number;
 
 /** The maximum depth to which lists and objects may be nested. */
 const DEPTH_MAX = 64;
@@ -18,10 +36,10 @@ const DEPTH_MAX = 64;
 /**
  * The canonical encoding of plain data: keys sorted by code units, no spaces, numbers as ECMAScript prints
  * them, and `-0` preserved, because a program can distinguish it from `0`. Throws a {@link PlainDataError}
- * for any value that is not {@link Json}.
+ * for any value that is not {@link Json}. Values of users go through `plain-data.ts`.
  */
-export function encodeJson(value: unknown): Uint8Array {
-  return encodeUtf8(stringify(value, 0));
+export function encodeJson(value: unknown, dropsUndefined = false): Uint8Array {
+  return encodeUtf8(stringify(value, 0, dropsUndefined));
 }
 
 /** Parses JSON, which need not be canonical, into plain data. Throws {@link DecodeError}. */
@@ -51,14 +69,21 @@ export function ownedCopy(
   value: unknown,
   depth: number,
   reveal: (object: object) => object = identity,
+  dropsUndefined = false,
 ): Json {
   if (typeof value !== "object" || value === null) return checkScalar(value);
   const seen = reveal(value);
   checkContainer(seen, depth);
-  if (Array.isArray(seen)) return Array.from(seen, (item) => ownedCopy(item, depth + 1, reveal));
-  const copy: Record<string, Json> = {};
-  for (const key of keysOf(seen)) {
-    copy[key] = ownedCopy((seen as Record<string, unknown>)[key], depth + 1, reveal);
+  const isList = Array.isArray(seen);
+  const copy = (isList ? [] : {}) as Record<Step, Json>;
+  for (const step of isList ? Array.prototype.keys.call(seen) : keysOf(seen)) {
+    const member = (seen as Record<Step, unknown>)[step];
+    if (member === undefined && dropsUndefined && !isList) continue;
+    try {
+      copy[step] = ownedCopy(member, depth + 1, reveal, dropsUndefined);
+    } catch (error) {
+      throw PlainDataError.within(step, error);
+    }
   }
   return copy;
 }
@@ -92,17 +117,38 @@ export function checkKey(key: string): string {
   return key;
 }
 
-function stringify(value: unknown, depth: number): string {
+function stringify(value: unknown, depth: number, dropsUndefined: boolean): string {
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(checkScalar(value));
   if (typeof value !== "object" || value === null) return JSON.stringify(checkScalar(value));
   checkContainer(value, depth);
-  if (Array.isArray(value)) return `[${Array.from(value, (item) => stringify(item, depth + 1)).join(",")}]`;
+  if (Array.isArray(value)) return stringifyList(value, depth, dropsUndefined);
+  return stringifyObject(value, depth, dropsUndefined);
+}
+
+function stringifyObject(value: object, depth: number, dropsUndefined: boolean): string {
   let text = "";
   for (const key of keysOf(value)) {
-    const member = stringify((value as Record<string, unknown>)[key], depth + 1);
-    text += `${text === "" ? "" : ","}${JSON.stringify(key)}:${member}`;
+    const member = (value as Record<string, unknown>)[key];
+    if (member === undefined && dropsUndefined) continue;
+    try {
+      text += `${text === "" ? "" : ","}${JSON.stringify(key)}:${stringify(member, depth + 1, dropsUndefined)}`;
+    } catch (error) {
+      throw PlainDataError.within(key, error);
+    }
   }
   return `{${text}}`;
+}
+
+function stringifyList(list: readonly unknown[], depth: number, dropsUndefined: boolean): string {
+  let text = "";
+  for (let index = 0; index < list.length; index += 1) {
+    try {
+      text += `${index === 0 ? "" : ","}${stringify(list[index], depth + 1, dropsUndefined)}`;
+    } catch (error) {
+      throw PlainDataError.within(index, error);
+    }
+  }
+  return `[${text}]`;
 }
 
 function checkContainer(value: object, depth: number): void {

@@ -1,7 +1,7 @@
 import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
 import { sameBytes } from "../wire/reply.ts";
 import { encodeUtf8, isWellFormed } from "../wire/utf8.ts";
-import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import { CollectionChanges, type EntryMap } from "./collection-changes.ts";
 import { freezeClass } from "./freeze-class.ts";
 import type { HeldState, StateRules } from "./held-state.ts";
@@ -9,6 +9,7 @@ import { KeyIndex } from "./key-index.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value.ts";
 import { OpenValues } from "./open-values.ts";
 import { PagedMap } from "./paged-map.ts";
+import { encodeData } from "./plain-data.ts";
 import type { PagedState } from "./service.ts";
 
 /** Selects the entries to iterate over. An empty range selects all entries. */
@@ -79,6 +80,7 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #collections: State;
   plainReferences: boolean;
   checksOptions: boolean;
+  dropsUndefined: boolean;
 
   /**
    * A conversion between versions passes `entries`, which then store the collections in place of this state's
@@ -86,12 +88,13 @@ export class CollectionsState<State> implements HeldState<State> {
    */
   constructor(
     names: readonly string[],
-    { plainReferences, checksOptions }: StateRules,
+    { plainReferences, checksOptions, dropsUndefined }: StateRules,
     initial?: (collections: State) => void,
     entries?: EntryMap,
   ) {
     this.plainReferences = plainReferences;
     this.checksOptions = checksOptions;
+    this.dropsUndefined = dropsUndefined;
     const map = new PagedMap();
     this.pages = map;
     this.#changes = new CollectionChanges(entries ?? map);
@@ -139,7 +142,7 @@ class StoredCollection implements Collection<Json> {
     const value = decodeJson(bytes);
     if (typeof value !== "object" || open === null || !open.countRead(bytes.length)) return freeze(value);
     const before = new Uint8Array(bytes);
-    open.set(entryName, value, () => this.#save(entryName, value, before));
+    open.set(entryName, value, () => this.#save(key, value, before));
     return value;
   }
 
@@ -151,11 +154,11 @@ class StoredCollection implements Collection<Json> {
     if (options !== undefined && this.#rules.checksOptions)
       throw new Error(`${this.#name}.set takes no options`);
     const entryName = this.#entryNameOf(key);
-    const bytes = this.#encode(value);
+    const bytes = this.#encode(key, value);
     const isNew = !this.#values.has(entryName);
     if (isNew) this.#checkKey(key);
     this.#values.set(entryName, bytes);
-    this.#values.open?.set(entryName, value, () => this.#save(entryName, value, bytes));
+    this.#values.open?.set(entryName, value, () => this.#save(key, value, bytes));
     if (isNew) this.#index.add(key);
   }
 
@@ -186,8 +189,8 @@ class StoredCollection implements Collection<Json> {
     return reverse ? this.#index.descending(start, end) : this.#index.ascending(start, end);
   }
 
-  #encode(value: Json): Uint8Array {
-    const bytes = encodeJson(value);
+  #encode(key: string, value: Json): Uint8Array {
+    const bytes = encodeData(value, [this.#name, key], this.#rules.dropsUndefined);
     if (bytes.length > VALUE_BYTES_MAX) {
       throw new Error(
         `a value in ${this.#name} has ${bytes.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
@@ -196,9 +199,9 @@ class StoredCollection implements Collection<Json> {
     return bytes;
   }
 
-  #save(entryName: string, value: Json, before: Uint8Array): void {
-    const bytes = this.#encode(value);
-    if (!sameBytes(bytes, before)) this.#values.set(entryName, bytes);
+  #save(key: string, value: Json, before: Uint8Array): void {
+    const bytes = this.#encode(key, value);
+    if (!sameBytes(bytes, before)) this.#values.set(this.#entryNameOf(key), bytes);
   }
 
   /** The name of a key's entry in the map that all collections share. */

@@ -1,4 +1,4 @@
-import type { Json } from "./canonical-json.ts";
+import type { JsonInput } from "./canonical-json.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
 /** The third parameter of a query. Its values are equal at all replicas, and can be read only until the query returns. */
@@ -9,7 +9,7 @@ export interface QueryContext {
   readonly now: number;
 }
 
-/** The third parameter of a command. Events and scheduled commands take effect only if the command returns. */
+/** The third parameter of a command. Events, scheduled commands and cancellations take effect only if the command returns. */
 export interface Context<Events = AnyEvents> extends QueryContext {
   /** 64 hexadecimal digits that no other call of this cluster has. */
   readonly id: string;
@@ -21,7 +21,12 @@ export interface Context<Events = AnyEvents> extends QueryContext {
   emit<K extends keyof Events>(type: K, data: Events[K]): void;
   /**
    * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
-   * 1970).
+   * 1970). Returns an id for `cancel`, which the state can keep. Below feature level 4 it returns nothing.
    */
-  schedule(at: number, command: string, args?: Json): void;
+  schedule(at: number, command: string, args?: JsonInput): string;
+  /**
+   * Cancels a scheduled command of any caller. Returns false if that command has run or was cancelled before.
+   * Needs feature level 4.
+   */
+  cancel(id: string): boolean;
 }

@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "../kernel/features.ts";
 import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
 import type {
   Answer,
@@ -8,13 +9,14 @@ import type {
   QueriesOver,
   Synchronous,
 } from "./call-types.ts";
-import { decodeJson, encodeJson } from "./canonical-json.ts";
+import { decodeJson } from "./canonical-json.ts";
 import { type AnyFunction, type FunctionParts, partsOf } from "./checked-function.ts";
 import { type CollectionKinds, type Collections, CollectionsState } from "./collection.ts";
 import { describeService } from "./describe-service.ts";
 import type { AnyEvents, EventKinds, EventsOf } from "./event-kinds.ts";
 import { type Beginning, parameterAt } from "./founding.ts";
-import { CustomState, PlainState, type Snapshots } from "./held-state.ts";
+import { CustomState, PlainState, type Snapshots, setupRulesAt } from "./held-state.ts";
+import { encodeWrapped } from "./plain-data.ts";
 import type { Service, ServiceId } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
 import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
@@ -215,7 +217,7 @@ export function buildService(
  * Encodes a call as `[name, args]`. An argument that is undefined is left out, because JSON cannot hold it.
  */
 function encodeCall(name: string, args: readonly unknown[]): Uint8Array {
-  return encodeJson(args.length === 1 && args[0] === undefined ? [name] : [name, ...args]);
+  return encodeWrapped(args.length === 1 && args[0] === undefined ? [name] : [name, ...args], ["argument"]);
 }
 
 function functionsOf(functions: Readonly<Record<string, AnyFunction>>): Map<string, FunctionParts> {
@@ -251,7 +253,7 @@ function beginningOf(definition: AnyDefinition): Beginning<object> {
       parameter: parameterAt(initial, 1),
       hold: (rules, founding) =>
         new CollectionsState(names, rules, initial && ((state) => initial(state as never, founding))),
-      empty: () => new CollectionsState(names, { plainReferences: true, checksOptions: true }),
+      empty: () => new CollectionsState(names, setupRulesAt(NEWEST_FEATURE_LEVEL)),
     };
   }
   const { initial, snapshot, restore } = definition;

@@ -1,4 +1,5 @@
 import { PlainDataError } from "./canonical-json.ts";
+import type { Path } from "./plain-data.ts";
 
 /** The methods that a draft needs from the transaction to which it belongs. */
 export interface DraftOwner {
@@ -15,6 +16,8 @@ export interface DraftOwner {
   unwrap(value: unknown): unknown;
   /** Notes a change of a draft, the unwrapped values that the change assigned, and how to undo the change. */
   record(draft: Draft, values: readonly unknown[], undo: () => void): void;
+  /** The error to throw for a refused change of a draft. If the feature level allows, its message has the draft's path. */
+  located(error: unknown, draft: Draft): unknown;
 }
 
 /** The parent and the key through which the transaction first reached a stored object. */
@@ -48,6 +51,15 @@ export abstract class Draft<Target extends object = object> {
     return parent.contains(this.target, key) && parent.isInPlace();
   }
 
+  /** Where the object is, for errors. An object that has left its first parent is named by its place in that parent. */
+  get path(): Path {
+    if (this.#location === null) return ["state"];
+    const { parent, key } = this.#location;
+    if (!Array.isArray(parent.target)) return [...parent.path, key];
+    const index = parent.target.indexOf(this.target);
+    return [...parent.path, index === -1 ? Number(key) : index];
+  }
+
   /** The existing keys that may hold a value that the command assigned. */
   abstract changedKeys(): Iterable<string | number>;
 
@@ -60,15 +72,19 @@ export abstract class Draft<Target extends object = object> {
   }
 
   defineProperty(): never {
-    throw new PlainDataError("the state does not support Object.defineProperty: assign the value");
+    this.refuse("the state does not support Object.defineProperty: assign the value");
   }
 
   preventExtensions(): never {
-    throw new PlainDataError("the state cannot be frozen or sealed");
+    this.refuse("the state cannot be frozen or sealed");
   }
 
   setPrototypeOf(): never {
-    throw new PlainDataError("the state does not support Object.setPrototypeOf");
+    this.refuse("the state does not support Object.setPrototypeOf");
+  }
+
+  protected refuse(message: string): never {
+    throw this.owner.located(new PlainDataError(message), this);
   }
 }
 

@@ -1,6 +1,7 @@
 import { ConfigurationError } from "../kernel/configuration-error.ts";
-import { type Json, ownedCopy } from "./canonical-json.ts";
+import type { Json } from "./canonical-json.ts";
 import type { HeldState, StateRules } from "./held-state.ts";
+import { copyData } from "./plain-data.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
 
 /** How a defined service gets its first state. */
@@ -32,7 +33,7 @@ export function foundState<State>(
   name: string,
   beginning: Beginning<State>,
   founding: Json | undefined,
-  checksOptions: boolean,
+  rules: StateRules,
 ): HeldState<State> {
   const { hold, parameter, schema } = beginning;
   if (founding !== undefined && parameter === "none") {
@@ -45,14 +46,14 @@ export function foundState<State>(
       ? ". No founding data was given: pass it with --with FILE, or in a test with the option with"
       : "";
   // The copy has sorted keys, so the order of keys in the user's file cannot affect the state.
-  let data: unknown = founding === undefined ? founding : ownedCopy(founding, 0);
+  let data: unknown = founding === undefined ? founding : copyData(founding, ["data"]);
   try {
     if (schema !== undefined) data = applySchema(schema, data, `the founding data of the service "${name}"`);
   } catch (error) {
     throw new ConfigurationError(`${messageOf(error)}${advice}`);
   }
   try {
-    return hold({ plainReferences: true, checksOptions }, data);
+    return hold(rules, data);
   } catch (error) {
     throw new ConfigurationError(
       `the function initial of the service "${name}" failed: ${messageOf(error)}${advice}`,

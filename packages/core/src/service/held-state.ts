@@ -1,6 +1,8 @@
+import { hasFeature } from "../kernel/features.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
 import { CopyingTree } from "./copying-tree.ts";
+import { copyData } from "./plain-data.ts";
 import type { PagedState } from "./service.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
 import { Transaction } from "./transaction.ts";
@@ -16,6 +18,8 @@ export interface HeldState<State> {
   plainReferences: boolean;
   /** Whether the cluster has the feature `checkedOptions`. Only collections take options. */
   checksOptions?: boolean;
+  /** Whether the cluster has the feature `undefinedMembers`. A state with its own serialization ignores it. */
+  dropsUndefined?: boolean;
   /** Runs a command. If it throws, the state is as it was before. */
   change<Result>(run: (state: State) => Result): Result;
   /** Runs a query. */
@@ -23,7 +27,18 @@ export interface HeldState<State> {
 }
 
 /** The rules of a state that depend on the feature level. */
-export type StateRules = Required<Pick<HeldState<unknown>, "plainReferences" | "checksOptions">>;
+export type StateRules = Required<
+  Pick<HeldState<unknown>, "plainReferences" | "checksOptions" | "dropsUndefined">
+>;
+
+/** The rules for `initial` and for conversions, which have plain references at every feature level. */
+export function setupRulesAt(featureLevel: number | undefined): StateRules {
+  return {
+    plainReferences: true,
+    checksOptions: hasFeature({ featureLevel }, "checkedOptions"),
+    dropsUndefined: hasFeature({ featureLevel }, "undefinedMembers"),
+  };
+}
 
 /** Serialization and deserialization of a state that is not plain data. */
 export interface Snapshots<State> {
@@ -40,16 +55,17 @@ export interface Snapshots<State> {
 export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
   plainReferences = true;
+  dropsUndefined = true;
   #tree: CopyingTree;
 
   constructor(initial: State) {
-    this.#tree = new CopyingTree(initial);
+    this.#tree = new CopyingTree(copyData(initial, ["state"]));
   }
 
   change<Result>(run: (state: State) => Result): Result {
     const tree = this.#tree;
     const result = this.plainReferences
-      ? new Transaction().change(tree.root, (state) => run(state as State))
+      ? new Transaction(this.dropsUndefined).change(tree.root, (state) => run(state as State))
       : tree.change(() => run(tree.draft as State));
     this.pages.invalidate();
     return result;
@@ -57,7 +73,8 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
 
   read<Result>(run: (state: State) => Result): Result {
     const tree = this.#tree;
-    if (this.plainReferences) return new Transaction().read(tree.root, (state) => run(state as State));
+    if (this.plainReferences)
+      return new Transaction(this.dropsUndefined).read(tree.root, (state) => run(state as State));
     return tree.read(() => run(tree.draft as State));
   }
 

@@ -51,11 +51,24 @@ export interface Invocation {
   emit(event: ServiceEvent): void;
   /**
    * Schedules `command`: it is passed to `Service.apply` once, when the agreed time has reached `at`. Throws
-   * in a query, and if a limit on scheduled commands is exceeded.
+   * in a query, and if a limit on scheduled commands is exceeded. From feature level 4, returns a number
+   * that no other scheduled command of this cluster has.
    */
-  schedule(at: number, command: Uint8Array): void;
+  // biome-ignore lint/suspicious/noConfusingVoidType: invocations that were written for version 0.3.0 return nothing.
+  schedule(at: number, command: Uint8Array): number | void;
+  /**
+   * Cancels the scheduled command with this number, and returns whether that command was still waiting. Throws in a query, and below
+   * feature level 4.
+   */
+  cancel?(number: number): boolean;
   /** Throws {@link TimeNeeded} again if `now` has thrown it. Call this before committing changes, as a user's code may have caught the error. */
   check(): void;
+}
+
+/** Calls `cancel`. Throws if a service that wraps another has passed on an invocation of its own without that method. */
+export function cancelThrough(invocation: Invocation, number: number): boolean {
+  if (invocation.cancel !== undefined) return invocation.cancel(number);
+  throw new Error("cancel: a service that wraps another must pass on the method cancel of its invocation");
 }
 
 /**

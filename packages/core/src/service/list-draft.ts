@@ -1,4 +1,3 @@
-import { PlainDataError } from "./canonical-json.ts";
 import { Draft, isIndex } from "./draft.ts";
 
 /**
@@ -55,7 +54,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     this.owner.checkWritable();
     if (key === "length") return this.#resize(Number(value));
     if (typeof key !== "string" || !isIndex(key))
-      throw new PlainDataError(`a list in the state has only indexes, and ${String(key)} is not an index`);
+      this.refuse(`a list in the state has only indexes, and ${String(key)} is not an index`);
     const index = Number(key);
     const next = this.owner.unwrap(value);
     if (index in target && Object.is(target[index], next)) return true;

@@ -1,4 +1,4 @@
-import { checkKey, PlainDataError } from "./canonical-json.ts";
+import { checkKey } from "./canonical-json.ts";
 import { Draft, isIndex } from "./draft.ts";
 
 type Members = Record<string, unknown>;
@@ -47,8 +47,13 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
 
   set(target: Members, key: string | symbol, value: unknown): boolean {
     this.owner.checkWritable();
-    if (typeof key !== "string") throw new PlainDataError("a symbol as a key is not plain data");
-    const existed = Object.hasOwn(target, checkKey(key));
+    if (typeof key !== "string") this.refuse("a symbol as a key is not plain data");
+    try {
+      checkKey(key);
+    } catch (error) {
+      throw this.owner.located(error, this);
+    }
+    const existed = Object.hasOwn(target, key);
     const old = target[key];
     const next = this.owner.unwrap(value);
     if (existed && Object.is(old, next)) return true;

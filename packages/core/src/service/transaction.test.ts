@@ -87,7 +87,7 @@ function objectsIn(value: unknown): unknown[] {
     : [];
 }
 
-test("a command does exactly what it does on a plain object, or fails and changes nothing", () => {
+test.each([false, true])("a command does what it does on a plain object, or changes nothing (drops undefined: %s)", (drops) => {
   const outcomes = { committed: 0, refused: 0, thrown: 0 };
   fc.assert(
     fc.property(fc.array(fc.tuple(program, fc.nat(4)), { minLength: 1, maxLength: 4 }), (commands) => {
@@ -99,13 +99,13 @@ test("a command does exactly what it does on a plain object, or fails and change
         let after = before;
         let outcome: keyof typeof outcomes = "thrown";
         try {
-          if (dice > 0) [after, outcome] = [copyOf(plain), "committed"];
+          if (dice > 0) [after, outcome] = [decodeJson(encodeJson(plain, drops)), "committed"];
         } catch {
           outcome = "refused";
         }
         let observed: unknown;
         const command = (): void =>
-          new Transaction().change(root, (state) => {
+          new Transaction(drops).change(root, (state) => {
             observed = run(state, statements);
             if (dice === 0) throw new RangeError("the command fails");
           });

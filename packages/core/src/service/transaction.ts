@@ -1,7 +1,8 @@
-import { checkScalar, type Json, ownedCopy, PlainDataError } from "./canonical-json.ts";
+import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 import type { Draft, DraftOwner, Location } from "./draft.ts";
 import { ListDraft } from "./list-draft.ts";
 import { ObjectDraft } from "./object-draft.ts";
+import { withPath } from "./plain-data.ts";
 
 /** The state was used while the command or query that received it was not running. */
 export class StateOutsideCommandError extends Error {
@@ -28,7 +29,13 @@ export class Transaction implements DraftOwner {
   /** The objects that the command assigned: new objects, and stored objects that it moved or put in a second place. */
   readonly #assignedObjects = new Set<unknown>();
   readonly #undoSteps: (() => void)[] = [];
+  readonly #dropsUndefined: boolean;
   #mode: "write" | "read" | "ended" = "read";
+
+  /** `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. */
+  constructor(dropsUndefined = true) {
+    this.#dropsUndefined = dropsUndefined;
+  }
 
   /** Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes are undone. */
   change<Result>(root: object, run: (state: object) => Result): Result {
@@ -82,6 +89,10 @@ export class Transaction implements DraftOwner {
     this.#undoSteps.push(undo);
   }
 
+  located(error: unknown, draft: Draft): unknown {
+    return this.#dropsUndefined ? withPath(error, draft.path) : error;
+  }
+
   #createDraft(target: object, location: Location | null): object {
     const draft = Array.isArray(target)
       ? new ListDraft(this, target, location)
@@ -91,24 +102,41 @@ export class Transaction implements DraftOwner {
   }
 
   /**
-   * Validates the values that the command assigned, and replaces assigned objects by copies. All copies are
-   * made before the first is stored, because the undo log does not cover these writes.
+   * Validates the values that the command assigned, replaces assigned objects by copies, and deletes members
+   * that are undefined. All values are checked before the first is stored, because the undo log does not
+   * cover these writes.
    */
   #commit(): void {
-    const copies: [target: Record<string, unknown>, key: string | number, copy: Json][] = [];
-    const unwrap = (value: object): object => this.unwrap(value) as object;
+    const replacements: Replacement[] = [];
     for (const draft of this.#changed) {
       // An object that was moved or removed is skipped. If it is still in the state, it is copied at its new
       // position.
       if (!draft.isInPlace()) continue;
-      const target = draft.target as Record<string, unknown>;
-      for (const key of draft.changedKeys()) {
-        const value = target[key];
-        if (typeof value !== "object") checkScalar(value);
-        else if (this.#assignedObjects.has(value))
-          copies.push([target, key, ownedCopy(value, draft.depth + 1, unwrap)]);
-      }
+      for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
     }
-    for (const [target, key, copy] of copies) target[key] = copy;
+    for (const [target, key, copy] of replacements) {
+      if (copy === undefined) delete target[key];
+      else target[key] = copy;
+    }
+  }
+
+  #check(draft: Draft, key: Step, replacements: Replacement[]): void {
+    const target = draft.target as Record<string, unknown>;
+    const value = target[key];
+    try {
+      if (value === undefined && this.#dropsUndefined && !Array.isArray(target)) {
+        replacements.push([target, key, undefined]);
+      } else if (typeof value !== "object") {
+        checkScalar(value);
+      } else if (this.#assignedObjects.has(value)) {
+        const unwrap = (each: object): object => this.unwrap(each) as object;
+        replacements.push([target, key, ownedCopy(value, draft.depth + 1, unwrap, this.#dropsUndefined)]);
+      }
+    } catch (error) {
+      throw this.located(PlainDataError.within(key, error), draft);
+    }
   }
 }
+
+/** A value that a commit stores. Undefined deletes the member. */
+type Replacement = readonly [target: Record<string, unknown>, key: Step, copy: Json | undefined];

@@ -1,14 +1,15 @@
 import { ConfigurationError } from "../kernel/configuration-error.ts";
-import { hasFeature } from "../kernel/features.ts";
+import { hasFeature, NEWEST_FEATURE_LEVEL } from "../kernel/features.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { CallContext, type Declarations } from "./call-context.ts";
-import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import { describeService } from "./describe-service.ts";
 import { type Beginning, foundState } from "./founding.ts";
-import type { HeldState } from "./held-state.ts";
+import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
 import type { Invocation } from "./invocation.ts";
+import { encodeData } from "./plain-data.ts";
 import {
   InvalidArguments,
   MalformedOperation,
@@ -42,7 +43,7 @@ export class TypedService<State> implements Service {
   readonly #parts: ServiceParts<State>;
   #refusesPromises = true;
   #hasApplicationsFeature = true;
-  #checksOptions = true;
+  #rules: StateRules = setupRulesAt(NEWEST_FEATURE_LEVEL);
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
   /** Whether the constructor could not make a state, because `initial` needs the founding data. */
@@ -52,8 +53,7 @@ export class TypedService<State> implements Service {
     this.id = id;
     this.#parts = parts;
     this.#heldState = this.#provisionalState();
-    this.#heldState.plainReferences = true;
-    this.#heldState.checksOptions = true;
+    Object.assign(this.#heldState, this.#rules);
     this.state = this.#heldState.pages;
     this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
   }
@@ -82,7 +82,7 @@ export class TypedService<State> implements Service {
     invocation: Invocation | undefined,
     declarations: Declarations | null,
   ): Uint8Array {
-    const context = new CallContext(invocation, declarations, this.#checksOptions);
+    const context = new CallContext(invocation, declarations, this.#rules);
     // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
     // `InvalidArguments`.
     const Failure = this.#hasApplicationsFeature ? InvalidArguments : Error;
@@ -93,6 +93,7 @@ export class TypedService<State> implements Service {
       const takesContext = this.#hasApplicationsFeature || schema !== undefined;
       return encodeResult(
         this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked)),
+        this.#rules,
       );
     } finally {
       context.end();
@@ -112,12 +113,14 @@ export class TypedService<State> implements Service {
 
   /**
    * Makes the state that holds until the feature level is known. It is made by the rules of the older levels,
-   * because an older cluster must start from the same initial state as before.
+   * because an older cluster must start from the same initial state as before. Undefined members are dropped, as
+   * the level may turn out to allow them.
    */
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
     try {
-      if (schema === undefined) return hold({ plainReferences: false, checksOptions: false }, undefined);
+      if (schema === undefined)
+        return hold({ plainReferences: false, checksOptions: false, dropsUndefined: true }, undefined);
     } catch (error) {
       if (parameter === "none") throw error;
     }
@@ -128,9 +131,9 @@ export class TypedService<State> implements Service {
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
     this.#refusesPromises = hasFeature({ featureLevel }, "guardedCommands");
     this.#hasApplicationsFeature = hasFeature({ featureLevel }, "applications");
+    this.#rules = setupRulesAt(featureLevel);
+    Object.assign(this.#heldState, this.#rules);
     this.#heldState.plainReferences = hasFeature({ featureLevel }, "plainReferences");
-    this.#checksOptions = hasFeature({ featureLevel }, "checkedOptions");
-    this.#heldState.checksOptions = this.#checksOptions;
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
     else if (this.#awaitsFounding || (this.#heldState.plainReferences && this.#isProvisional))
@@ -156,7 +159,7 @@ export class TypedService<State> implements Service {
    * and under any guard against clocks and randomness that the caller has set up.
    */
   #makeFirstState(founding: Json | undefined): void {
-    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, this.#checksOptions);
+    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, this.#rules);
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;
   }
@@ -188,8 +191,8 @@ function parse(bytes: Uint8Array): unknown {
   }
 }
 
-function encodeResult(value: unknown): Uint8Array {
-  const result = encodeJson(value === undefined ? null : value);
+function encodeResult(value: unknown, { dropsUndefined }: StateRules): Uint8Array {
+  const result = encodeData(value ?? null, ["result"], dropsUndefined);
   // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
   if (result.length >= LIMITS.resultBytesMax) {
     throw new Error(`the result has ${result.length} bytes, and may have ${LIMITS.resultBytesMax - 1}`);

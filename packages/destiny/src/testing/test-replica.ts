@@ -3,10 +3,10 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
-import type { ScheduledCommand } from "@destiny/core/replica/operations/running-invocation";
+import type { ScheduledCommand, ScheduleSink } from "@destiny/core/replica/operations/schedule-changes";
 import { Schedule } from "@destiny/core/replica/time/schedule";
 import type { Json } from "@destiny/core/service/canonical-json";
-import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
+import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core/service/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Service } from "@destiny/core/service/service";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
@@ -46,7 +46,6 @@ export class TestReplica {
   #builtIns: SavedBuiltIns | undefined;
   #now: number;
   #operations = 0;
-  #scheduled = 0;
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
   constructor(service: Service, founding: Json | undefined, now: number) {
@@ -68,10 +67,7 @@ export class TestReplica {
       explainsFailures: true,
       hash: digestOf,
       events: { append: (event) => this.events.push(event) },
-      schedule: {
-        refusal: (demand) => this.#schedule.refusal(demand),
-        add: (scheduled) => this.#add(scheduled),
-      },
+      schedule: sinkOf(this.#schedule, () => this.#now),
     });
   }
 
@@ -158,12 +154,21 @@ export class TestReplica {
     const occasion = { caller, origin, isScheduled, seq, entry: 0, time: this.#now };
     return present(this.#runner.runOne(operation, occasion, 0) ?? undefined, "a test always has a time");
   }
+}
 
-  #add(scheduled: ScheduledCommand): void {
-    this.#scheduled += 1;
-    // As at a replica, a time that has passed becomes the next millisecond.
-    this.#schedule.add({ ...scheduled, at: Math.max(scheduled.at, this.#now + 1) }, this.#scheduled);
-  }
+function sinkOf(schedule: Schedule, now: () => number): ScheduleSink {
+  const sink = {
+    lastNumber: 0,
+    refusal: schedule.refusal.bind(schedule),
+    find: schedule.find.bind(schedule),
+    remove: schedule.remove.bind(schedule),
+    add(scheduled: ScheduledCommand): void {
+      sink.lastNumber += 1;
+      // As at a replica, a time that has passed becomes the next millisecond.
+      schedule.add({ ...scheduled, at: Math.max(scheduled.at, now() + 1) }, sink.lastNumber);
+    },
+  };
+  return sink;
 }
 
 /** A service calls `check` before it commits a command, so a check that throws undoes the command. */
@@ -176,6 +181,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     now: () => inner.now(),
     emit: (event) => inner.emit(event),
     schedule: (at, command) => inner.schedule(at, command),
+    cancel: (number) => cancelThrough(inner, number),
     check() {
       check();
       inner.check();

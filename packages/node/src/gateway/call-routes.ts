@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
-import { encodeJson, PlainDataError } from "@destiny/core/service/canonical-json";
+import { PlainDataError } from "@destiny/core/service/canonical-json";
 import { OperationKind } from "@destiny/core/service/operation";
+import { encodeWrapped } from "@destiny/core/service/plain-data";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { RouteContext } from "./backend/backend.ts";
 import { READ_PARAMETERS, refuseConsistency, withConsistency } from "./backend/consistency.ts";
@@ -59,7 +60,7 @@ export async function callRoute(
 
 function encodeCall(name: string, argument: unknown): Uint8Array {
   try {
-    return encodeJson(argument === undefined ? [name] : [name, argument]);
+    return encodeWrapped(argument === undefined ? [name] : [name, argument], ["argument"]);
   } catch (error) {
     if (error instanceof PlainDataError) throw new HttpError(400, "bad-argument", error.message);
     throw error;

@@ -1,6 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { hasFeature } from "@destiny/core/kernel/features";
-import { encodeJson, type Json, PlainDataError } from "@destiny/core/service/canonical-json";
+import { type Json, PlainDataError } from "@destiny/core/service/canonical-json";
+import { encodeWrapped } from "@destiny/core/service/plain-data";
 import { readJson } from "@destiny/system/files/read-json";
 import { type Genesis, parametersOf } from "./genesis.ts";
 
@@ -35,7 +36,7 @@ export function checkFoundingValue(value: unknown, name: string): void {
   try {
     // Encode the value inside a list, because the genesis adds one level of nesting, which counts against the
     // limit on depth.
-    bytes = encodeJson([value]).length - "[]".length;
+    bytes = encodeWrapped([value], ["data"]).length - "[]".length;
   } catch (error) {
     if (!(error instanceof PlainDataError)) throw error;
     throw new ConfigurationError(`${name} cannot be founding data: ${error.message}`);

@@ -1,6 +1,6 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { agreedRandom } from "@destiny/core/service/agreed-random";
-import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
+import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core/service/invocation";
 import { inScope } from "./built-ins/command-scope.ts";
 
 /** What `Date.now()` and `Math.random()` give inside a command or query. */
@@ -79,8 +79,12 @@ class GuardedInvocation implements Invocation, AgreedValues {
     inScope("replica", () => this.#inner.emit(event));
   }
 
-  schedule(at: number, command: Uint8Array): void {
-    inScope("replica", () => this.#inner.schedule(at, command));
+  schedule(at: number, command: Uint8Array): ReturnType<Invocation["schedule"]> {
+    return inScope("replica", () => this.#inner.schedule(at, command));
+  }
+
+  cancel(number: number): boolean {
+    return inScope("replica", () => cancelThrough(this.#inner, number));
   }
 
   check(): void {

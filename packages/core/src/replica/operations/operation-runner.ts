@@ -15,8 +15,6 @@ export interface OperationRunnerOptions extends InvocationOptions {
    * replicas, because replies are part of the replicated state.
    */
   readonly explainsFailures?: boolean | undefined;
-  /** The cluster's feature level; level 1 if absent. */
-  readonly parameters?: { readonly featureLevel?: number | undefined };
 }
 
 /** Maximum UTF-8 bytes per UTF-16 code unit. */

@@ -1,9 +1,11 @@
+import { hasFeature } from "../../kernel/features.ts";
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
 import { type Invocation, type ServiceEvent, TimeNeeded } from "../../service/invocation.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
+import { ScheduleChanges, type ScheduleSink } from "./schedule-changes.ts";
 
 /** Takes the events of each command that has returned, in the order of execution. */
 export interface EventSink {
@@ -11,29 +13,6 @@ export interface EventSink {
   readonly restoreMark?: number;
   /** The event is within {@link INVOCATION_LIMITS}, and its arrays belong to the sink. Must not throw. */
   append(event: ServiceEvent): void;
-}
-
-/** A command that runs when the agreed time has reached `at`. */
-export interface ScheduledCommand {
-  readonly at: number;
-  readonly caller: Digest;
-  readonly command: Uint8Array;
-}
-
-/** What one command wants to schedule: `count` commands of `bytes` bytes in total. */
-export interface ScheduleDemand {
-  readonly caller: Digest;
-  readonly count: number;
-  readonly bytes: number;
-  /** The size of the running command, if that command was scheduled and has just left the schedule. */
-  readonly replacedBytes?: number | undefined;
-}
-
-/** Takes the commands that a command has scheduled. */
-export interface ScheduleSink {
-  /** The reason why the commands cannot be scheduled; null if they can. */
-  refusal(demand: ScheduleDemand): string | null;
-  add(scheduled: ScheduledCommand): void;
 }
 
 /**
@@ -65,6 +44,8 @@ export interface InvocationOptions {
   /** Receives the emitted events. Without a sink, events are validated and then dropped. */
   readonly events?: EventSink | undefined;
   readonly schedule?: ScheduleSink | undefined;
+  /** The cluster's feature level; level 1 if absent. */
+  readonly parameters?: { readonly featureLevel?: number | undefined };
 }
 
 const ID_PREFIX = encodeUtf8("destiny operation id");
@@ -85,8 +66,7 @@ export class RunningInvocation implements Invocation {
   #needsTime = false;
   #events: ServiceEvent[] = [];
   #eventBytes = 0;
-  #scheduled: ScheduledCommand[] = [];
-  #scheduledBytes = 0;
+  #scheduleChanges: ScheduleChanges | null = null;
 
   constructor(options: InvocationOptions) {
     this.#options = options;
@@ -124,15 +104,14 @@ export class RunningInvocation implements Invocation {
   /** Passes the command's events and scheduled commands on if the command has returned, and drops them otherwise. */
   endCommand(hasReturned: boolean): void {
     this.#isInCommand = false;
-    if (this.#events.length === 0 && this.#scheduled.length === 0) return;
-    const [events, scheduled] = [this.#events, this.#scheduled];
+    if (this.#events.length === 0 && this.#scheduleChanges === null) return;
+    const [events, scheduleChanges] = [this.#events, this.#scheduleChanges];
     this.#events = [];
-    this.#scheduled = [];
+    this.#scheduleChanges = null;
     this.#eventBytes = 0;
-    this.#scheduledBytes = 0;
     if (!hasReturned) return;
     for (const event of events) this.#options.events?.append(event);
-    for (const each of scheduled) this.#options.schedule?.add(each);
+    scheduleChanges?.commit();
   }
 
   id(): Digest {
@@ -179,9 +158,8 @@ export class RunningInvocation implements Invocation {
     this.#events.push({ type, key: new Uint8Array(key), data: new Uint8Array(data) });
   }
 
-  schedule(at: number, command: Uint8Array): void {
-    const { schedulesMax, scheduledBytesMax } = INVOCATION_LIMITS;
-    const { schedule } = this.#options;
+  schedule(at: number, command: Uint8Array): number | undefined {
+    const { scheduledBytesMax } = INVOCATION_LIMITS;
     if (!this.#isInCommand) throw new Error("only a command can schedule commands, and a query cannot");
     if (!Number.isFinite(at) || at > COUNTER_MAX)
       throw new Error(
@@ -189,15 +167,25 @@ export class RunningInvocation implements Invocation {
       );
     if (!(command instanceof Uint8Array) || command.length > scheduledBytesMax)
       throw new Error(`a scheduled command can have at most ${scheduledBytesMax} bytes`);
-    if (this.#scheduled.length >= schedulesMax)
-      throw new Error(`a command can schedule at most ${schedulesMax} commands`);
-    const bytes = this.#scheduledBytes + command.length;
-    const { caller, scheduledBytes: replacedBytes } = this.#occasion;
-    const demand = { caller, count: this.#scheduled.length + 1, bytes, replacedBytes };
-    const refusal = schedule === undefined ? NO_TIME : schedule.refusal(demand);
-    if (refusal !== null) throw new Error(refusal);
+    const number = this.#changesOfSchedule().add(Math.ceil(at), new Uint8Array(command));
+    return this.#canCancel ? number : undefined;
+  }
 
-    this.#scheduledBytes = bytes;
-    this.#scheduled.push({ at: Math.ceil(at), caller, command: new Uint8Array(command) });
+  cancel(number: number): boolean {
+    if (!this.#isInCommand) throw new Error("only a command can cancel commands, and a query cannot");
+    if (!this.#canCancel) throw new Error("cancel needs a cluster of feature level 4: run destiny upgrade");
+    return this.#changesOfSchedule().cancel(number);
+  }
+
+  get #canCancel(): boolean {
+    return hasFeature(this.#options.parameters ?? {}, "cancellation");
+  }
+
+  #changesOfSchedule(): ScheduleChanges {
+    const { schedule } = this.#options;
+    if (schedule === undefined) throw new Error(NO_TIME);
+    const { caller, scheduledBytes } = this.#occasion;
+    this.#scheduleChanges ??= new ScheduleChanges(schedule, caller, scheduledBytes);
+    return this.#scheduleChanges;
   }
 }

@@ -9,12 +9,8 @@ import { Reader } from "../../wire/reader.ts";
 import type { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
-import {
-  NO_TIME,
-  type ScheduleDemand,
-  type ScheduledCommand,
-  type ScheduleSink,
-} from "../operations/running-invocation.ts";
+import { NO_TIME } from "../operations/running-invocation.ts";
+import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../operations/schedule-changes.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import { agreementOf, type CountedReading } from "./agreement.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
@@ -145,6 +141,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#deferred.size > 0 || this.scheduled > 0;
   }
 
+  get lastNumber(): number {
+    return this.#scheduledCount;
+  }
+
   get hasDueCommand(): boolean {
     return this.#nextDueTime <= this.serviceTime;
   }
@@ -228,6 +228,15 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     const at = Math.min(Math.max(scheduled.at, this.serviceTime + 1), COUNTER_MAX);
     this.#scheduledCount += 1;
     present(this.#schedule, "the schedule must exist").add({ ...scheduled, at }, this.#scheduledCount);
+    this.#changeCount += 1;
+  }
+
+  find(number: number): ScheduledCommand | undefined {
+    return this.#schedule?.find(number);
+  }
+
+  remove(number: number): void {
+    present(this.#schedule, "the schedule must exist").remove(number);
     this.#changeCount += 1;
   }
 

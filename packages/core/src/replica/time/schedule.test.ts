@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { TIME_LIMITS } from "./limits.ts";
@@ -53,4 +54,23 @@ test("with shares a client may hold as much as stays free, also after the schedu
   }
   first.take();
   expect(first.refusal(demand(ANN, scheduledMax - 3, scheduledBytesMax - 30))).toBeNull();
+});
+
+test("commands leave in order whichever others are removed, and a removed command leaves no entry and frees its room", () => {
+  const times = fc.array(fc.record({ at: fc.nat(20), isRemoved: fc.boolean() }), { size: "medium" });
+  const check = fc.property(times, (commands) => {
+    const entries = mapEntries();
+    const schedule = new Schedule(entries, true);
+    const numbered = commands.map((each, number) => ({ ...each, number }));
+    for (const { at, number } of numbered)
+      schedule.add({ at, caller: ANN, command: new Uint8Array(1) }, number);
+    for (const { number } of numbered.filter((each) => each.isRemoved)) schedule.remove(number);
+    for (const { number, isRemoved } of numbered) expect(schedule.find(number) === undefined).toBe(isRemoved);
+
+    const kept = numbered.filter((each) => !each.isRemoved).sort((a, b) => a.at - b.at);
+    expect(schedule.refusal(demand(ANN, scheduledMax - kept.length, 0))).toBeNull();
+    expect(kept.map(() => schedule.take().number)).toEqual(kept.map((each) => each.number));
+    expect([...entries.entries()]).toEqual([]);
+  });
+  fc.assert(check, { seed: 1 });
 });

@@ -3,7 +3,7 @@ import { present } from "../../kernel/invariant.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import type { ScheduleDemand, ScheduledCommand } from "../operations/running-invocation.ts";
+import type { ScheduleDemand, ScheduledCommand } from "../operations/schedule-changes.ts";
 import { fits, TIME_LIMITS } from "./limits.ts";
 
 /** First byte of the key of a scheduled command. */
@@ -19,6 +19,11 @@ interface Place {
   readonly number: number;
 }
 
+/** A scheduled command's place, and the index of that place in the heap. */
+interface HeapItem extends Place {
+  index: number;
+}
+
 /** The number and the size of one client's scheduled commands. */
 interface Held {
   readonly count: number;
@@ -31,7 +36,8 @@ const NOTHING_HELD: Held = { count: 0, bytes: 0 };
 export class Schedule {
   readonly #entries: Entries;
   /** A binary heap with the first command at index 0. */
-  readonly #heap: Place[] = [];
+  readonly #heap: HeapItem[] = [];
+  readonly #byNumber = new Map<number, HeapItem>();
   readonly #hasShares: boolean;
   readonly #byCaller = new Map<Digest, Held>();
   #bytes = 0;
@@ -60,10 +66,10 @@ export class Schedule {
   refusal({ caller, count, bytes, replacedBytes }: ScheduleDemand): string | null {
     const { scheduledMax, scheduledBytesMax } = TIME_LIMITS;
     const own = this.#byCaller.get(caller) ?? NOTHING_HELD;
-    // A scheduled command may pass its own room on, even if other clients have since reduced its caller's share. Otherwise they could
-    // end a command that repeats itself, such as the check of a lease.
-    const needsCount = replacedBytes === undefined || count > 1;
-    const needsBytes = replacedBytes === undefined || bytes > replacedBytes;
+    // A command may pass on its own room and the room of what it has cancelled, even if other clients have since reduced its caller's
+    // share. Otherwise they could end a command that repeats itself, such as the check of a lease.
+    const needsCount = count > (replacedBytes === undefined ? 0 : 1);
+    const needsBytes = bytes > (replacedBytes ?? 0);
     const counted = { own: own.count + count, total: this.size + count };
     if (needsCount && !fits(counted, scheduledMax, this.#hasShares)) {
       return this.#hasShares
@@ -86,13 +92,32 @@ export class Schedule {
 
   /** Removes and returns the first command. */
   take(): ScheduledCommand & Place {
-    const place = this.#pop();
-    const key = keyOf(place);
-    const value = new Uint8Array(present(this.#entries.get(key), "the entry of a scheduled command"));
+    return this.remove(present(this.#heap[0], "a command must be scheduled").number);
+  }
+
+  /** The command with this number, unless that command has run or was cancelled. */
+  find(number: number): ScheduledCommand | undefined {
+    const item = this.#byNumber.get(number);
+    return item && this.#read(item);
+  }
+
+  /** Removes and returns the command with this number, which must exist. */
+  remove(number: number): ScheduledCommand & Place {
+    const item = present(this.#byNumber.get(number), "the command must be scheduled");
+    const scheduled = this.#read(item);
+    const key = keyOf(item);
     this.#entries.delete(key);
-    const [caller, command] = [new Reader(value).digest(), value.subarray(DIGEST_BYTES)];
-    this.#account(caller, -1, -command.length);
-    return { caller, command, ...place };
+    this.#byNumber.delete(number);
+    const last = this.#heap.pop() as HeapItem;
+    if (last !== item) this.#settle(last, item.index);
+    this.#account(scheduled.caller, -1, -scheduled.command.length);
+    return scheduled;
+  }
+
+  #read({ at, number }: Place): ScheduledCommand & Place {
+    const stored = present(this.#entries.get(keyOf({ at, number })), "the entry of a scheduled command");
+    const value = new Uint8Array(stored);
+    return { caller: new Reader(value).digest(), command: value.subarray(DIGEST_BYTES), at, number };
   }
 
   #account(caller: Digest, count: number, bytes: number): void {
@@ -102,33 +127,28 @@ export class Schedule {
     this.#bytes += bytes;
   }
 
-  #push(place: Place): void {
-    const heap = this.#heap;
-    let index = heap.length;
-    while (index > 0) {
-      const parent = (index - 1) >> 1;
-      if (!isBefore(place, heap[parent])) break;
-      heap[index] = heap[parent] as Place;
-      index = parent;
-    }
-    heap[index] = place;
+  #push({ at, number }: Place): void {
+    const item = { at, number, index: this.#heap.length };
+    this.#byNumber.set(number, item);
+    this.#settle(item, item.index);
   }
 
-  #pop(): Place {
+  /** Puts an item into a free index of the heap, and moves the item up or down until the heap is in order. */
+  #settle(item: HeapItem, free: number): void {
     const heap = this.#heap;
-    const first = present(heap[0], "a command must be scheduled");
-    const last = heap.pop() as Place;
-    if (heap.length === 0) return first;
-    let index = 0;
+    let index = free;
     for (;;) {
-      const left = 2 * index + 1;
-      const child = isBefore(heap[left + 1], heap[left]) ? left + 1 : left;
-      if (!isBefore(heap[child], last)) break;
-      heap[index] = heap[child] as Place;
-      index = child;
+      const parent = index === 0 ? undefined : heap[(index - 1) >> 1];
+      const [left, right] = [heap[2 * index + 1], heap[2 * index + 2]];
+      const child = isBefore(right, left) ? right : left;
+      const movesUp = isBefore(item, parent);
+      if (!movesUp && !isBefore(child, item)) break;
+      const other = (movesUp ? parent : child) as HeapItem;
+      heap[index] = other;
+      [index, other.index] = [other.index, index];
     }
-    heap[index] = last;
-    return first;
+    heap[index] = item;
+    item.index = index;
   }
 }
 

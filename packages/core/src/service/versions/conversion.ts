@@ -1,7 +1,8 @@
-import { decodeJson, encodeJson, PlainDataError } from "../canonical-json.ts";
+import { decodeJson, PlainDataError } from "../canonical-json.ts";
 import { type Collection, CollectionsState } from "../collection.ts";
 import type { EntryMap } from "../collection-changes.ts";
-import type { Snapshots } from "../held-state.ts";
+import type { Snapshots, StateRules } from "../held-state.ts";
+import { encodeData } from "../plain-data.ts";
 
 /**
  * Limits on one conversion of a service's data. They are needed because clients wait while a conversion runs.
@@ -31,24 +32,28 @@ export type StoredForm =
 
 /** Serializes and deserializes a state of plain data, as canonical JSON. */
 export const PLAIN_SNAPSHOTS: Snapshots<object> = {
-  snapshot(state) {
-    if (typeof state === "object" && state !== null) return encodeJson(state);
-    throw new PlainDataError("convert must return the new state, which is an object or a list, or nothing");
-  },
+  snapshot: (state) => encodeState(state, true),
   restore: (bytes) => decodeJson(bytes) as object,
 };
+
+function encodeState(state: unknown, dropsUndefined: boolean): Uint8Array {
+  if (typeof state === "object" && state !== null) return encodeData(state, ["state"], dropsUndefined);
+  throw new PlainDataError("convert must return the new state, which is an object or a list, or nothing");
+}
 
 /** Converts a serialized state to the next version. Throws if `convert` throws or a limit is exceeded. */
 export function convertSnapshot(
   bytes: Uint8Array,
   [from, to]: readonly [Snapshots<object>, Snapshots<object>],
   convert: Convert | undefined,
+  { dropsUndefined }: StateRules,
 ): Uint8Array {
   if (convert === undefined) return bytes;
   checkSize(bytes.length, "read");
   const state = from.restore(new Uint8Array(bytes));
   const returned = refusePromise(convert(state as never, undefined as never));
-  const converted = to.snapshot(returned === undefined ? state : (returned as object));
+  const next = returned === undefined ? state : (returned as object);
+  const converted = to === PLAIN_SNAPSHOTS ? encodeState(next, dropsUndefined) : to.snapshot(next);
   checkSize(converted.length, "write");
   return converted;
 }
@@ -61,10 +66,9 @@ export function convertCollections(
   entries: EntryMap,
   [from, to]: readonly [readonly string[], readonly string[]],
   convert: Convert | undefined,
-  checksOptions: boolean,
+  rules: StateRules,
 ): void {
   type Named = Readonly<Record<string, Collection<unknown>>>;
-  const rules = { plainReferences: true, checksOptions };
   const before = new CollectionsState<Named>(from, rules, undefined, entries).read((named) => named);
   new CollectionsState<Named>([...new Set([...from, ...to])], rules, undefined, entries).change((state) => {
     refusePromise(convert?.(state as never, before as never));

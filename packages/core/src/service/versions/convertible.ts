@@ -1,7 +1,7 @@
-import { hasFeature } from "../../kernel/features.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import type { EntryMap } from "../collection-changes.ts";
+import { type StateRules, setupRulesAt } from "../held-state.ts";
 import type { PagedState, Service } from "../service.ts";
 import { joinPages, SnapshotPages } from "../snapshot-pages.ts";
 import { withState } from "../with-state.ts";
@@ -20,7 +20,7 @@ export class Convertible {
   /** The running version, then the later ones. */
   readonly #versions: readonly ServiceVersion[];
   readonly #runningState: PagedState;
-  readonly #checksOptions: boolean;
+  readonly #rules: StateRules;
   /**
    * The state after a conversion, serialized by a later version; null while the running version holds the
    * state.
@@ -28,7 +28,7 @@ export class Convertible {
   #converted: PagedState | null = null;
 
   constructor(service: Service, line: readonly ServiceVersion[], featureLevel?: number) {
-    this.#checksOptions = hasFeature({ featureLevel }, "checkedOptions");
+    this.#rules = setupRulesAt(featureLevel);
     this.#versions = line;
     this.#runningState = service.state;
     const holdsSnapshots = line.length > 1 && service.state.moveInto === undefined;
@@ -44,9 +44,9 @@ export class Convertible {
     const steps = line.map(({ succession }) => present(succession, "versions that defineService made"));
     invariant(steps.length > 1, "a conversion needs at least two versions");
     if (this.#runningState.moveInto !== undefined)
-      return prepareCollections(mapOf(this.#runningState), steps, read, this.#checksOptions);
+      return prepareCollections(mapOf(this.#runningState), steps, read, this.#rules);
     const pages = pagesOf(this.#runningState);
-    const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps));
+    const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps, this.#rules));
     // A trial load, which throws if the new version cannot read the converted state.
     line.at(-1)?.create().state.load(pagesOf(converted));
     return () => {
@@ -85,12 +85,12 @@ export class Convertible {
   }
 }
 
-function convertSnapshots(first: Uint8Array, steps: readonly Succession[]): Uint8Array {
+function convertSnapshots(first: Uint8Array, steps: readonly Succession[], rules: StateRules): Uint8Array {
   let bytes = first;
   for (const [index, { form, convert }] of steps.entries()) {
     const from = steps[index - 1]?.form;
     if (from?.kind === "snapshot" && form.kind === "snapshot")
-      bytes = convertSnapshot(bytes, [from.snapshots, form.snapshots], convert);
+      bytes = convertSnapshot(bytes, [from.snapshots, form.snapshots], convert, rules);
   }
   return bytes;
 }
@@ -99,7 +99,7 @@ function prepareCollections(
   saved: EntryMap,
   steps: readonly Succession[],
   read: StoreRead,
-  checksOptions: boolean,
+  rules: StateRules,
 ): () => void {
   const entries = new PendingEntries({
     get: (name) => read(() => saved.get(name)),
@@ -110,7 +110,7 @@ function prepareCollections(
     for (const [index, { form, convert }] of steps.entries()) {
       const from = steps[index - 1]?.form;
       if (from?.kind === "collections" && form.kind === "collections")
-        convertCollections(entries, [from.names, form.names], convert, checksOptions);
+        convertCollections(entries, [from.names, form.names], convert, rules);
     }
   } finally {
     entries.check();

@@ -1,0 +1,81 @@
+import type { Digest } from "../../kernel/ids.ts";
+import { INVOCATION_LIMITS } from "./limits.ts";
+
+/** A command that runs when the agreed time has reached `at`. */
+export interface ScheduledCommand {
+  readonly at: number;
+  readonly caller: Digest;
+  readonly command: Uint8Array;
+}
+
+/** The room that one command needs: `count` commands of `bytes` bytes in total, less its caller's commands that it has cancelled. */
+export interface ScheduleDemand {
+  readonly caller: Digest;
+  readonly count: number;
+  readonly bytes: number;
+  /** The size of the running command, if that command was scheduled and has just left the schedule. */
+  readonly replacedBytes?: number | undefined;
+}
+
+/** The schedule, to which a command's changes are applied. */
+export interface ScheduleSink {
+  /** The number of the command that was added last. No number is used twice. */
+  readonly lastNumber: number;
+  /** The reason why the commands cannot be scheduled; null if they can. */
+  refusal(demand: ScheduleDemand): string | null;
+  /** Adds a command under the number after `lastNumber`. */
+  add(scheduled: ScheduledCommand): void;
+  /** The command with this number, unless that command has run or was cancelled. */
+  find(number: number): ScheduledCommand | undefined;
+  /** Removes a command that `find` finds. */
+  remove(number: number): void;
+}
+
+/** What one running command has scheduled and cancelled. The schedule does not change before {@link commit}. */
+export class ScheduleChanges {
+  readonly #schedule: ScheduleSink;
+  readonly #added: ScheduledCommand[] = [];
+  readonly #cancelled = new Set<number>();
+  #demand: ScheduleDemand;
+
+  constructor(schedule: ScheduleSink, caller: Digest, replacedBytes: number | undefined) {
+    this.#schedule = schedule;
+    this.#demand = { caller, count: 0, bytes: 0, replacedBytes };
+  }
+
+  /** Returns the number that the command will have in the schedule. Throws if a limit is exceeded. */
+  add(at: number, command: Uint8Array): number {
+    const { schedulesMax } = INVOCATION_LIMITS;
+    if (this.#added.length >= schedulesMax)
+      throw new Error(`a command can schedule at most ${schedulesMax} commands`);
+    const demand = this.#demandWith(1, command.length);
+    const refusal = this.#schedule.refusal(demand);
+    if (refusal !== null) throw new Error(refusal);
+
+    this.#demand = demand;
+    this.#added.push({ at, caller: demand.caller, command });
+    return this.#schedule.lastNumber + this.#added.length;
+  }
+
+  /** Returns whether a command with this number was waiting. */
+  cancel(number: number): boolean {
+    if (this.#cancelled.has(number)) return false;
+    const { lastNumber } = this.#schedule;
+    const found = number > lastNumber ? this.#added[number - lastNumber - 1] : this.#schedule.find(number);
+    if (found === undefined) return false;
+
+    this.#cancelled.add(number);
+    if (found.caller === this.#demand.caller) this.#demand = this.#demandWith(-1, -found.command.length);
+    return true;
+  }
+
+  commit(): void {
+    // A command that was cancelled at once is added too, so that no later command gets its number.
+    for (const each of this.#added) this.#schedule.add(each);
+    for (const number of this.#cancelled) this.#schedule.remove(number);
+  }
+
+  #demandWith(count: number, bytes: number): ScheduleDemand {
+    return { ...this.#demand, count: this.#demand.count + count, bytes: this.#demand.bytes + bytes };
+  }
+}

@@ -1,0 +1,131 @@
+import { INVOCATION_LIMITS } from "@destiny/core/replica/operations/limits";
+import { TIME_LIMITS } from "@destiny/core/replica/time/limits";
+import { encodeJson } from "@destiny/core/service/canonical-json";
+import type { Context } from "@destiny/core/service/context";
+import { defineService } from "@destiny/core/service/define-service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { expect, test } from "vitest";
+import { request, Stage } from "./stage.ts";
+
+type Options = NonNullable<ConstructorParameters<typeof Stage>[1]>;
+let timestamp = 0;
+
+/** A replica's execution with a service whose command `run` executes the function that a test passes. */
+function start(featureLevel = 4, options: Options = {}) {
+  let body: (context: Context) => unknown;
+  const rung: unknown[] = [];
+  const service = defineService({
+    name: "bell",
+    initial: () => ({}),
+    commands: {
+      run: (_state, _, context) => body(context),
+      ring: (_state, name: string) => void rung.push(name),
+      silence: (_state, id: string, { cancel }) => void rung.push(cancel(id)),
+    },
+  }).create();
+  const stage = new Stage({ featureLevel }, { ...options, service });
+  const run = (next: typeof body, client = "ann") => {
+    body = next;
+    timestamp += 1;
+    const operation = encodeOperation(OperationKind.Command, encodeJson(["run"]));
+    const text = stage.run(request(client, timestamp, [operation]))[0]?.[0] ?? "";
+    return text.startsWith("error: ") ? text : JSON.parse(text);
+  };
+  return { stage, run, rung };
+}
+
+test("a cancelled command does not run, and cancel says whether the command was waiting", () => {
+  const { stage, run, rung } = start();
+  const [a, b] = run(({ schedule }) => [schedule(1_000, "ring", "a"), schedule(1_000, "ring", "b")]);
+  expect(run(({ cancel }) => [cancel(a), cancel(a), cancel("scheduled-3")], "bob")).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  expect(stage.state.time.scheduled).toBe(1);
+  stage.agree(1_000);
+  expect(rung).toEqual(["b"]);
+  expect(run(({ cancel }) => [cancel(a), cancel(b)])).toEqual([false, false]);
+});
+
+test("a command cancels what it has just scheduled, and no later command gets that id", () => {
+  const { stage, run, rung } = start();
+  const [id, ...answers] = run(({ schedule, cancel }) => {
+    const made = schedule(1_000, "ring", "a");
+    return [made, cancel(made), cancel(made)];
+  });
+  expect(answers).toEqual([true, false]);
+  expect(run(({ schedule }) => schedule(1_000, "ring", "b"))).not.toBe(id);
+  stage.agree(1_000);
+  expect(rung).toEqual(["b"]);
+});
+
+test("a scheduled command cancels another that is due in the same round", () => {
+  const { stage, run, rung } = start();
+  run(({ schedule }) => schedule(999, "silence", schedule(1_000, "ring", "a")));
+  stage.agree(1_000);
+  expect(rung).toEqual([true]);
+});
+
+test("a command that fails, or waits for the time, has cancelled nothing", () => {
+  const { stage, run } = start();
+  const id = run(({ schedule }) => schedule(9_000, "ring", "a"));
+  expect(run(({ cancel }) => [cancel(id), Number.NaN])).toContain("NaN is not plain data");
+  expect(() => run((context) => [context.cancel(id), context.now])).toThrow(SyntaxError);
+  expect(stage.state.time.scheduled).toBe(1);
+  expect(stage.agree(1_000)).toEqual([["[true,1000]"]]);
+  expect(stage.state.time.scheduled).toBe(0);
+});
+
+test("cancelling frees the client's share, also for the rest of the same command", () => {
+  const { run } = start();
+  const large = "x".repeat(INVOCATION_LIMITS.scheduledBytesMax - '["ring",""]'.length);
+  const one = ({ schedule }: Context) => schedule(1_000, "ring", large);
+  const ids: string[] = [];
+  while (ids.length < TIME_LIMITS.scheduledBytesMax / INVOCATION_LIMITS.scheduledBytesMax)
+    ids.push(...run((context) => Array.from({ length: 256 }, () => one(context))));
+  const [first = "", second = ""] = ids;
+  expect(run(one)).toContain("used up its share");
+  expect(run((context) => context.cancel(first) && one(context))).toMatch(/^scheduled-/);
+  expect(run(one)).toContain("used up its share");
+  run(({ cancel }) => cancel(second), "bob");
+  expect(run(one)).toMatch(/^scheduled-/);
+}, 30_000);
+
+test.each<[string, Options["epoch"]]>([
+  ["a restart", undefined],
+  ["a new epoch", { number: 1, slotsBefore: 9 }],
+  ["a restore", { number: 0, slotsBefore: 9, restoredAt: 1_800_000_000_000 }],
+])("after %s an id still cancels its command, and is not given again", (_, epoch) => {
+  const old = start();
+  const [kept, gone] = old.run(({ schedule }) => [
+    schedule(1_000, "ring", "a"),
+    schedule(1_000, "ring", "b"),
+  ]);
+  old.run(({ cancel }) => cancel(gone));
+  const { stage, run, rung } = start(4, { after: old.stage, ...(epoch && { epoch }) });
+  const lost =
+    epoch?.restoredAt === undefined ? [] : [old.run(({ schedule }) => schedule(1, "ring", "lost"))];
+
+  expect([kept, gone, ...lost]).not.toContain(run(({ schedule }) => schedule(1_000, "ring", "c")));
+  expect(run(({ cancel }) => [kept, gone, ...lost].filter(cancel))).toEqual([kept]);
+  stage.agree(1_000);
+  expect(rung).toEqual(["c"]);
+});
+
+test("at level 3 schedule returns nothing and cancel names the level; both work after the level is raised", () => {
+  const old = start(3);
+  expect(old.run(({ schedule }) => schedule(1_000, "ring", "a"))).toBeNull();
+  expect(old.run(({ cancel }) => cancel("scheduled-1"))).toContain("needs a cluster of feature level 4");
+  const { stage, run, rung } = start(4, { after: old.stage, epoch: { number: 1, slotsBefore: 9 } });
+  expect(run(({ schedule, cancel }) => cancel(schedule(1_000, "ring", "b")))).toBe(true);
+  stage.agree(1_000);
+  expect(rung).toEqual(["a"]);
+});
+
+test.each([undefined, 1, "1", "scheduled-", "scheduled-01", "scheduled-1\n"])(
+  "%j is refused as an id",
+  (id) => {
+    expect(start().run(({ cancel }) => cancel(id as string))).toContain("an id that schedule has returned");
+  },
+);
