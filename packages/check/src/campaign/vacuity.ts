@@ -31,6 +31,7 @@ const APPLICATION_COUNTS = [
   "expired leases",
   "transactions",
   "failed comparisons",
+  "etcd requests",
   "event pages",
   "rejected pages",
   "expired cursors",

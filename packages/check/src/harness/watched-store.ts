@@ -1,6 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { Invocation } from "@destiny/core/service/invocation";
 import { KeyValue } from "@destiny/core/service/key-value";
+import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import { decodeRequest, isStoreRequest, type StoreRequest } from "@destiny/core/service/key-value/requests";
 import { decodeResult, type StoreResult } from "@destiny/core/service/key-value/results";
 
@@ -21,7 +22,7 @@ export class WatchedStore extends KeyValue {
 
   override apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
     const bytes = super.apply(operation, invocation);
-    if (invocation === undefined || !isStoreRequest(operation)) return bytes;
+    if (invocation === undefined || !isStoreRequest(operation) || isEtcdRequest(operation)) return bytes;
     const request = decodeRequest(operation);
     if (request.type === "transaction") return bytes;
     const time = request.type === "revoke" ? null : invocation.now();

@@ -1,6 +1,12 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import {
+  decodeEtcdRequest,
+  type EtcdRequest,
+  isEtcdRequest,
+} from "@destiny/core/service/key-value/etcd/requests";
+import { type EtcdResult, encodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
+import {
   decodeRequest,
   type StoreRequest,
   type TransactionRequest,
@@ -16,6 +22,7 @@ import { NOTHING } from "@destiny/core/wire/messages";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { type ReadOperation, readOperation, Tag } from "../plan/operations.ts";
+import { ModelHistory } from "./model-history.ts";
 import { ModelKeys } from "./model-keys.ts";
 
 /** The outcome of bytes that are no operation. */
@@ -35,7 +42,12 @@ interface Caller {
   readonly time: number | null;
 }
 
-type Counted = "transactions" | "failed comparisons" | "expired leases" | "scheduled commands run";
+type Counted =
+  | "transactions"
+  | "etcd requests"
+  | "failed comparisons"
+  | "expired leases"
+  | "scheduled commands run";
 
 /** The key-value service on one machine that never fails. The model shares the codecs of requests and results with the store, and nothing else. */
 export class ModelStore {
@@ -44,6 +56,7 @@ export class ModelStore {
   readonly events: ServiceEvent[] = [];
   readonly counts: Record<Counted, number> = {
     transactions: 0,
+    "etcd requests": 0,
     "failed comparisons": 0,
     "expired leases": 0,
     "scheduled commands run": 0,
@@ -53,6 +66,7 @@ export class ModelStore {
   readonly #schedule: { readonly at: number; readonly lease: number }[] = [];
   #granted = 0;
   #isIndexed = false;
+  #history: ModelHistory | null = null;
 
   get scheduled(): number {
     return this.#schedule.length;
@@ -67,6 +81,9 @@ export class ModelStore {
   execute(operation: Uint8Array, caller: Caller): Uint8Array | null {
     const plain = readOperation(operation);
     if (plain !== null) return this.#plain(plain);
+    const etcd =
+      isEtcdRequest(operation.subarray(1)) && unlessMalformed(() => decodeEtcdRequest(operation.subarray(1)));
+    if (etcd) return done(encodeEtcdResult(this.#etcd(etcd, operation[0] === OperationKind.Query)));
     const request = storeRequestOf(operation);
     if (request === null) return MALFORMED;
     const result = this.#request(request, caller, operation[0] === OperationKind.Query);
@@ -96,6 +113,15 @@ export class ModelStore {
     }
     const found = this.values.get(key)?.value;
     return found === undefined ? Uint8Array.of(0, 0) : done(Buffer.concat([Uint8Array.of(1), found]));
+  }
+
+  #etcd(request: EtcdRequest, isQuery: boolean): EtcdResult {
+    if (this.#history === null && isQuery) return { revision: 0, answer: { type: "indexing" } };
+    this.#keepRevisions();
+    this.#isIndexed = true;
+    this.counts["etcd requests"] += 1;
+    this.#history ??= new ModelHistory(this.values, this.events.length);
+    return this.#history.execute(request, (run) => this.#change(run));
   }
 
   #request(
@@ -169,6 +195,7 @@ export class ModelStore {
     const keys = new ModelKeys(this.values, revision);
     const result = run(keys);
     this.values = keys.values;
+    this.#history?.note(keys.changes);
     for (const { key, stored } of revision === 0 ? [] : keys.changes) {
       const type = stored === null ? "delete" : "put";
       this.events.push({ type, key: encodeUtf8(key), data: encodeChange({ revision, stored }) });

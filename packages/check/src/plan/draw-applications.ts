@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import { CLOCK_LIES, type Decision, faultyIn } from "./decisions.ts";
-import { drawKey, drawStoreCommands } from "./draw-store.ts";
+import { drawEtcdCommands, drawKey, drawStoreCommands } from "./draw-store.ts";
 import { oneOf, type Plan, shuffled } from "./plan.ts";
 import { STORE_PREFIX } from "./store-operations.ts";
 
@@ -22,6 +22,7 @@ export function withApplications(plan: Plan, maxFaulty: number): Plan {
     ...drawReaders(random.fork(3), plan),
     ...drawStoreCommands(random.fork(4), plan),
     ...drawGateways(random.fork(5), plan),
+    ...drawEtcdCommands(random.fork(6), plan),
   ];
   const retention = random.chance(0.3) ? { eventsKept: 4 + random.below(12) } : {};
   const parameters = { ...plan.parameters, ...retention, replies: "proven" } as const;

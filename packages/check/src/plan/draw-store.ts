@@ -43,6 +43,26 @@ export function drawStoreCommands(random: Random, { homes, troubleMicros }: Plan
   });
 }
 
+/** Requests of etcd's API for half of the plans, so that the other half has a store without a history. */
+export function drawEtcdCommands(random: Random, { homes, troubleMicros }: Plan): CommandDecision[] {
+  if (random.chance(0.5)) return [];
+  return some(random, 4, 12, () => {
+    const call = oneOf(
+      ["put", "put", "put", "range", "range", "range", "delete", "compact"] as const,
+      random,
+    );
+    const operand = random.below(call === "put" ? VALUES : OPERANDS.modRevision);
+    const action = { type: "etcd", call, key: drawKey(random), operand } as const;
+    const operations = [{ type: "store", action, withReceipt: false }] as const;
+    return {
+      kind: "command",
+      at: random.below(troubleMicros),
+      client: random.below(homes.length),
+      operations,
+    };
+  });
+}
+
 /** One of the keys of store operations. */
 export function drawKey(random: Random): string {
   return `${STORE_PREFIX}${random.below(KEYS)}`;

@@ -1,4 +1,10 @@
 import { encodeDelete, encodeGet, encodePut } from "@destiny/core/service/key-value";
+import { intervalOf } from "@destiny/core/service/key-value/bytes";
+import {
+  type EtcdRequest,
+  encodeEtcdRequest,
+  isEtcdQuery,
+} from "@destiny/core/service/key-value/etcd/requests";
 import {
   type Comparison,
   encodeRequest,
@@ -8,6 +14,7 @@ import {
   type StoreRequest,
 } from "@destiny/core/service/key-value/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** A put, get or delete. Values are single bytes, so that comparisons often hold. */
 export type KeyStep =
@@ -26,8 +33,17 @@ export interface PlannedComparison {
   readonly operand: number;
 }
 
+/** A request of etcd's API. `operand` is the value of a put, or a revision. A range and a delete cover the keys as in a {@link PlannedStep}. */
+interface EtcdAction {
+  readonly type: "etcd";
+  readonly call: "put" | "range" | "delete" | "compact";
+  readonly key: string;
+  readonly operand: number;
+}
+
 /** What an operation asks of the store. An operation on a lease means the newest lease that its client knows of. */
 export type StoreAction =
+  | EtcdAction
   | { readonly type: "plain"; readonly step: KeyStep }
   | {
       readonly type: "transaction";
@@ -65,12 +81,30 @@ function encodePlain(step: KeyStep): Uint8Array {
 }
 
 function encodeAction(action: Exclude<StoreAction, { type: "plain" }>, lease: number): Uint8Array {
+  if (action.type === "etcd") {
+    const etcd = etcdRequestOf(action);
+    return encodeOperation(
+      isEtcdQuery(etcd) ? OperationKind.Query : OperationKind.Command,
+      encodeEtcdRequest(etcd),
+    );
+  }
   const request = requestOf(action, lease);
   const kind = onlyReads(request) ? OperationKind.Query : OperationKind.Command;
   return encodeOperation(kind, encodeRequest(request));
 }
 
-function requestOf(action: Exclude<StoreAction, { type: "plain" }>, lease: number): StoreRequest {
+function etcdRequestOf({ call, key, operand }: EtcdAction): EtcdRequest {
+  if (call === "compact") return { type: call, revision: operand };
+  const keys = intervalOf({ prefix: STORE_PREFIX, from: key, to: null });
+  const steps = {
+    put: { type: "put", key: encodeUtf8(key), value: Uint8Array.of(operand), lease: 0, withPrevious: true },
+    range: { type: "range", keys, revision: operand, take: 2, withValues: true },
+    delete: { type: "delete", keys, withPrevious: true },
+  } as const;
+  return { type: "transaction", compare: [], success: [steps[call]], failure: [] };
+}
+
+function requestOf(action: Exclude<StoreAction, { type: "plain" | "etcd" }>, lease: number): StoreRequest {
   if (action.type === "grant") return action;
   if (action.type !== "transaction") return { type: action.type, lease };
   return {
@@ -98,6 +132,7 @@ function stepOf(step: PlannedStep, lease: number): Step {
 
 function describeAction(action: StoreAction): string {
   if (action.type === "plain") return describeStep(action.step);
+  if (action.type === "etcd") return `etcd's ${action.call} of ${action.key} with ${action.operand}`;
   if (action.type === "grant") return `grant a lease of ${action.ttlMillis} ms`;
   if (action.type !== "transaction") return `${action.type} of its lease`;
   const compare = action.compare.map(

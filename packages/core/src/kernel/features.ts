@@ -57,6 +57,8 @@ const FIRST_LEVEL = {
   polls: 4,
   /** If commit certificates list Ed25519 signatures, the primary's share is also the certificate of its Prepare. */
   shareCertificates: 4,
+  /** The store takes the requests of etcd's API, and keeps a history of changes from the first such request on. */
+  etcdRequests: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

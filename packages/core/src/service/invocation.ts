@@ -35,6 +35,8 @@ export interface Invocation {
    * which is above every number that the exported cluster gave out. Otherwise 0 or absent.
    */
   readonly restoreMark?: number | undefined;
+  /** The cluster's feature level. */
+  readonly featureLevel?: number | undefined;
   /** An id of 32 bytes that is unique among all operations of this cluster. */
   id(): Digest;
   /**

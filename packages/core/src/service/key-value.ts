@@ -1,9 +1,12 @@
+import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { DecodeError } from "../wire/reader.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import { type AccessRule, AccessRules, ALL_RIGHTS, type Rights } from "./key-value/access.ts";
+import { decodeEtcdRequest, isEtcdRequest } from "./key-value/etcd/requests.ts";
+import { runEtcdRequest } from "./key-value/etcd/run-request.ts";
 import { decodePlain, encodeExisted, encodeValue, PlainTag } from "./key-value/plain-operations.ts";
 import { StoreRefusal } from "./key-value/refusal.ts";
 import { decodeRequest, isStoreRequest } from "./key-value/requests.ts";
@@ -95,7 +98,10 @@ export class KeyValue implements Service {
     // Below feature level 3 the request fails as malformed, as it does at replicas of earlier versions in the
     // cluster.
     if (invocation === undefined) throw new MalformedOperation("an operation of feature level 3");
-    const request = decoded(decodeRequest, operation);
+    const isOfEtcd = isEtcdRequest(operation) && hasFeature(invocation, "etcdRequests");
+    const request = isOfEtcd
+      ? { etcd: decoded(decodeEtcdRequest, operation) }
+      : decoded(decodeRequest, operation);
     const { entries } = this.state;
     if (entries?.tree === undefined) {
       const needs = "ranges, transactions and leases need the state as a tree";
@@ -103,7 +109,10 @@ export class KeyValue implements Service {
     }
     this.#plainGeneration = -1;
     const { caller } = invocation;
-    return runRequest(entries, request, { caller, rights: this.rightsOf(caller), isQuery, invocation });
+    const context = { caller, rights: this.rightsOf(caller), isQuery, invocation };
+    return "etcd" in request
+      ? runEtcdRequest(entries, request.etcd, context)
+      : runRequest(entries, request, context);
   }
 
   /** The store's entries if it keeps revisions, else null. */

@@ -63,6 +63,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
     return this.#inner.restoreMark;
   }
 
+  get featureLevel(): number | undefined {
+    return this.#inner.featureLevel;
+  }
+
   id(): Digest {
     return inScope("replica", () => this.#inner.id());
   }

@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { failureText } from "@destiny/core/replica/failure-text";
 import { PartEntries } from "@destiny/core/replica/tree-form";
@@ -27,6 +28,8 @@ export class StoreInMemory {
   readonly tree: StateTree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
   /** The event with the number n is at index n − 1. */
   readonly events: ServiceEvent[] = [];
+  featureLevel: number = NEWEST_FEATURE_LEVEL;
+  restoreMark = 0;
   #scheduled: Scheduled[] = [];
   #now = 1_700_000_000_000;
 
@@ -80,6 +83,8 @@ export class StoreInMemory {
     const result = run({
       caller,
       isScheduled,
+      featureLevel: this.featureLevel,
+      restoreMark: this.restoreMark,
       id: () => ANYBODY,
       seed: () => ANYBODY,
       now: () => this.#now,

@@ -84,6 +84,10 @@ export class RunningInvocation implements Invocation {
     return this.#options.events?.restoreMark ?? 0;
   }
 
+  get featureLevel(): number | undefined {
+    return this.#options.parameters?.featureLevel;
+  }
+
   /** Whether `now` or `id` has thrown {@link TimeNeeded} in this operation. */
   get needsTime(): boolean {
     return this.#needsTime;

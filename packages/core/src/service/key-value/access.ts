@@ -55,6 +55,10 @@ export class Rights {
     throw this.#refusal(right, `${right} all keys with the prefix ${quoted(prefix)}${bounds}`);
   }
 
+  checkInterval(right: Right, { start, end }: Interval): void {
+    if (!this.allows(right, start, end)) throw this.#refusal(right, `${right} all keys of this range`);
+  }
+
   /** Checks an action that concerns no particular key: the client needs the right for at least one prefix. */
   checkAny(right: Right, action: string): void {
     if (!this.#grants.some((grant) => includes(grant, right))) throw this.#refusal(right, action);

@@ -33,6 +33,10 @@ export interface Interval {
   readonly end: Uint8Array;
 }
 
+export function contains({ start, end }: Interval, key: Uint8Array): boolean {
+  return compareBytes(start, key) <= 0 && compareBytes(key, end) < 0;
+}
+
 /** The keys that begin with `prefix` and lie between `from` (inclusive) and `to` (exclusive). */
 export interface Selection {
   readonly prefix: string;

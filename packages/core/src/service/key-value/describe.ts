@@ -2,6 +2,8 @@ import { toHex } from "../../wire/hex.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { Json } from "../canonical-json.ts";
+import { decodeEtcdRequest, isEtcdRequest } from "./etcd/requests.ts";
+import { decodeEtcdResult } from "./etcd/results.ts";
 import { decodeExisted, decodePlain, decodeValue, PlainTag } from "./plain-operations.ts";
 import { type Comparison, decodeRequest, isStoreRequest, type Step } from "./requests.ts";
 import { decodeResult, type StepResult, type Stored } from "./results.ts";
@@ -20,6 +22,7 @@ export interface DescribedOperation {
  * Throws `DecodeError`.
  */
 export function describeOperation(operation: Uint8Array): DescribedOperation {
+  if (isEtcdRequest(operation)) return { name: "etcd", args: dataToJson(decodeEtcdRequest(operation)) };
   if (!isStoreRequest(operation)) {
     const plain = decodePlain(operation);
     const key = decodeUtf8(plain.key);
@@ -42,6 +45,7 @@ export function describeOperation(operation: Uint8Array): DescribedOperation {
 
 /** The result of an operation as plain data. Throws `DecodeError`. */
 export function describeResult(operation: Uint8Array, result: Uint8Array): Json {
+  if (isEtcdRequest(operation)) return dataToJson(decodeEtcdResult(result));
   if (isStoreRequest(operation)) return storeResultToJson(result);
   if (operation[0] !== PlainTag.Get) return decodeExisted(result);
   const value = decodeValue(result);
@@ -83,4 +87,12 @@ function storedToJson({ value, revisions }: Stored): { readonly [name: string]: 
 
 function valueToJson(value: Uint8Array): Json {
   return unlessMalformed(() => decodeUtf8(value)) ?? { hex: toHex(value) };
+}
+
+/** Converts plain data whose bytes are keys and values. */
+function dataToJson(data: unknown): Json {
+  if (data instanceof Uint8Array) return valueToJson(data);
+  if (Array.isArray(data)) return data.map(dataToJson);
+  if (typeof data !== "object" || data === null) return data as Json;
+  return Object.fromEntries(Object.entries(data).map(([name, member]) => [name, dataToJson(member)]));
 }

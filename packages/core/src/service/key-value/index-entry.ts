@@ -9,27 +9,50 @@ import { type Revisions, readRevisions, writeRevisions } from "./results.ts";
 const COPIED_BYTES_MAX = 128;
 const HAS_REVISIONS = 1;
 const HAS_VALUE = 2;
+const HAS_ETCD_REVISIONS = 4;
 const REVISIONS_BYTES = 24;
+const ETCD_REVISIONS_BYTES = 12;
 
-/**
- * Encodes the index's entry for a key. `revisions` is null if the key was written before the store kept
- * revisions.
- */
-export function encodeIndexEntry(value: Uint8Array, revisions: Revisions | null): Uint8Array {
+/** The index's entry for a key. */
+interface IndexEntry {
+  /** Null if the key was written before the store kept revisions. */
+  readonly revisions: Revisions | null;
+  /** Null if the key was written before the store kept a history. Its etcd revisions are then `revisions`. */
+  readonly etcdRevisions: Revisions | null;
+  /** A view of the key's value, if the index has a copy. */
+  readonly copy: Uint8Array | undefined;
+}
+
+/** Encodes the index's entry for a key. The arguments are as in {@link IndexEntry}. */
+export function encodeIndexEntry(
+  value: Uint8Array,
+  revisions: Revisions | null,
+  etcdRevisions: Revisions | null = null,
+): Uint8Array {
   const isCopied = value.length <= COPIED_BYTES_MAX;
-  const out = new Writer(1 + (revisions === null ? 0 : REVISIONS_BYTES) + (isCopied ? value.length : 0));
-  out.u8((revisions === null ? 0 : HAS_REVISIONS) | (isCopied ? HAS_VALUE : 0));
+  const numberBytes =
+    (revisions === null ? 0 : REVISIONS_BYTES) + (etcdRevisions === null ? 0 : ETCD_REVISIONS_BYTES);
+  const out = new Writer(1 + numberBytes + (isCopied ? value.length : 0));
+  const numberFlags =
+    (revisions === null ? 0 : HAS_REVISIONS) | (etcdRevisions === null ? 0 : HAS_ETCD_REVISIONS);
+  out.u8(numberFlags | (isCopied ? HAS_VALUE : 0));
   if (revisions !== null) writeRevisions(out, revisions);
+  if (etcdRevisions !== null) out.u48(etcdRevisions.createRevision).u48(etcdRevisions.modRevision);
   return (isCopied ? out.raw(value) : out).finish();
 }
 
-/** The inverse of {@link encodeIndexEntry}. `copy` is a view of the key's value, if the index has a copy. */
-export function decodeIndexEntry(bytes: Uint8Array): {
-  revisions: Revisions | null;
-  copy: Uint8Array | undefined;
-} {
+/** The inverse of {@link encodeIndexEntry}. */
+export function decodeIndexEntry(bytes: Uint8Array): IndexEntry {
   const input = new Reader(bytes);
   const flags = input.u8();
   const revisions = (flags & HAS_REVISIONS) === 0 ? null : readRevisions(input);
-  return { revisions, copy: (flags & HAS_VALUE) === 0 ? undefined : input.raw(input.remaining) };
+  const etcdRevisions =
+    revisions === null || (flags & HAS_ETCD_REVISIONS) === 0
+      ? null
+      : { ...revisions, createRevision: input.u48(), modRevision: input.u48() };
+  return {
+    revisions,
+    etcdRevisions,
+    copy: (flags & HAS_VALUE) === 0 ? undefined : input.raw(input.remaining),
+  };
 }

@@ -25,6 +25,7 @@ export interface Lease {
 }
 
 const ID_BYTES = 6;
+const AFTER_ALL_IDS = new Uint8Array(ID_BYTES + 1).fill(0xff);
 /**
  * The names of two global counters. They cannot collide with a client's counter, whose name is its key of 32
  * bytes.
@@ -37,6 +38,8 @@ export class Leases {
   readonly #writes: PendingWrites;
   /** An ordered set with one member for each attached key: the id of the key's lease, followed by the key. */
   readonly #attachedKeys: OrderedKeys;
+  /** An ordered set of the ids of the leases that were granted through etcd's API. */
+  readonly #listed: OrderedKeys;
   readonly #restoreMark: number;
 
   /** The leases with ids up to `restoreMark` were granted before a restore. */
@@ -44,6 +47,7 @@ export class Leases {
     this.#restoreMark = restoreMark;
     this.#writes = writes;
     this.#attachedKeys = new OrderedKeys(writes, RecordKind.LeaseKeysNode);
+    this.#listed = new OrderedKeys(writes, RecordKind.ListedLeasesNode);
   }
 
   find(id: number): Lease | undefined {
@@ -101,6 +105,18 @@ export class Leases {
     this.#writes.set(recordKey(RecordKind.Lease, bytesOf(id)), undefined);
     this.#addToCounter(fromDigest(owner), -1);
     this.#addToCounter(ALL_LEASES, -1);
+    this.#listed.delete(bytesOf(id));
+  }
+
+  /** Makes a lease appear in {@link listed} until the lease ends. */
+  addToList(id: number): void {
+    this.#listed.set(bytesOf(id), NO_BYTES);
+  }
+
+  /** The ids of the listed leases, without those from before a restore. */
+  listed(): number[] {
+    const all = this.#listed.list({ start: NO_BYTES, end: AFTER_ALL_IDS }, STORE_LIMITS.leasesMax);
+    return all.map(({ key }) => new Reader(key).u48()).filter((id) => id > this.#restoreMark);
   }
 
   keysOf({ id, keys }: Lease): Uint8Array[] {

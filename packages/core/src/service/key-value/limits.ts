@@ -33,3 +33,21 @@ export const STORE_LIMITS = {
   /** The maximum number of access rules, and of prefixes in each list of a rule. */
   rulesMax: 1000,
 } as const;
+
+/** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */
+export const ETCD_LIMITS = {
+  /** The maximum size of a put's key and value together, so that both fit into a page of a range. */
+  entryBytesMax: 260_000,
+  /** The maximum number of comparisons and steps in a transaction, with all nested transactions. */
+  partsMax: 1024,
+  /** The maximum depth of nested transactions. */
+  depthMax: 16,
+  /** The maximum number of keys that the comparisons and ranges of one transaction visit. */
+  visitedKeysMax: 10_000,
+  /** The history keeps at most this many changes. */
+  historyChangesMax: 100_000,
+  /** The maximum size of the history: 32 MiB. */
+  historyBytesMax: 33_554_432,
+  /** The history keeps the values that one operation has replaced only up to this total size: 4 MiB. */
+  replacedBytesMax: 4_194_304,
+} as const;

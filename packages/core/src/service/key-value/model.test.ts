@@ -4,7 +4,9 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import { decodeExisted, encodeDelete, encodePut } from "../key-value.ts";
-import type { Selection } from "./bytes.ts";
+import { intervalOfPrefix, NO_BYTES, type Selection } from "./bytes.ts";
+import { type EtcdStep, encodeEtcdRequest } from "./etcd/requests.ts";
+import { decodeEtcdResult, type EtcdResult } from "./etcd/results.ts";
 import {
   type Comparison,
   encodeRequest,
@@ -274,4 +276,47 @@ test("results and events equal those of a plain map, with transactions, leases, 
     },
   );
   fc.assert(history, { seed: 1, numRuns: 120 });
+});
+
+function etcdOperation(...success: EtcdStep[]): Uint8Array {
+  return encodeEtcdRequest({ type: "transaction", compare: [], success, failure: [] });
+}
+
+/** All keys at each etcd revision from 1 on, computed from the model's events. */
+function copiesOf({ events }: Model): Map<string, Stored>[] {
+  const copies = [new Map<string, Stored>()];
+  for (const [index, { key, revision, stored }] of events.entries()) {
+    if (revision !== events[index - 1]?.revision) copies.push(new Map(copies.at(-1)));
+    const [keys, modRevision] = [copies.at(-1) as Map<string, Stored>, copies.length];
+    const createRevision = keys.get(key)?.revisions.createRevision ?? modRevision;
+    if (stored === null) keys.delete(key);
+    else keys.set(key, { ...stored, revisions: { ...stored.revisions, createRevision, modRevision } });
+  }
+  return copies;
+}
+
+test("a history changes no result or event, counts one revision for each operation, and shows every old revision", () => {
+  const history = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
+    const [store, model] = [new StoreInMemory(), new Model()];
+    store.apply(etcdOperation());
+    for (const next of actions) act(store, model, next);
+    const changes = store.events
+      .slice(1)
+      .map(({ key, data }) => ({ key: decodeUtf8(key), ...decodeChange(data) }));
+    expect(changes).toEqual(model.events);
+
+    const copies = copiesOf(model);
+    for (const [index, copy] of copies.entries()) {
+      const keys = intervalOfPrefix(NO_BYTES);
+      const read = etcdOperation({ type: "range", keys, revision: index + 1, take: 99, withValues: true });
+      const entries = [...copy]
+        .sort(([a], [b]) => order(a, b))
+        .map(([key, stored]) => ({ key: encodeUtf8(key), ...stored }));
+      const revision = copies.length;
+      const results = [{ type: "range", revision, count: entries.length, entries, next: null }] as const;
+      const expected: EtcdResult = { revision, answer: { type: "transaction", succeeded: true, results } };
+      expect(decodeEtcdResult(store.query(read))).toEqual(expected);
+    }
+  });
+  fc.assert(history, { seed: 2, numRuns: 60 });
 });

@@ -9,6 +9,8 @@ export const RecordKind = {
   Lease: 3,
   LeaseCount: 4,
   FirstRevision: 5,
+  HistoryChunk: 16,
+  ListedLeasesNode: 17,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 

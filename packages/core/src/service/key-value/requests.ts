@@ -21,6 +21,11 @@ const MARGIN_BYTES = 64;
 
 export type Operator = (typeof OPERATORS)[number];
 
+/** Whether an operator holds between two things, of which the first is lower if `order` is negative. */
+export function satisfies(operator: Operator, order: number): boolean {
+  return { "=": order === 0, "!=": order !== 0, "<": order < 0, ">": order > 0 }[operator];
+}
+
 /** A condition on one key. `digest` is the SHA-256 of the value, and `exists` is 0 or 1. */
 export type Comparison = { readonly key: string; readonly operator: Operator } & (
   | { readonly target: "value" | "digest"; readonly operand: Uint8Array }

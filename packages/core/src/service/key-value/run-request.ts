@@ -11,7 +11,7 @@ import { StoreDraft } from "./store-draft.ts";
 const FIRST_CHECK_MILLIS = 10_000;
 
 /** The context of one request: the caller, its rights and the replica's invocation. */
-interface RequestContext extends RequestCaller {
+export interface RequestContext extends RequestCaller {
   readonly invocation: Invocation;
 }
 
@@ -23,7 +23,7 @@ export function runRequest(entries: Entries, request: StoreRequest, context: Req
     throw new MalformedOperation("an operation that only the store may schedule");
   }
   return atomically(entries, invocation, expectedChanges(request), (draft) =>
-    encodeResult(run(draft, request, context)),
+    encodeResult(runOnDraft(draft, request, context)),
   );
 }
 
@@ -56,7 +56,8 @@ function expectedChanges(request: StoreRequest): number {
   return request.success.filter(({ type }) => type === "put" || type === "delete").length;
 }
 
-function run(draft: StoreDraft, request: StoreRequest, context: RequestContext): StoreResult {
+/** Runs a request on a draft. Throws a `StoreRefusal`. */
+export function runOnDraft(draft: StoreDraft, request: StoreRequest, context: RequestContext): StoreResult {
   switch (request.type) {
     case "transaction":
       return runTransaction(draft, request, context);

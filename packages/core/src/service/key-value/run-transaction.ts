@@ -13,6 +13,7 @@ import {
   needsIndex,
   type RangeStep,
   type Step,
+  satisfies,
   type TransactionRequest,
 } from "./requests.ts";
 import { LISTED_BYTES, type Listed, type StepResult, type StoreResult } from "./results.ts";
@@ -84,8 +85,7 @@ function needsRevisions(request: TransactionRequest): boolean {
  */
 function holds(draft: StoreDraft, comparison: Comparison): boolean {
   const order = orderOf(draft, comparison);
-  if (order === null) return false;
-  return { "=": order === 0, "!=": order !== 0, "<": order < 0, ">": order > 0 }[comparison.operator];
+  return order !== null && satisfies(comparison.operator, order);
 }
 
 function orderOf(draft: StoreDraft, { key, target, operand }: Comparison): number | null {

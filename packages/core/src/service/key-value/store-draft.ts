@@ -5,6 +5,7 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
 import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
+import { ChangeHistory } from "./change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
 import { Leases } from "./leases.ts";
 import { STORE_LIMITS } from "./limits.ts";
@@ -14,8 +15,8 @@ import { StoreRefusal } from "./refusal.ts";
 import { EventType, encodeChange, type Revisions, type Stored } from "./results.ts";
 
 /**
- * The key of the store's header, which holds the revision and the index's progress. It exists once revisions
- * are kept.
+ * The key of the store's header, which holds the revision, and then the index's progress or the marks of the
+ * history. It exists once revisions are kept.
  */
 export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
 
@@ -27,6 +28,17 @@ const FIRST_REVISION_KEY = recordKey(RecordKind.FirstRevision);
 
 /** The revisions that are reported for every key while the store keeps no revisions. */
 const NO_REVISIONS: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
+
+/** A value with the store's revisions, and with the revisions that etcd's API shows. */
+interface Found extends Stored {
+  readonly etcdRevisions: Revisions;
+}
+
+/** A key of the index. `copy` is the value, if the index has a copy. */
+interface Indexed extends Omit<Found, "value"> {
+  readonly key: Uint8Array;
+  readonly copy: Uint8Array | undefined;
+}
 
 /**
  * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
@@ -50,7 +62,9 @@ export class StoreDraft {
    * The position at which the scan for keys that the index lacks continues; null when the index is complete.
    */
   #scanPosition: Uint8Array | null = NO_BYTES;
-  #hasScanned = false;
+  #history: ChangeHistory | null = null;
+  /** Whether the header must be written even if the operation emits no event. */
+  #hasNewHeader = false;
 
   /**
    * The revision of all changes of an operation is the number of its last event, so the draft must know the
@@ -66,8 +80,12 @@ export class StoreDraft {
     const header = this.#writes.get(HEADER_KEY);
     if (header === undefined) return;
     const input = new Reader(header);
-    this.#baseRevision = Math.max(input.u48(), restoreMark);
+    const storedRevision = input.u48();
+    this.#baseRevision = Math.max(storedRevision, restoreMark);
     this.#scanPosition = input.flag() ? null : input.raw(input.remaining);
+    if (input.remaining === 0) return;
+    this.#history = ChangeHistory.read(this.#writes, input);
+    if (storedRevision < restoreMark) this.#history.skipPast(restoreMark);
   }
 
   /** The store's revision after the operation; 0 while the store keeps none. */
@@ -81,6 +99,23 @@ export class StoreDraft {
 
   get isIndexed(): boolean {
     return this.#scanPosition === null;
+  }
+
+  /** Null until the first request of etcd's API. */
+  get history(): ChangeHistory | null {
+    return this.#history;
+  }
+
+  /** Turns on the history before the operation's first change. The index must be complete. */
+  keepHistory(): void {
+    this.#history ??= ChangeHistory.begin(this.#writes, this.#baseRevision);
+    this.#hasNewHeader = true;
+  }
+
+  /** Forbids reads of the history below an etcd revision. */
+  compact(revision: number): void {
+    present(this.#history, "a history to compact").compact(revision);
+    this.#hasNewHeader = true;
   }
 
   /** Turns on revisions and events, unless the store keeps them already. */
@@ -107,7 +142,7 @@ export class StoreDraft {
       const page = this.tree.scan(this.#scanPosition);
       found.push(...page.entries.filter(({ key }) => key[0] !== RESERVED));
       this.#scanPosition = page.next;
-      this.#hasScanned = true;
+      this.#hasNewHeader = true;
     }
     for (const { key, value } of found) this.#index.set(key, encodeIndexEntry(value, null), true);
   }
@@ -116,23 +151,22 @@ export class StoreDraft {
     return this.#writes.get(key);
   }
 
-  get(key: Uint8Array): Stored | null {
+  get(key: Uint8Array): Found | null {
     const value = this.value(key);
     if (value === undefined) return null;
-    if (this.#baseRevision === 0) return { value, revisions: NO_REVISIONS };
+    if (this.#baseRevision === 0) return { value, revisions: NO_REVISIONS, etcdRevisions: NO_REVISIONS };
     const indexed = this.#index.get(key);
-    return { value, revisions: (indexed && decodeIndexEntry(indexed).revisions) ?? this.#olderRevisions() };
+    const entry = indexed && decodeIndexEntry(indexed);
+    const revisions = entry?.revisions ?? this.#olderRevisions();
+    return { value, revisions, etcdRevisions: entry?.etcdRevisions ?? revisions };
   }
 
   /** Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete. */
-  list(
-    interval: Interval,
-    count: number,
-    reverse = false,
-  ): { key: Uint8Array; revisions: Revisions; copy: Uint8Array | undefined }[] {
+  list(interval: Interval, count: number, reverse = false): Indexed[] {
     return this.#index.list(interval, count, reverse).map(({ key, value }) => {
-      const { revisions, copy } = decodeIndexEntry(value);
-      return { key, revisions: revisions ?? this.#olderRevisions(), copy };
+      const entry = decodeIndexEntry(value);
+      const revisions = entry.revisions ?? this.#olderRevisions();
+      return { key, revisions, etcdRevisions: entry.etcdRevisions ?? revisions, copy: entry.copy };
     });
   }
 
@@ -141,28 +175,25 @@ export class StoreDraft {
    * key existed.
    */
   put(key: Uint8Array, value: Uint8Array, lease: number): boolean {
-    const before = this.get(key)?.revisions;
+    const before = this.get(key);
     this.#writes.set(key, value);
-    const { revision } = this;
-    const {
-      createRevision,
-      version,
-      lease: former,
-    } = before ?? { ...NO_REVISIONS, createRevision: revision };
-    const revisions = { createRevision, modRevision: revision, version: version + 1, lease };
+    const former = before?.revisions.lease ?? 0;
     if (former !== lease && former !== 0) this.leases.detach(former, key);
     if (former !== lease && lease !== 0) this.leases.attach(lease, key);
-    this.#recordChange(key, { value, revisions });
-    return before !== undefined;
+    this.#recordChange(key, before, {
+      value,
+      revisions: revisionsAfter(before?.revisions, this.revision, lease),
+    });
+    return before !== null;
   }
 
   /** Returns whether the key existed. */
   delete(key: Uint8Array): boolean {
-    const before = this.get(key)?.revisions;
-    if (before === undefined) return false;
+    const before = this.get(key);
+    if (before === null) return false;
     this.#writes.set(key, undefined);
-    if (before.lease !== 0) this.leases.detach(before.lease, key);
-    this.#recordChange(key, null);
+    if (before.revisions.lease !== 0) this.leases.detach(before.revisions.lease, key);
+    this.#recordChange(key, before, null);
     return true;
   }
 
@@ -177,8 +208,9 @@ export class StoreDraft {
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, not ${bytes}: divide the transaction`);
     }
     for (const event of this.#events) invocation.emit(event);
-    if (this.#events.length > 0 || this.#hasScanned) {
+    if (this.#events.length > 0 || this.#hasNewHeader) {
       const header = new Writer(40).u48(this.revision).u8(Number(this.isIndexed));
+      this.#history?.commit(header);
       this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
     }
     this.#writes.commit();
@@ -191,16 +223,32 @@ export class StoreDraft {
     return { createRevision: first, modRevision: first, version: 1, lease: 0 };
   }
 
-  #recordChange(key: Uint8Array, stored: Stored | null): void {
+  #recordChange(key: Uint8Array, before: Found | null, stored: Stored | null): void {
     this.#changes += 1;
     if (this.#changes > STORE_LIMITS.changesMax) {
       const limit = `one operation may change ${STORE_LIMITS.changesMax} keys`;
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete a larger range in parts, with a limit`);
     }
     if (this.#baseRevision === 0) return;
+    const history = this.#history;
+    history?.record(
+      this.#baseRevision + this.#changes,
+      key,
+      before && { value: before.value, revisions: before.etcdRevisions },
+    );
     if (stored === null) this.#index.delete(key);
-    else this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions));
+    else {
+      const etcdRevisions =
+        history && revisionsAfter(before?.etcdRevisions, history.revision, stored.revisions.lease);
+      this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions, etcdRevisions));
+    }
     const type = stored === null ? EventType.Delete : EventType.Put;
     this.#events.push({ type, key, data: encodeChange({ revision: this.revision, stored }) });
   }
+}
+
+/** The revisions of a key after a put at `revision`. `before` is undefined for a new key. */
+function revisionsAfter(before: Revisions | undefined, revision: number, lease: number): Revisions {
+  const [createRevision, version] = [before?.createRevision ?? revision, (before?.version ?? 0) + 1];
+  return { createRevision, modRevision: revision, version, lease };
 }

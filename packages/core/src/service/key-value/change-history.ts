@@ -1,0 +1,202 @@
+import { present } from "../../kernel/invariant.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import { NO_BYTES } from "./bytes.ts";
+import { ETCD_LIMITS, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./limits.ts";
+import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
+import { readRevisions, type Stored, writeRevisions } from "./results.ts";
+
+/** What a change has replaced. */
+export interface Replaced {
+  /** The number of the change's event. */
+  readonly number: number;
+  /** The etcd revision of the change. */
+  readonly revision: number;
+  /** The key's value and etcd revisions before the change; null if the key was absent. */
+  readonly before: Stored | null;
+  /** Whether the value of `before` is left out. */
+  readonly lacksValue: boolean;
+}
+
+/** A change in the history. */
+export interface PastChange extends Replaced {
+  readonly key: Uint8Array;
+}
+
+/** The part of the history that is stored in the store's header. */
+interface Marks {
+  revision: number;
+  compacted: number;
+  firstChunk: number;
+  lastChunk: number;
+  changes: number;
+  bytes: number;
+}
+
+/** Changes are stored in chunks that fit into a page of the state tree, so that most puts change no further page. */
+const CHUNK_BYTES_MAX = 3800;
+/** The size of an encoded {@link Replaced} without its value. */
+export const REPLACED_BYTES = 41;
+const Before = { Absent: 0, Whole: 1, WithoutValue: 2 } as const;
+
+/**
+ * The newest changes of the store, each with what it has replaced (docs/adr/etcd-api.md). The store keeps this history from the first
+ * request of etcd's API on. An etcd revision counts the operations that have changed keys, while the store's own revision counts changes.
+ */
+export class ChangeHistory {
+  readonly #writes: PendingWrites;
+  readonly #marks: Marks;
+  /** The changes of the running operation. */
+  readonly #pending: PastChange[] = [];
+
+  private constructor(writes: PendingWrites, marks: Marks) {
+    this.#writes = writes;
+    this.#marks = marks;
+  }
+
+  /** Begins the history of a store at its own revision. If keys have changed before, the history begins at an unused revision. */
+  static begin(writes: PendingWrites, storeRevision: number): ChangeHistory {
+    const [revision, compacted] = storeRevision === 1 ? [1, 0] : [storeRevision + 1, storeRevision + 1];
+    return new ChangeHistory(writes, {
+      revision,
+      compacted,
+      firstChunk: 0,
+      lastChunk: 0,
+      changes: 0,
+      bytes: 0,
+    });
+  }
+
+  /** Reads what `commit` has written into the header. */
+  static read(writes: PendingWrites, input: Reader): ChangeHistory {
+    return new ChangeHistory(writes, {
+      revision: input.u48(),
+      compacted: input.u48(),
+      firstChunk: input.u48(),
+      lastChunk: input.u48(),
+      changes: input.u32(),
+      bytes: input.u32(),
+    });
+  }
+
+  /** The etcd revision, including the changes that the running operation has made so far. */
+  get revision(): number {
+    return this.#marks.revision + Number(this.#pending.length > 0);
+  }
+
+  /** The oldest revision at which a read or a watch may begin. */
+  get compacted(): number {
+    return this.#marks.compacted;
+  }
+
+  /** The number of the oldest stored change; 0 if there is none. */
+  get firstNumber(): number {
+    return this.#marks.changes === 0 ? 0 : this.#firstOf(this.#marks.firstChunk).number;
+  }
+
+  /** Forbids reads below a revision. The changes stay stored until newer changes displace them. */
+  compact(revision: number): void {
+    this.#marks.compacted = Math.max(this.#marks.compacted, revision);
+  }
+
+  /** Continues above every revision of the cluster that was exported. */
+  skipPast(restoreMark: number): void {
+    this.#marks.revision = restoreMark + 1;
+    this.compact(restoreMark + 1);
+  }
+
+  /** Notes a change of the running operation. */
+  record(number: number, key: Uint8Array, before: Stored | null): void {
+    this.#pending.push({ number, revision: this.#marks.revision + 1, key, before, lacksValue: false });
+  }
+
+  /** The changes in their order, from the first for which `isWanted` holds. `isWanted` must also hold for all later changes. */
+  *changesFrom(isWanted: (change: PastChange) => boolean): Generator<PastChange> {
+    const { firstChunk, lastChunk, changes } = this.#marks;
+    let [low, high] = [firstChunk, changes === 0 ? firstChunk : lastChunk];
+    // Most readers want only the newest changes, so the search tries the last chunk first.
+    for (let probe = high; low < high; probe = Math.ceil((low + high) / 2)) {
+      if (isWanted(this.#firstOf(probe))) high = probe - 1;
+      else low = probe;
+    }
+    for (let chunk = low; chunk <= lastChunk; chunk += 1) yield* this.#changesOf(chunk).filter(isWanted);
+    yield* this.#pending.filter(isWanted);
+  }
+
+  /** Stores the changes of the running operation, drops the oldest changes, and appends the marks to the store's header. */
+  commit(header: Writer): void {
+    const marks = this.#marks;
+    const replacedBytes = this.#pending.reduce((sum, { before }) => sum + (before?.value.length ?? 0), 0);
+    // The end of a lease cannot be refused, so an operation that replaces too much compacts the history.
+    const lacksValue = replacedBytes > ETCD_LIMITS.replacedBytesMax;
+    marks.revision = this.revision;
+    if (lacksValue) this.compact(marks.revision);
+    for (const change of this.#pending) this.#append(lacksValue ? { ...change, lacksValue } : change);
+    while (marks.changes > ETCD_LIMITS.historyChangesMax || marks.bytes > ETCD_LIMITS.historyBytesMax) {
+      this.#dropFirstChunk();
+    }
+    header.u48(marks.revision).u48(marks.compacted).u48(marks.firstChunk).u48(marks.lastChunk);
+    header.u32(marks.changes).u32(marks.bytes);
+  }
+
+  #append(change: PastChange): void {
+    const marks = this.#marks;
+    const bytesMax = 4 + change.key.length + REPLACED_BYTES + (change.before?.value.length ?? 0);
+    let chunk = this.#bytesOf(marks.lastChunk);
+    if (chunk.length > 0 && chunk.length + bytesMax > CHUNK_BYTES_MAX) {
+      marks.lastChunk += 1;
+      chunk = NO_BYTES;
+    }
+    const out = writeReplaced(new Writer(chunk.length + bytesMax).raw(chunk).bytes(change.key), change);
+    marks.changes += 1;
+    marks.bytes += out.length - chunk.length;
+    this.#writes.set(keyOfChunk(marks.lastChunk), out.finish());
+  }
+
+  #dropFirstChunk(): void {
+    const marks = this.#marks;
+    const dropped = this.#changesOf(marks.firstChunk);
+    this.compact(present(dropped.at(-1), "a change in each chunk").revision + 1);
+    marks.changes -= dropped.length;
+    marks.bytes -= this.#bytesOf(marks.firstChunk).length;
+    this.#writes.set(keyOfChunk(marks.firstChunk), undefined);
+    marks.firstChunk += 1;
+  }
+
+  #bytesOf(chunk: number): Uint8Array {
+    return this.#writes.get(keyOfChunk(chunk)) ?? NO_BYTES;
+  }
+
+  #firstOf(chunk: number): PastChange {
+    return readChange(new Reader(this.#bytesOf(chunk)));
+  }
+
+  #changesOf(chunk: number): PastChange[] {
+    const input = new Reader(this.#bytesOf(chunk));
+    const changes: PastChange[] = [];
+    while (input.remaining > 0) changes.push(readChange(input));
+    return changes;
+  }
+}
+
+export function writeReplaced(out: Writer, { number, revision, before, lacksValue }: Replaced): Writer {
+  out.u48(number).u48(revision);
+  if (before === null) return out.u8(Before.Absent);
+  writeRevisions(out.u8(lacksValue ? Before.WithoutValue : Before.Whole), before.revisions);
+  return out.bytes(lacksValue ? NO_BYTES : before.value);
+}
+
+export function readReplaced(input: Reader): Replaced {
+  const [number, revision, kind] = [input.u48(), input.u48(), input.u8()];
+  const before =
+    kind === Before.Absent ? null : { revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
+  return { number, revision, before, lacksValue: kind === Before.WithoutValue };
+}
+
+function readChange(input: Reader): PastChange {
+  return { key: input.bytes(KEY_BYTES_MAX), ...readReplaced(input) };
+}
+
+function keyOfChunk(chunk: number): Uint8Array {
+  return recordKey(RecordKind.HistoryChunk, new Writer(6).u48(chunk).finish());
+}

@@ -1,0 +1,215 @@
+import { DecodeError, Reader } from "../../../wire/reader.ts";
+import { checkUtf8 } from "../../../wire/utf8.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { type Interval, readChoice } from "../bytes.ts";
+import { ETCD_LIMITS, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../limits.ts";
+import { decodeRequest, encodeRequest, OPERATORS, type Operator, type StoreRequest } from "../requests.ts";
+
+/** The first byte of every request of etcd's API. The tags below it are for the store's own requests. */
+const ETCD_TAG = 32;
+const REQUESTS = ["transaction", "lease", "leases", "compact", "locate", "changes"] as const;
+const STEPS = ["range", "put", "delete", "transaction"] as const;
+const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
+/** An interval's end has one byte more than the longest key, if the interval holds only that key. */
+const BOUND_BYTES_MAX = KEY_BYTES_MAX + 1;
+
+/** The highest number in a request. No revision, version or lease id reaches this number. */
+export const NUMBER_MAX: number = 2 ** 48 - 2;
+
+/** A condition on all keys of an interval. A numeric operand may be -1, which stands for every negative number. */
+export type EtcdComparison = { readonly keys: Interval; readonly operator: Operator } & (
+  | { readonly target: "value"; readonly operand: Uint8Array }
+  | { readonly target: Exclude<(typeof TARGETS)[number], "value">; readonly operand: number }
+);
+
+/** Counts the keys of an interval, and lists the first `take` keys in ascending order. */
+export interface EtcdRange {
+  readonly type: "range";
+  readonly keys: Interval;
+  /** The revision to read; 0 for the newest. */
+  readonly revision: number;
+  readonly take: number;
+  readonly withValues: boolean;
+}
+
+export interface EtcdPut {
+  readonly type: "put";
+  readonly key: Uint8Array;
+  /** Null to keep the key's value. */
+  readonly value: Uint8Array | null;
+  /** 0 for no lease; null to keep the key's lease. */
+  readonly lease: number | null;
+  readonly withPrevious: boolean;
+}
+
+export interface EtcdDelete {
+  readonly type: "delete";
+  readonly keys: Interval;
+  readonly withPrevious: boolean;
+}
+
+export interface EtcdTransaction {
+  readonly type: "transaction";
+  readonly compare: readonly EtcdComparison[];
+  readonly success: readonly EtcdStep[];
+  readonly failure: readonly EtcdStep[];
+}
+
+export type EtcdStep = EtcdRange | EtcdPut | EtcdDelete | EtcdTransaction;
+
+/** One of the store's own requests about a lease. */
+export type LeaseRequest = Exclude<StoreRequest, { readonly type: "transaction" }>;
+
+/** A request of etcd's API to the store. All revisions in requests and results are etcd revisions. */
+export type EtcdRequest =
+  | EtcdTransaction
+  | { readonly type: "lease"; readonly request: LeaseRequest }
+  | { readonly type: "leases" }
+  | { readonly type: "compact"; readonly revision: number }
+  /** Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next change. */
+  | { readonly type: "locate"; readonly keys: Interval; readonly revision: number }
+  /** Asks for the changes of `keys` after the event with the number `after`. */
+  | {
+      readonly type: "changes";
+      readonly keys: Interval;
+      readonly after: number;
+      readonly withValues: boolean;
+    };
+
+/** Whether an operation's first byte marks it as an {@link EtcdRequest}. */
+export function isEtcdRequest(operation: Uint8Array): boolean {
+  return operation[0] === ETCD_TAG;
+}
+
+/** Whether `test` holds for a step of either branch, at any depth. */
+export function hasStep({ success, failure }: EtcdTransaction, test: (step: EtcdStep) => boolean): boolean {
+  const holds = (step: EtcdStep): boolean =>
+    test(step) || (step.type === "transaction" && hasStep(step, test));
+  return success.some(holds) || failure.some(holds);
+}
+
+/** Whether the request changes nothing, so that it may be sent as a query. */
+export function isEtcdQuery(request: EtcdRequest): boolean {
+  if (request.type === "transaction")
+    return !hasStep(request, ({ type }) => type === "put" || type === "delete");
+  return request.type === "lease" ? request.request.type === "timeToLive" : request.type !== "compact";
+}
+
+/** Encodes a request. The caller must keep the limits, as the store takes a request above them as malformed. */
+export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
+  const out = new Writer().u8(ETCD_TAG).u8(REQUESTS.indexOf(request.type));
+  if (request.type === "transaction") writeTransaction(out, request);
+  else if (request.type === "lease") out.raw(encodeRequest(request.request));
+  else if (request.type === "compact") out.u48(request.revision);
+  else if (request.type === "locate") writeInterval(out, request.keys).u48(request.revision);
+  else if (request.type === "changes")
+    writeInterval(out, request.keys).u48(request.after).u8(Number(request.withValues));
+  return out.finish();
+}
+
+/** Decodes a request. Keys and values are views of `bytes`. Throws {@link DecodeError}. */
+export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest {
+  const input = new Reader(bytes.subarray(1));
+  const request = readRequest(input);
+  input.end();
+  return request;
+}
+
+function writeTransaction(out: Writer, { compare, success, failure }: EtcdTransaction): void {
+  out.u32(compare.length);
+  for (const { keys, operator, target, operand } of compare) {
+    writeInterval(out, keys).u8(OPERATORS.indexOf(operator)).u8(TARGETS.indexOf(target));
+    if (typeof operand === "number") out.u48(operand + 1);
+    else out.bytes(operand);
+  }
+  for (const steps of [success, failure]) {
+    out.u32(steps.length);
+    for (const step of steps) writeStep(out.u8(STEPS.indexOf(step.type)), step);
+  }
+}
+
+function writeStep(out: Writer, step: EtcdStep): void {
+  if (step.type === "transaction") writeTransaction(out, step);
+  else if (step.type === "delete") writeInterval(out, step.keys).u8(Number(step.withPrevious));
+  else if (step.type === "range") {
+    writeInterval(out, step.keys).u48(step.revision).u48(step.take).u8(Number(step.withValues));
+  } else {
+    out
+      .bytes(step.key)
+      .u8(Number(step.withPrevious))
+      .u8(Number(step.lease !== null));
+    if (step.lease !== null) out.u48(step.lease);
+    out.u8(Number(step.value !== null));
+    if (step.value !== null) out.bytes(step.value);
+  }
+}
+
+function writeInterval(out: Writer, { start, end }: Interval): Writer {
+  return out.bytes(start).bytes(end);
+}
+
+function readRequest(input: Reader): EtcdRequest {
+  const type = readChoice(input, REQUESTS);
+  switch (type) {
+    case "transaction":
+      return readTransaction(input, { parts: ETCD_LIMITS.partsMax }, 0);
+    case "lease": {
+      const request = decodeRequest(input.raw(input.remaining));
+      if (request.type === "transaction" || request.type === "expire")
+        throw new DecodeError("an unknown operation");
+      return { type, request };
+    }
+    case "leases":
+      return { type };
+    case "compact":
+      return { type, revision: input.u48() };
+    case "locate":
+      return { type, keys: readInterval(input), revision: input.u48() };
+    case "changes":
+      return { type, keys: readInterval(input), after: input.u48(), withValues: input.flag() };
+  }
+}
+
+function readTransaction(input: Reader, left: { parts: number }, depth: number): EtcdTransaction {
+  if (depth > ETCD_LIMITS.depthMax) throw new DecodeError("transactions that are nested too deeply");
+  const list = <T>(read: () => T): T[] => {
+    const count = input.count(left.parts, 1);
+    left.parts -= count;
+    const items: T[] = [];
+    while (items.length < count) items.push(read());
+    return items;
+  };
+  const readStep = (): EtcdStep => {
+    const type = readChoice(input, STEPS);
+    if (type === "transaction") return readTransaction(input, left, depth + 1);
+    if (type === "put") return readPut(input);
+    const keys = readInterval(input);
+    if (type === "delete") return { type, keys, withPrevious: input.flag() };
+    return { type, keys, revision: input.u48(), take: input.u48(), withValues: input.flag() };
+  };
+  const compare = list(() => readComparison(input));
+  return { type: "transaction", compare, success: list(readStep), failure: list(readStep) };
+}
+
+function readComparison(input: Reader): EtcdComparison {
+  const [keys, operator, target] = [
+    readInterval(input),
+    readChoice(input, OPERATORS),
+    readChoice(input, TARGETS),
+  ];
+  if (target === "value") return { keys, operator, target, operand: input.bytes(VALUE_BYTES_MAX) };
+  return { keys, operator, target, operand: input.u48() - 1 };
+}
+
+function readPut(input: Reader): EtcdPut {
+  const key = input.bytes(KEY_BYTES_MAX);
+  checkUtf8(key);
+  const withPrevious = input.flag();
+  const lease = input.flag() ? input.u48() : null;
+  const value = input.flag() ? input.bytes(ETCD_LIMITS.entryBytesMax - key.length) : null;
+  return { type: "put", key, value, lease, withPrevious };
+}
+
+function readInterval(input: Reader): Interval {
+  return { start: input.bytes(KEY_BYTES_MAX), end: input.bytes(BOUND_BYTES_MAX) };
+}

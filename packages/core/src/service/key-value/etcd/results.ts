@@ -1,0 +1,158 @@
+import { LIMITS } from "../../../wire/limits.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { readChoice } from "../bytes.ts";
+import { type Replaced, readReplaced, writeReplaced } from "../change-history.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../limits.ts";
+import {
+  decodeResult,
+  encodeResult,
+  type Listed,
+  readRevisions,
+  type StoreResult,
+  writeRevisions,
+} from "../results.ts";
+
+const RESULTS = [
+  "transaction",
+  "lease",
+  "leases",
+  "done",
+  "located",
+  "changes",
+  "failed",
+  "indexing",
+] as const;
+const STEP_RESULTS = ["range", "put", "delete", "transaction"] as const;
+const FAILURES = ["compacted", "future revision", "key not found"] as const;
+
+/** The errors of etcd that depend on the data. A request that fails with one changes no key. */
+export type EtcdFailure = (typeof FAILURES)[number];
+
+/** The result of a range, a put or a delete. */
+export interface KeysResult {
+  readonly type: "range" | "put" | "delete";
+  /** The revision directly after the step. */
+  readonly revision: number;
+  /** The number of keys that a range has visited, or that a delete has removed. */
+  readonly count: number;
+  /** The listed keys of a range, or the previous values of a put or a delete. */
+  readonly entries: readonly Listed[];
+  /** Null if the step is complete. Otherwise the range continues at this key, or at its start if the key is empty. */
+  readonly next: Uint8Array | null;
+}
+
+/** The results of the branch that a transaction has taken. */
+export interface BranchResult {
+  readonly type: "transaction";
+  readonly succeeded: boolean;
+  readonly results: readonly EtcdStepResult[];
+}
+
+export type EtcdStepResult = KeysResult | BranchResult;
+
+/** A result without the store's revision. */
+export type EtcdAnswer =
+  | BranchResult
+  | { readonly type: "lease"; readonly result: StoreResult }
+  | { readonly type: "leases"; readonly leases: readonly number[] }
+  | { readonly type: "done" | "indexing" }
+  | { readonly type: "located"; readonly after: number; readonly compacted: number }
+  /** `changes` has all selected changes up to the event `last`, and so all selected changes up to the revision `through`. */
+  | {
+      readonly type: "changes";
+      readonly changes: readonly Replaced[];
+      readonly last: number;
+      readonly through: number;
+    }
+  | { readonly type: "failed"; readonly failure: EtcdFailure; readonly compacted: number };
+
+/** The result of a request of etcd's API, with the store's etcd revision after the request. */
+export interface EtcdResult<Answer extends EtcdAnswer = EtcdAnswer> {
+  readonly revision: number;
+  readonly answer: Answer;
+}
+
+export function encodeEtcdResult({ revision, answer }: EtcdResult): Uint8Array {
+  const out = new Writer(48).u48(revision).u8(RESULTS.indexOf(answer.type));
+  if (answer.type === "transaction") writeBranch(out, answer);
+  else if (answer.type === "lease") out.raw(encodeResult(answer.result));
+  else if (answer.type === "leases") writeList(out, answer.leases, (id) => out.u48(id));
+  else if (answer.type === "located") out.u48(answer.after).u48(answer.compacted);
+  else if (answer.type === "failed") out.u8(FAILURES.indexOf(answer.failure)).u48(answer.compacted);
+  else if (answer.type === "changes") {
+    writeList(out.u48(answer.last).u48(answer.through), answer.changes, (each) => writeReplaced(out, each));
+  }
+  return out.finish();
+}
+
+/** Decodes a result. Keys and values are views of `bytes`. Throws `DecodeError`. */
+export function decodeEtcdResult(bytes: Uint8Array): EtcdResult {
+  const input = new Reader(bytes);
+  const result = { revision: input.u48(), answer: readAnswer(input) };
+  input.end();
+  return result;
+}
+
+function writeBranch(out: Writer, { succeeded, results }: BranchResult): void {
+  writeList(out.u8(Number(succeeded)), results, (result) => {
+    out.u8(STEP_RESULTS.indexOf(result.type));
+    if (result.type === "transaction") return writeBranch(out, result);
+    writeList(out.u48(result.revision).u32(result.count), result.entries, ({ key, revisions, value }) =>
+      writeRevisions(out.bytes(key), revisions).bytes(value),
+    );
+    out.u8(Number(result.next !== null));
+    if (result.next !== null) out.bytes(result.next);
+  });
+}
+
+function readAnswer(input: Reader): EtcdAnswer {
+  const type = readChoice(input, RESULTS);
+  switch (type) {
+    case "transaction":
+      return readBranch(input);
+    case "lease":
+      return { type, result: decodeResult(input.raw(input.remaining)) };
+    case "leases":
+      return { type, leases: readList(input, () => input.u48()) };
+    case "located":
+      return { type, after: input.u48(), compacted: input.u48() };
+    case "failed":
+      return { type, failure: readChoice(input, FAILURES), compacted: input.u48() };
+    case "changes":
+      return { type, last: input.u48(), through: input.u48(), changes: readList(input, readReplaced) };
+    default:
+      return { type };
+  }
+}
+
+function readBranch(input: Reader): BranchResult {
+  return { type: "transaction", succeeded: input.flag(), results: readList(input, readStepResult) };
+}
+
+function readStepResult(input: Reader): EtcdStepResult {
+  const type = readChoice(input, STEP_RESULTS);
+  if (type === "transaction") return readBranch(input);
+  const [revision, count, entries] = [input.u48(), input.u32(), readList(input, readListed)];
+  return { type, revision, count, entries, next: input.flag() ? input.bytes(KEY_BYTES_MAX) : null };
+}
+
+function readListed(input: Reader): Listed {
+  return {
+    key: input.bytes(KEY_BYTES_MAX),
+    revisions: readRevisions(input),
+    value: input.bytes(VALUE_BYTES_MAX),
+  };
+}
+
+function writeList<T>(out: Writer, items: readonly T[], write: (item: T) => void): void {
+  out.u32(items.length);
+  for (const item of items) write(item);
+}
+
+function readList<T>(input: Reader, read: (input: Reader) => T): T[] {
+  const count = input.count(LIMITS.resultBytesMax, 1);
+  const items: T[] = [];
+  while (items.length < count) items.push(read(input));
+  return items;
+}

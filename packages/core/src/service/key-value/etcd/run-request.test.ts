@@ -1,0 +1,187 @@
+import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { expect, test } from "vitest";
+import { encodeUtf8 } from "../../../wire/utf8.ts";
+import { encodePut, VALUE_BYTES_MAX } from "../../key-value.ts";
+import { MalformedOperation } from "../../service.ts";
+import { type Interval, intervalOfPrefix } from "../bytes.ts";
+import { describeOperation, describeResult } from "../describe.ts";
+import { ETCD_LIMITS } from "../limits.ts";
+import { encodeRequest } from "../requests.ts";
+import { type EtcdRequest, type EtcdStep, type EtcdTransaction, encodeEtcdRequest } from "./requests.ts";
+import { decodeEtcdResult, type EtcdResult } from "./results.ts";
+
+const [ANN, BOB] = ["a".repeat(32), "b".repeat(32)];
+const VALUE = encodeUtf8("value");
+const LARGE = new Uint8Array(250_000);
+const prefix = (text: string): Interval => intervalOfPrefix(encodeUtf8(text));
+const steps = (...success: EtcdStep[]): EtcdTransaction => ({
+  type: "transaction",
+  compare: [],
+  success,
+  failure: [],
+});
+const put = (key: string, value: Uint8Array | null = VALUE, lease: number | null = 0): EtcdStep => ({
+  type: "put",
+  key: encodeUtf8(key),
+  value,
+  lease,
+  withPrevious: false,
+});
+const range = (text: string, revision = 0, take = 9): EtcdStep => ({
+  type: "range",
+  keys: prefix(text),
+  revision,
+  take,
+  withValues: true,
+});
+const changes = (after: number): EtcdRequest => ({
+  type: "changes",
+  keys: prefix(""),
+  after,
+  withValues: true,
+});
+const GRANT: EtcdRequest = { type: "lease", request: { type: "grant", ttlMillis: 1000 } };
+
+function ask(store: StoreInMemory, request: EtcdRequest, caller?: string): EtcdResult {
+  return decodeEtcdResult(store.apply(encodeEtcdRequest(request), caller));
+}
+
+test("below feature level 4 a request is malformed, and after a raise the history begins at an unused revision", () => {
+  const store = new StoreInMemory();
+  store.featureLevel = 3;
+  store.apply(encodeRequest({ type: "grant", ttlMillis: 1000 }));
+  store.apply(encodePut("a", VALUE));
+  expect(() => ask(store, steps())).toThrow(MalformedOperation);
+
+  store.featureLevel = 4;
+  expect(decodeEtcdResult(store.query(encodeEtcdRequest(steps()))).answer).toEqual({ type: "indexing" });
+  const entries = [{ revisions: { createRevision: 2, modRevision: 2 } }];
+  expect(ask(store, steps(range("a", 3)))).toMatchObject({ revision: 3, answer: { results: [{ entries }] } });
+  expect(ask(store, steps(range("a", 2))).answer).toEqual({
+    type: "failed",
+    failure: "compacted",
+    compacted: 3,
+  });
+});
+
+test("after a restore, revisions continue above the mark, and older revisions and leases are gone", () => {
+  const store = new StoreInMemory();
+  ask(store, GRANT);
+  ask(store, steps(put("a"), put("b")));
+  store.restoreMark = 5000;
+  expect(ask(store, steps(range("", 2)))).toMatchObject({ revision: 5001, answer: { failure: "compacted" } });
+  expect(ask(store, { type: "leases" }).answer).toEqual({ type: "leases", leases: [] });
+  expect(ask(store, steps(put("a"))).revision).toBe(5002);
+  expect(ask(store, changes(5000)).answer).toMatchObject({ changes: [{ number: 5001, revision: 5002 }] });
+});
+
+test("access rules cover every branch, comparisons, watches, compaction and the leases of others", () => {
+  const store = new StoreInMemory();
+  store.service.restrict([
+    { clients: [ANN], read: ["public/"], write: ["ann/"] },
+    { clients: [BOB], read: [], write: [""] },
+  ]);
+  ask(store, GRANT, BOB);
+  ask(store, steps(put("ann/leased", VALUE, 1)), BOB);
+  ask(store, steps(put("ann/1"), range("public/")), ANN);
+  const before = store.dump();
+  const forbidden: EtcdRequest[] = [
+    steps(put("public/1")),
+    steps(range("ann")),
+    steps({ type: "delete", keys: prefix("public/"), withPrevious: false }),
+    { ...steps(), failure: [steps(range("bob/"))] },
+    { ...steps(), compare: [{ keys: prefix("bob/"), target: "version", operator: "=", operand: 0 }] },
+    steps(put("ann/1", VALUE, 1)),
+    steps(put("ann/leased", VALUE, null)),
+    { type: "lease", request: { type: "revoke", lease: 1 } },
+    { type: "compact", revision: 2 },
+    { type: "locate", keys: prefix(""), revision: 0 },
+    changes(1),
+  ];
+  for (const request of forbidden) expect(() => ask(store, request, ANN)).toThrow(/ACCESS_DENIED/);
+  expect(() => ask(store, { type: "leases" }, "c".repeat(32))).toThrow(/ACCESS_DENIED/);
+  expect(store.dump()).toEqual(before);
+});
+
+test("a request that is cut short or above a limit, a write as a query and an expiry are malformed", () => {
+  const store = new StoreInMemory();
+  ask(store, GRANT);
+  const before = store.dump();
+  const write = encodeEtcdRequest(steps(steps(put("a")), range("a")));
+  let deep = steps();
+  for (let depth = 0; depth <= ETCD_LIMITS.depthMax; depth += 1) deep = steps(deep);
+  const requests: EtcdRequest[] = [
+    deep,
+    steps(...Array.from({ length: ETCD_LIMITS.partsMax + 1 }, () => steps())),
+    steps(put("a", new Uint8Array(ETCD_LIMITS.entryBytesMax))),
+    steps({ type: "put", key: Uint8Array.of(0xff, 0), value: VALUE, lease: 0, withPrevious: false }),
+    { type: "lease", request: { type: "expire", lease: 1 } },
+  ];
+  const cut = Array.from(write, (_, length) => write.subarray(0, length));
+  for (const bytes of [...cut, ...requests.map(encodeEtcdRequest)]) {
+    expect(() => store.apply(bytes)).toThrow(MalformedOperation);
+  }
+  expect(() => store.query(write)).toThrow(MalformedOperation);
+  expect(store.dump()).toEqual(before);
+});
+
+test("a long range ends early if it can be continued, and is refused between writes", () => {
+  const store = new StoreInMemory();
+  for (const key of ["a", "b"]) ask(store, steps(put(key, LARGE)));
+  expect(ask(store, steps(range(""))).answer).toMatchObject({
+    results: [{ count: 1, next: encodeUtf8("b") }],
+  });
+  expect(ask(store, steps(range("a"), range("b"))).answer).toMatchObject({
+    results: [
+      { count: 1, next: null },
+      { count: 0, next: new Uint8Array(0) },
+    ],
+  });
+  const before = store.dump();
+  expect(() => ask(store, steps(put("c"), range("")))).toThrow(/LIMIT_EXCEEDED/);
+  expect(store.dump()).toEqual(before);
+});
+
+test("a count stops after the limit of visited keys", () => {
+  const store = new StoreInMemory();
+  for (let i = 0; i <= ETCD_LIMITS.visitedKeysMax; i += 1) store.apply(encodePut(`${100_000 + i}`, VALUE));
+  while (ask(store, steps()).answer.type === "indexing");
+  const results = [{ count: ETCD_LIMITS.visitedKeysMax, next: encodeUtf8("110000") }];
+  expect(ask(store, steps(range("", 0, 0))).answer).toMatchObject({ results });
+  const compare = [{ keys: prefix(""), target: "version", operator: "=", operand: 1 }] as const;
+  expect(() => ask(store, { ...steps(), compare })).toThrow(/LIMIT_EXCEEDED/);
+});
+
+test("the history drops its oldest changes at its limit, and a list of changes fits into a result", () => {
+  const store = new StoreInMemory();
+  ask(store, steps());
+  for (let i = 0; i < 140; i += 1) store.apply(encodePut("a", new Uint8Array(VALUE_BYTES_MAX)));
+  // 128 replaced values fill the history, from the revision 14 to the revision 141.
+  expect(ask(store, changes(12)).answer).toEqual({ type: "failed", failure: "compacted", compacted: 14 });
+  const page = store.query(encodeEtcdRequest(changes(13)));
+  expect(page.length).toBe(262_144);
+  expect(decodeEtcdResult(page).answer).toMatchObject({ last: 14, through: 14 });
+  expect(ask(store, steps(range("a", 13, 0))).answer).toMatchObject({ failure: "compacted" });
+  expect(ask(store, steps(range("a", 14, 0))).answer).toMatchObject({ results: [{ count: 1 }] });
+});
+
+test("the end of a lease with very large values compacts the history, and is listed without the values", () => {
+  const store = new StoreInMemory();
+  ask(store, GRANT);
+  for (let i = 0; i < 17; i += 1) ask(store, steps(put(`${i}`, LARGE, 1)));
+  expect(ask(store, { type: "leases" }).answer).toEqual({ type: "leases", leases: [1] });
+  store.advance(1000);
+  expect(ask(store, { type: "leases" })).toEqual({ revision: 19, answer: { type: "leases", leases: [] } });
+  expect(ask(store, steps(range("0", 18))).answer).toMatchObject({ failure: "compacted", compacted: 19 });
+  const ended = Array.from({ length: 17 }, () => ({ revision: 19, lacksValue: true }));
+  expect(ask(store, changes(18)).answer).toMatchObject({ changes: ended });
+});
+
+test("a receipt shows a request and its result as plain data", () => {
+  const operation = encodeEtcdRequest(steps(put("a")));
+  expect(describeOperation(operation)).toMatchObject({
+    name: "etcd",
+    args: { success: [{ key: "a", value: "value" }] },
+  });
+  expect(describeResult(operation, new StoreInMemory().apply(operation))).toMatchObject({ revision: 2 });
+});

@@ -1,0 +1,117 @@
+import type { Entries } from "../../../state-tree/state-tree.ts";
+import { LIMITS } from "../../../wire/limits.ts";
+import { MalformedOperation } from "../../service.ts";
+import type { Rights } from "../access.ts";
+import { contains, intervalOfPrefix, NO_BYTES } from "../bytes.ts";
+import { type ChangeHistory, REPLACED_BYTES, type Replaced } from "../change-history.ts";
+import { ETCD_LIMITS } from "../limits.ts";
+import { atomically, type RequestContext, runOnDraft } from "../run-request.ts";
+import type { StoreDraft } from "../store-draft.ts";
+import { type EtcdRequest, isEtcdQuery } from "./requests.ts";
+import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.ts";
+import { checkEtcdAccess, EtcdTransactionRun } from "./run-transaction.ts";
+
+/** The size of a result with changes, apart from the changes. */
+const CHANGES_HEAD_BYTES = 23;
+
+/** Executes a request of etcd's API atomically, and returns its encoded result. The first command turns on the index and the history. */
+export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: RequestContext): Uint8Array {
+  if (context.isQuery && !isEtcdQuery(request))
+    throw new MalformedOperation("a question that would change the state");
+  checkAccess(request, context.rights);
+  const puts =
+    request.type === "transaction" ? request.success.filter(({ type }) => type === "put").length : 0;
+  return atomically(entries, context.invocation, puts, (draft) => {
+    if (draft.history === null && !context.isQuery) prepare(draft);
+    const { history } = draft;
+    if (history === null) return encodeEtcdResult({ revision: 0, answer: { type: "indexing" } });
+    const outcome = run(draft, history, request, context);
+    const answer: EtcdAnswer =
+      typeof outcome === "string"
+        ? { type: "failed", failure: outcome, compacted: history.compacted }
+        : outcome;
+    return encodeEtcdResult({ revision: history.revision, answer });
+  });
+}
+
+function checkAccess(request: EtcdRequest, rights: Rights): void {
+  if (request.type === "transaction") checkEtcdAccess(request, rights);
+  else if (request.type === "compact") rights.checkInterval("write", intervalOfPrefix(NO_BYTES));
+  else if ("keys" in request) rights.checkInterval("read", request.keys);
+  rights.checkAny("read", "read the store's revision");
+}
+
+function prepare(draft: StoreDraft): void {
+  draft.keepRevisions();
+  draft.extendIndex();
+  if (draft.isIndexed) draft.keepHistory();
+}
+
+function run(
+  draft: StoreDraft,
+  history: ChangeHistory,
+  request: EtcdRequest,
+  context: RequestContext,
+): EtcdAnswer | EtcdFailure {
+  switch (request.type) {
+    case "transaction":
+      return new EtcdTransactionRun(draft, history, request).run(context.caller);
+    case "lease": {
+      const result = runOnDraft(draft, request.request, context);
+      if (request.request.type === "grant" && result.type === "lease") draft.leases.addToList(result.lease);
+      return { type: "lease", result };
+    }
+    case "leases":
+      return { type: "leases", leases: draft.leases.listed() };
+    case "compact":
+      if (request.revision <= history.compacted) return "compacted";
+      if (request.revision > history.revision) return "future revision";
+      draft.compact(request.revision);
+      return { type: "done" };
+    case "locate":
+      return locate(history, request.revision, draft.revision);
+    case "changes":
+      return history.firstNumber > request.after + 1
+        ? "compacted"
+        : listChanges(history, request, draft.revision);
+  }
+}
+
+/** `newest` is the number of the store's newest event. */
+function locate(history: ChangeHistory, revision: number, newest: number): EtcdAnswer {
+  const [first] = revision === 0 ? [] : history.changesFrom((change) => change.revision >= revision);
+  return {
+    type: "located",
+    after: first === undefined ? newest : first.number - 1,
+    compacted: history.compacted,
+  };
+}
+
+/**
+ * Lists changes until the result is full or enough changes are visited. A list ends within a revision only directly before a selected
+ * change, so a watch that holds a part of a revision always gets another event.
+ */
+function listChanges(
+  history: ChangeHistory,
+  { keys, after, withValues }: EtcdRequest & { readonly type: "changes" },
+  newest: number,
+): EtcdAnswer {
+  const changes: Replaced[] = [];
+  let bytesLeft = LIMITS.resultBytesMax - CHANGES_HEAD_BYTES;
+  let [visited, lastRevision] = [0, 0];
+  const show = withValues ? (change: Replaced): Replaced => change : withoutValue;
+  for (const change of history.changesFrom(({ number }) => number > after)) {
+    const selected = contains(keys, change.key) ? [show(change)] : [];
+    for (const { before } of selected) bytesLeft -= REPLACED_BYTES + (before?.value.length ?? 0);
+    if (bytesLeft < 0 || (visited >= ETCD_LIMITS.visitedKeysMax && change.revision > lastRevision)) {
+      return { type: "changes", changes, last: change.number - 1, through: change.revision - 1 };
+    }
+    changes.push(...selected);
+    [visited, lastRevision] = [visited + 1, change.revision];
+  }
+  return { type: "changes", changes, last: newest, through: history.revision };
+}
+
+function withoutValue({ number, revision, before }: Replaced): Replaced {
+  return { number, revision, before: before && { ...before, value: NO_BYTES }, lacksValue: true };
+}
