@@ -3,9 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
-import { connect } from "destiny";
+import { type Connection, connect, verifyReceipt } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
+import { followAndAudit } from "../support/audited.ts";
 import { destiny } from "../support/command.ts";
 import { CURRENT } from "../support/released-builds.ts";
 import { LOOPBACK, SignerBed } from "../support/signer-bed.ts";
@@ -15,9 +17,21 @@ import { until } from "../support/until.ts";
 const HANG_MILLIS = 300_000;
 
 const VERSIONS = `
-import { collection, defineService } from "destiny";
+import { collection, defineService, refusal } from "destiny";
 const common = { name: "shop", collections: { prices: collection() }, queries: { get: ({ prices }, item) => prices.get(item) } };
-export const v1 = defineService({ ...common, commands: { setEuros: ({ prices }, [item, euros]) => prices.set(item, euros) } });
+const negative = refusal("NEGATIVE");
+const inCents = ([item, euros]) => [item, euros * 100];
+export const v1 = defineService({
+  ...common,
+  commands: {
+    setEuros({ prices }, [item, euros], { emit }) {
+      prices.set(item, euros);
+      emit("set", euros);
+    },
+    // Is always scheduled, until version 2 takes it for setCents.
+    announce: (_state, price, { now, schedule }) => void schedule(now + 500, "announce", price),
+  },
+});
 export const v2 = defineService({
   ...common,
   version: 2,
@@ -25,7 +39,17 @@ export const v2 = defineService({
   convert({ prices }) {
     for (const [item, euros] of prices.entries()) prices.set(item, { cents: euros * 100 });
   },
-  commands: { setCents: ({ prices }, [item, cents]) => prices.set(item, { cents }) },
+  commands: {
+    setCents({ prices }, [item, cents], { emit }) {
+      prices.set(item, { cents });
+      emit("set", cents);
+      if (cents < 0) throw negative({ cents }, "a price is not negative");
+    },
+  },
+  fromPrevious: {
+    calls: { setEuros: { name: "setCents", argument: inCents }, announce: { name: "setCents", argument: inCents } },
+    events: { set: { data: (euros) => euros * 100 } },
+  },
 });
 `;
 
@@ -33,6 +57,52 @@ async function succeeds(...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await destiny(...args);
   expect(code, stderr).toBe(0);
   return stdout;
+}
+
+/** What programs of both versions, the command line and HTTP see after the upgrade. */
+async function checkVersions(local: LocalCluster, db: Connection, program: string): Promise<void> {
+  const { v1, v2 } = await import(pathToFileURL(program).href);
+  await until("the scheduled command has run", async () => (await v2(db).get("salt"))?.cents === 200);
+  await expect(v1(db).get("tea")).rejects.toMatchObject({ versions: { client: "1", service: "2" } });
+  const receipt = JSON.parse(JSON.stringify(await v1(db).setEuros(["milk", 1]).withReceipt()));
+  expect(await verifyReceipt(receipt, local.directory, { service: v1 })).toMatchObject({ version: "1" });
+  await expect(verifyReceipt(receipt, local.directory, { service: v2 })).rejects.toMatchObject({
+    code: "OTHER_VERSION",
+  });
+
+  const cents: unknown[] = [];
+  for await (const { data } of db.events(v2, { unversioned: 1 })) if (cents.push(data) === 3) break;
+  expect(cents).toEqual([300, 200, 100]);
+  const old = db.events(v1);
+  expect((await old.next()).value).toMatchObject({ data: 3 });
+  await expect(old.next()).rejects.toMatchObject({ code: "OTHER_VERSION" });
+
+  const [file, where] = [join(local.directory, "receipt.json"), ["--dir", local.directory]];
+  const refusal = { code: "NEGATIVE", data: { cents: -100 } };
+  const called = await destiny(
+    "call",
+    "setEuros",
+    '["tea",-1]',
+    "--service-version",
+    "1",
+    "--receipt",
+    file,
+    "--json",
+    ...where,
+  );
+  expect(JSON.parse(called.stdout).error).toMatchObject({ refusal });
+  expect(await succeeds("verify", file, ...where)).toMatch(
+    /of version "1".*refusal "NEGATIVE" with {"cents":-100}/s,
+  );
+  expect(await succeeds("events", "--count", "2", ...where)).toMatch(/"data":200,.*"version":"2"/);
+  const gateway = urlOf(local.genesis.replicas[0]?.http ?? { host: "", port: 0 });
+  const answer = await fetch(`${gateway}/call/get`, {
+    method: "POST",
+    body: '"tea"',
+    headers: { "Destiny-Version": "2" },
+  });
+  expect([answer.headers.get("Destiny-Version"), await answer.text()]).toEqual(["2", '{"cents":300}\n']);
+  await followAndAudit(local.directory, "--program", program);
 }
 
 test("a service is upgraded, a dead member is replaced, and an export is restored", {
@@ -50,17 +120,19 @@ test("a service is upgraded, a dead member is replaced, and an export is restore
     replicas: 3,
     service: { name: "shop", version: "1" },
     module: program,
+    parameters: { featureLevel: 3 },
   });
   onTestFinished(() => cluster.close());
   const { local } = cluster;
   const db = await connect(local.directory, { timeoutMillis: HANG_MILLIS });
   onTestFinished(() => db.close());
   await v1(db).setEuros(["tea", 3]);
+  await v1(db).announce(["salt", 2]);
 
   writeFileSync(program, `${VERSIONS}export default v2;`);
   await Promise.all([0, 1, 2].map((id) => local.stopReplica(id).then(() => local.startReplica(id))));
-  await succeeds("upgrade", "--dir", local.directory, "--program", program);
-  expect(await v2(db).get("tea")).toEqual({ cents: 300 });
+  await succeeds("upgrade", "--dir", local.directory, "--program", program, "--features", "4");
+  await checkVersions(local, db, program);
 
   await local.kill(2);
   await local.replace(2);

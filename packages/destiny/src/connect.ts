@@ -6,7 +6,7 @@ import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
 import { toDestinyError } from "./errors.ts";
 import { CONNECT_OPTIONS, checkConnectOptions, openConnection } from "./open-connection.ts";
-import { openReceipt } from "./receipt.ts";
+import { openReceipt, type ReceiptOptions } from "./receipt.ts";
 
 /** What `connect` may be told. All have defaults. */
 export interface ConnectOptions extends CommonOptions {
@@ -37,8 +37,12 @@ export async function verifyProof(proof: AnyProof, source?: ClusterSource): Prom
  * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with a `DestinyError` of the
  * code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of another cluster.
  */
-export async function verifyReceipt(receipt: unknown, source?: ClusterSource): Promise<VerifiedReceipt> {
-  return openReceipt(receipt, await describeCluster(source));
+export async function verifyReceipt(
+  receipt: unknown,
+  source?: ClusterSource,
+  options?: ReceiptOptions,
+): Promise<VerifiedReceipt> {
+  return openReceipt(receipt, await describeCluster(source), options);
 }
 
 async function readKey(key: ConnectOptions["key"]): Promise<Uint8Array | undefined> {

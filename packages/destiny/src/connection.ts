@@ -65,7 +65,8 @@ export class Connection extends Store {
 
   /**
    * The events that the service's commands have emitted, and then each new one: in order, verified, with no gap and none twice. The stream
-   * waits while the cluster cannot be reached. It ends on `break`, by its signal, and when the connection closes. Pass null to read the
+   * waits while the cluster cannot be reached. It ends on `break`, by its signal, and when the connection closes. It throws
+   * `OTHER_VERSION` at an event of a version that the definition cannot read. Pass null to read the
    * events of whichever service the cluster runs.
    */
   events<Events = Readonly<Record<string, unknown>>>(

@@ -19,6 +19,9 @@ import {
 } from "@destiny/core/service/define-service";
 import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/event-kinds";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import type { Contract } from "@destiny/core/service/versions/contract";
+import type { Compatibility, Signatures } from "@destiny/core/service/versions/from-previous";
+import { withVersion } from "@destiny/core/service/versions/version-tag";
 import type { Call } from "./call.ts";
 import type { Connection } from "./connection.ts";
 import { DestinyError } from "./errors.ts";
@@ -57,8 +60,9 @@ export function defineService<
   Events extends EventKinds = EventKinds,
   Founding = unknown,
   Old = unknown,
+  Before = unknown,
 >(
-  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old>,
+  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old, Before>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
   State extends object,
@@ -67,34 +71,41 @@ export function defineService<
   Events extends EventKinds = EventKinds,
   Founding = unknown,
   Old = unknown,
+  Before = unknown,
 >(
-  definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old>,
+  definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old, Before>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
-  const defined = buildService(definition);
+  return callableService(definition);
+}
+
+function callableService(
+  definition: AnyDefinition,
+  sameAs?: Contract,
+): Service<CommandsOver<object>, QueriesOver<object>> {
+  const defined = buildService(definition, sameAs);
   const commands = Object.keys(definition.commands);
   const queries = Object.keys(definition.queries ?? {});
   if ([...commands, ...queries].includes("then")) {
     throw new TypeError(`${definition.name} has a function called then: await would take it for a promise`);
   }
+  const operationOf = (kind: OperationKind, call: Uint8Array): Operation => ({
+    bytes: encodeOperation(kind, withVersion(call, defined.version)),
+  });
   const bind = (connection: Pick<Connection, "execute">, options?: CallOptions): object => {
-    const calls = (names: readonly string[], encode: (name: string, args: Arguments) => Operation) =>
+    const calls = (names: readonly string[], kind: OperationKind, encode: typeof defined.command) =>
       names.map((name) => [
         name,
         (...args: Arguments) =>
           connection.execute(
-            () => encode(name, single(name, args)),
+            () => operationOf(kind, encode(name, ...(single(name, args) as []))),
             { encoding: "json", decode: (result) => defined.decode(name, result) },
             options,
           ),
       ]);
     return Object.fromEntries([
-      ...calls(commands, (name, args) => ({
-        bytes: encodeOperation(OperationKind.Command, defined.command(name, ...(args as []))),
-      })),
-      ...calls(queries, (name, args) => ({
-        bytes: encodeOperation(OperationKind.Query, defined.query(name, ...(args as []))),
-      })),
+      ...calls(commands, OperationKind.Command, defined.command),
+      ...calls(queries, OperationKind.Query, defined.query),
     ]);
   };
   // Defined and not assigned: a function's own name is read-only.
@@ -107,10 +118,11 @@ export function defineService(definition: AnyDefinition): Service<CommandsOver<o
 const definitions = new WeakMap<object, AnyDefinition>();
 
 /** The version that {@link revertTo} makes. `convert` turns the data of `previous` back, if the earlier rules cannot read that data. */
-interface Reversion<Old, State> {
+interface Reversion<Old, State, Before = unknown, Own extends Signatures = Signatures>
+  extends Compatibility<Before, Own> {
   readonly version: string | number;
   /** The version in force, which is to be taken back. */
-  readonly previous: Holding<Old>;
+  readonly previous: Holding<Old, Before>;
   readonly convert?: NoInfer<
     State[keyof State] extends Pick<Collection<unknown>, "size" | "has" | "keys">
       ? ConvertCollections<Old, State>
@@ -122,18 +134,21 @@ const REVERSION_NAMES: OptionNames<Reversion<never, never>> = {
   version: true,
   previous: true,
   convert: true,
+  fromPrevious: true,
+  unversioned: true,
 };
 
 /**
  * Makes a further version with the commands and queries of an earlier one, to which a cluster is upgraded after a bad release:
- * `revertTo(v1, { version: "3", previous: v2 })`. The new version keeps the collections that only `previous` has.
+ * `revertTo(v1, { version: "3", previous: v2 })`. The new version keeps the collections that only `previous` has, and takes the
+ * calls and events of the earlier version unchanged.
  */
-export function revertTo<Commands, Queries, Events, State, Old>(
+export function revertTo<Commands, Queries, Events, State, Old, Before = unknown>(
   earlier: Service<Commands, Queries, Events, State>,
-  reversion: Reversion<Old, State>,
+  reversion: Reversion<Old, State, Before, Signatures<Commands & Queries, Events>>,
 ): Service<Commands, Queries, Events, State> {
   checkOptionNames(reversion, REVERSION_NAMES, (message) => new TypeError(`revertTo: ${message}`));
-  const { version, previous, convert } = reversion;
+  const { version, previous, convert, fromPrevious, unversioned } = reversion;
   const definition = definitions.get(earlier);
   if (definition === undefined) throw new TypeError("revertTo takes what defineService returns");
   if (version === undefined || previous === undefined)
@@ -143,7 +158,8 @@ export function revertTo<Commands, Queries, Events, State, Old>(
   const collections = "collections" in definition && {
     collections: { ...Object.fromEntries(kept), ...definition.collections },
   };
-  return defineService({ ...definition, ...collections, version, previous, convert } as never) as never;
+  const own = { version, previous, convert, fromPrevious, unversioned };
+  return callableService({ ...definition, ...collections, ...own } as never, earlier.contract) as never;
 }
 
 /** The arguments, if they are as many as a function of a service takes. */

@@ -13,6 +13,11 @@ import {
   UnlistedError,
 } from "@destiny/client/client-errors";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import {
+  type RefusalDetails,
+  readFailure,
+  type VersionMismatch,
+} from "@destiny/core/service/failure-details";
 import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
@@ -41,10 +46,12 @@ export type ErrorCode =
   | "OVERLOADED"
   /** The connection was closed. */
   | "CLOSED"
-  /** The service's own function threw, and the state is as before the call; or its result is too large, and `mayHaveExecuted` is set. */
+  /** The service's own function threw or refused, and the state is as before the call; `refusal` has the code and data of a refusal. Or its result is too large, and `mayHaveExecuted` is set. */
   | "SERVICE_FAILED"
   /** The cluster's service has no such command or query: it runs another service, or another version of it. */
   | "UNKNOWN_OPERATION"
+  /** The call, event or receipt belongs to another version of the service. `versions` names both versions. Nothing has changed. */
+  | "OTHER_VERSION"
   /** The store's access rules do not let this client do that, or the lease is another client's. Nothing has changed. */
   | "ACCESS_DENIED"
   /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
@@ -68,21 +75,34 @@ export type ErrorCode =
   /** The reply has no proof, as in a cluster with plain replies. After `withProof()` the command has executed. */
   | "NO_PROOF";
 
+/** The further members of a {@link DestinyError}. */
+interface ErrorDetails extends Pick<DestinyError, "refusal" | "versions" | "cursor"> {
+  readonly cause?: unknown;
+  readonly mayHaveExecuted?: boolean;
+}
+
 /** Everything that a call rejects with. The message says what to do; `cause` has the particulars. */
 export class DestinyError extends Error {
   override readonly name = "DestinyError";
   readonly code: ErrorCode;
   /** Whether the command may have changed the state, or may yet. */
   readonly mayHaveExecuted: boolean;
+  /** The code and data with which the service has refused the call. */
+  declare readonly refusal?: RefusalDetails;
+  /** The versions that do not fit, if the code is `OTHER_VERSION`. */
+  declare readonly versions?: VersionMismatch;
+  /** The cursor of the event that a reader cannot read. */
+  declare readonly cursor?: string;
 
   constructor(
     code: ErrorCode,
     message: string,
-    { cause, mayHaveExecuted = false }: { readonly cause?: unknown; readonly mayHaveExecuted?: boolean } = {},
+    { cause, mayHaveExecuted = false, ...details }: ErrorDetails = {},
   ) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.mayHaveExecuted = mayHaveExecuted;
+    Object.assign(this, details);
   }
 }
 
@@ -93,12 +113,21 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
 
 /** An error of the layers below as users see it; what is none of theirs, as the reason of an AbortSignal, stays as it is. */
 export function toDestinyError(error: unknown): unknown {
-  const refusal = error instanceof OperationFailedError ? readRefusal(error.message) : null;
-  if (refusal !== null) return new DestinyError(refusal.code, refusal.reason, { cause: error });
+  const detailed = error instanceof OperationFailedError ? readDetails(error) : undefined;
+  if (detailed !== undefined) return detailed;
   const described = describe(error);
   if (described === undefined || !(error instanceof Error)) return error;
   const [code, advice, mayHaveExecuted = false] = described;
   return new DestinyError(code, `${error.message}${advice}`, { cause: error, mayHaveExecuted });
+}
+
+/** The error for a failure whose text has a code or details; undefined for any other failure. */
+function readDetails(cause: OperationFailedError): DestinyError | undefined {
+  const { message, refusal, versions } = readFailure(cause.message);
+  if (refusal !== undefined) return new DestinyError("SERVICE_FAILED", message, { cause, refusal });
+  if (versions !== undefined) return new DestinyError("OTHER_VERSION", message, { cause, versions });
+  const ofStore = readRefusal(message);
+  return ofStore === null ? undefined : new DestinyError(ofStore.code, ofStore.reason, { cause });
 }
 
 /** The error of a call whose command has executed. Only a failure that the replicas report as such leaves the state unchanged. */

@@ -3,8 +3,11 @@ import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { type Contract, contractsUpTo } from "@destiny/core/service/versions/contract";
+import { versionOf } from "@destiny/core/service/versions/version-tag";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { DestinyError, toDestinyError } from "./errors.ts";
+import { inVersionOf } from "./event-versions.ts";
 import type { EventAccess, Transport } from "./transport.ts";
 
 /** Options of `db.events`. */
@@ -13,6 +16,8 @@ export interface EventOptions {
   readonly after?: string | null | undefined;
   /** Ends the stream, without an error. */
   readonly signal?: AbortSignal | undefined;
+  /** The version that events without a version are taken to have. Clusters below feature level 4 emit such events. */
+  readonly unversioned?: string | number | undefined;
 }
 
 /** One event of a service. `Events` has the data of the events by their type. */
@@ -22,14 +27,17 @@ export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
     readonly data: Events[Type];
     /** Names this event. Store it with the event's effects, and pass it as `after` to continue. */
     readonly cursor: string;
+    /** The version of the service that has emitted the event; undefined below feature level 4. Not enumerable, so JSON leaves it out. */
+    readonly version?: string | undefined;
   };
 }[keyof Events & string];
 
-const EVENT_OPTIONS: OptionNames<EventOptions> = { after: true, signal: true };
+const EVENT_OPTIONS: OptionNames<EventOptions> = { after: true, signal: true, unversioned: true };
 
 interface Decoded {
   readonly event: NumberedEvent;
   readonly cursor: string;
+  readonly version: string | undefined;
   /** Makes the data for one stream, whose consumer may change it. */
   readonly copy: () => Json;
 }
@@ -42,14 +50,20 @@ let last: Decoded | undefined;
 /** The events of the service with this name, or with null of whichever service runs. Throws a {@link DestinyError} for invalid arguments. */
 export function serviceEvents(
   transport: Transport,
-  service: { readonly name: string } | null,
+  service: { readonly name: string; readonly contract?: Contract | undefined } | null,
   options: EventOptions = {},
 ): AsyncIterableIterator<EmittedEvent> {
   const { after, signal } = checkArguments(service, options);
+  const contract = service?.contract;
+  const assumed = checkUnversioned(contract, options.unversioned);
   const log = logOf(transport);
   const present = (event: NumberedEvent): EmittedEvent => {
     if (last?.event !== event) last = decoded.get(event) ?? decode(event, log);
-    return { type: event.type, data: last.copy(), cursor: last.cursor };
+    const { version, cursor } = last;
+    const emitted = { type: event.type, data: last.copy(), cursor };
+    const read = contract === undefined ? emitted : inVersionOf(contract, emitted, version ?? assumed);
+    // Not enumerable, because programs of earlier releases compare whole events.
+    return version === undefined ? read : Object.defineProperty(read, "version", { value: version });
   };
   try {
     const number = after === undefined || after === null ? undefined : numberOfCursor(log, after);
@@ -75,7 +89,7 @@ function logOf({ events }: Transport): EventAccess {
 /** Reading changes nothing, so no error of a stream has `mayHaveExecuted`. */
 const explain: EventStreamOptions<unknown>["explain"] = (error) => {
   const told = toDestinyError(error);
-  return told instanceof DestinyError
+  return told instanceof DestinyError && told.mayHaveExecuted
     ? new DestinyError(told.code, told.message, { cause: told.cause })
     : told;
 };
@@ -98,13 +112,23 @@ function checkArguments(service: unknown, options: EventOptions): EventOptions {
   return options;
 }
 
+function checkUnversioned(
+  contract: Contract | undefined,
+  given: EventOptions["unversioned"],
+): string | undefined {
+  if (given === undefined || contract === undefined) return undefined;
+  const versions = contractsUpTo(contract).map(({ version }) => version);
+  if (versions.includes(String(given))) return String(given);
+  throw new DestinyError("BAD_ARGUMENT", `unversioned must be one of the versions ${versions.join(", ")}`);
+}
+
 function decode(event: NumberedEvent, log: EventAccess): Decoded {
   const copy = unlessMalformed(() => copierOf(decodeJson(event.data)));
   if (copy === null) {
     const type = JSON.stringify(event.type);
     throw new DestinyError("UNKNOWN_OPERATION", `the data of an event of the type ${type} is not JSON`);
   }
-  const read = { event, copy, cursor: cursorOf(log, event.number) };
+  const read = { event, copy, cursor: cursorOf(log, event.number), version: versionOf(event.data) };
   decoded.set(event, read);
   return read;
 }

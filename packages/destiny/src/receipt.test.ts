@@ -4,6 +4,7 @@ import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
 import type { TimeAnswer } from "@destiny/core/replica/operations/running-invocation";
 import { KeyValue } from "@destiny/core/service/key-value";
+import { refusal } from "@destiny/core/service/refusal";
 import type { Service } from "@destiny/core/service/service";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { decodeOutcome, encodeOutcome, isStamped } from "@destiny/core/wire/reply";
@@ -25,6 +26,7 @@ interface Setting {
 /** A connection whose requests go through the bundler to one replica's runner. Nothing is certified. */
 function open(service: Service, { featureLevel = 3, proves = true, time = NOW }: Setting = {}) {
   const parameters = { featureLevel };
+  service.state.setFeatureLevel?.(featureLevel);
   const runner = new OperationRunner({ service, hash: digestOf, explainsFailures: true, parameters });
   /** For each request, the kinds of its operations. */
   const requests: number[][] = [];
@@ -148,4 +150,34 @@ test("the largest result has a receipt, and the receipt of a larger one says tha
   expect(replyFromJson(reply).outcomes[0]).toMatchObject({ ok: true, stamp: { time: NOW } });
   const { outcome } = await answering(new Uint8Array(LIMITS.resultBytesMax + 1)).withReceipt();
   expect(outcome).toEqual({ ok: true, value: null, tooLarge: true });
+});
+
+const tooMuch = refusal<{ limit: number }>("TOO_MUCH");
+const laterTill = defineService({
+  name: "till",
+  version: 2,
+  previous: till,
+  initial: () => ({}),
+  commands: { pay: (_state, cents: number) => (cents > 9 ? tooMuch({ limit: 9 }, "too much") : cents) },
+});
+
+test("from feature level 4 a receipt has a version, which a saved receipt has only in its certified bytes", async () => {
+  const receiptAt = (featureLevel: number) =>
+    laterTill(open(laterTill.create(), { featureLevel }).db).pay(1).withReceipt();
+  const [before, after] = [await receiptAt(3), await receiptAt(4)];
+  expect([before.version, after.version]).toEqual([undefined, "2"]);
+  expect(Object.keys(after)).toEqual(Object.keys(before));
+});
+
+test("a receipt shows the code and data of a refusal, and the versions of a call that was not taken", async () => {
+  const payAt = (service: Service) =>
+    laterTill(open(service, { featureLevel: 4 }).db)
+      .pay(10)
+      .withReceipt();
+  expect((await payAt(laterTill.create())).outcome).toEqual({
+    ...{ ok: false, code: "SERVICE_FAILED", message: "too much" },
+    refusal: { code: "TOO_MUCH", data: { limit: 9 } },
+  });
+  const versions = { client: "2", service: "1" };
+  expect((await payAt(till.create())).outcome).toMatchObject({ code: "OTHER_VERSION", versions });
 });

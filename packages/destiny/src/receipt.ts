@@ -8,6 +8,9 @@ import {
   type VerifiedReceipt,
 } from "@destiny/client/proofs/receipt";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
+import { checkOptionNames } from "@destiny/core/kernel/options";
+import { routeOf } from "@destiny/core/service/versions/routes";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { DestinyError } from "./errors.ts";
 
@@ -76,12 +79,36 @@ async function tooLate(answer: Promise<unknown>): Promise<DestinyError> {
   }
 }
 
+/** Options of `verifyReceipt`. */
+export interface ReceiptOptions {
+  /** The definition by which the caller reads the receipt. A receipt of a version whose call differs is refused with `OTHER_VERSION`. */
+  readonly service?: ServiceVersion | undefined;
+}
+
 /** What a receipt proves. Rejects with a {@link DestinyError} that names what is wrong with the receipt. */
-export async function openReceipt(receipt: unknown, cluster: ClusterDescription): Promise<VerifiedReceipt> {
+export async function openReceipt(
+  receipt: unknown,
+  cluster: ClusterDescription,
+  options: ReceiptOptions = {},
+): Promise<VerifiedReceipt> {
+  checkOptionNames(options, { service: true }, (message) => new DestinyError("BAD_ARGUMENT", message));
   try {
-    return await checkReceipt(receipt, cluster);
+    return checkVersion(await checkReceipt(receipt, cluster), options);
   } catch (error) {
     if (!(error instanceof InvalidReceiptError)) throw error;
     throw new DestinyError("BAD_RECEIPT", error.message, { cause: error });
   }
+}
+
+function checkVersion(receipt: VerifiedReceipt, { service }: ReceiptOptions): VerifiedReceipt {
+  if (service === undefined) return receipt;
+  const [{ contract }, { version, name }] = [Object(service) as ServiceVersion, receipt];
+  if (contract === undefined)
+    throw new DestinyError("BAD_ARGUMENT", "service must be what defineService returns");
+  if (version === undefined || routeOf(contract, "calls", version, name)?.steps.length === 0) return receipt;
+  throw new DestinyError(
+    "OTHER_VERSION",
+    `the receipt is valid, but its call is of version ${version}, not of version ${contract.version} of ${contract.name}: read it with that version`,
+    { versions: { client: contract.version, service: version } },
+  );
 }

@@ -43,7 +43,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
   advance(millis: number): ScheduledRun[];
   /**
    * Does what `destiny upgrade` does: converts the data, and returns the service in the later version, with the same clock, events and
-   * scheduled commands. Calls through this object then reach that version too. If the conversion fails, throws and changes nothing.
+   * scheduled commands. Calls through this object are then calls of an old client. If the conversion fails, or a scheduled command could not run, throws and changes nothing.
    */
   upgrade<NextCommands, NextQueries, NextEvents>(
     next: Service<NextCommands, NextQueries, NextEvents>,

@@ -28,6 +28,7 @@ const history = defineService({
   },
   commands: { add: (state, by: number) => void state.added.push(by) },
   queries: { all: (state) => ({ ...state }) },
+  fromPrevious: { calls: { add: "unchanged" } },
 });
 
 const users = defineService({

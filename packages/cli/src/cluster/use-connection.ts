@@ -82,8 +82,10 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
   return error instanceof Error && hasCode(error.cause, ...codes);
 }
 
-/** The message of a client's error. The library's advice for a refused key names an option of `connect`, so the flag is named instead. */
-function messageOf({ code, message, cause }: DestinyError): string {
+/** The message of a client's error. Advice names flags in place of the library's options, and a refusal shows its code and data. */
+function messageOf({ code, message, cause, refusal, versions }: DestinyError): string {
+  if (refusal !== undefined) return `${message} (refusal ${refusal.code}: ${JSON.stringify(refusal.data)})`;
+  if (versions?.client === null) return `${message}: give --service-version`;
   if (code !== "NOT_ADMITTED" || !(cause instanceof Error)) return message;
   return `${cause.message}. Give --key with a key that the genesis lists`;
 }

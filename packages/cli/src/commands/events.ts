@@ -11,8 +11,8 @@ Examples:
   destiny events --dir cluster
   destiny events --after CURSOR --count 100 --dir cluster
 
-Each event is one line of JSON with type, data and cursor. The events are verified, and come in order with no gap and none twice. The
-command waits for further events until Ctrl-C.`;
+Each event is one line of JSON with type, data, cursor and, from feature level 4, the version of the service. The events are verified, and
+come in order with no gap and none twice. The command waits for further events until Ctrl-C.`;
 
 interface EventsOptions extends ClientOptions {
   readonly after?: string;
@@ -36,7 +36,7 @@ function events(options: EventsOptions): Promise<void> {
   return useConnection(options, async (db) => {
     let left = options.count ?? Number.POSITIVE_INFINITY;
     for await (const event of db.events(null, { after: options.after, signal: interruption() })) {
-      await writeJson(event);
+      await writeJson({ ...event, version: event.version });
       left -= 1;
       if (left === 0) break;
     }

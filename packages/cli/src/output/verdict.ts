@@ -25,8 +25,9 @@ export function printable(value: unknown, indent = 0): string {
 
 /** Describes a valid receipt as text. */
 export function describeReceipt(receipt: VerifiedReceipt, cluster: ClusterDescription): string {
-  const { caller, kind, name, args, outcome, time, seq } = receipt;
-  const asked = name === "" ? `a ${kind} in the service's own format` : `the ${kind} ${printable(name)}`;
+  const { caller, kind, name, args, outcome, time, seq, version } = receipt;
+  const called = `the ${kind} ${printable(name)}${version === undefined ? "" : ` of version ${printable(version)}`}`;
+  const asked = name === "" ? `a ${kind} in the service's own format` : called;
   const rows = formatPairs([
     ["who", `the key ${caller}`],
     ["what", args === null ? asked : `${asked} with ${printable(args)}`],
@@ -63,7 +64,10 @@ function describeOutcome(outcome: ReceiptOutcome): string {
   if (outcome.ok && outcome.tooLarge) return "executed, and its result was too large to return";
   if (outcome.ok) return `executed, and returned ${printable(outcome.value)}`;
   const said = outcome.message === "" ? "" : `: ${printable(outcome.message)}`;
-  return `refused, and changed nothing (${outcome.code})${said}`;
+  const { code, refusal } = outcome;
+  const reason =
+    refusal === undefined ? code : `refusal ${printable(refusal.code)} with ${printable(refusal.data)}`;
+  return `refused, and changed nothing (${reason})${said}`;
 }
 
 function signers({ faults }: ClusterDescription): string {

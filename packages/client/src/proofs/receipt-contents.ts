@@ -1,7 +1,9 @@
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
+import { type FailureDetails, readFailure } from "@destiny/core/service/failure-details";
 import { describeOperation, describeResult } from "@destiny/core/service/key-value/describe";
 import { readRefusal } from "@destiny/core/service/key-value/refusal";
 import { OperationKind } from "@destiny/core/service/operation";
+import { versionOf } from "@destiny/core/service/versions/version-tag";
 import { toHex } from "@destiny/core/wire/hex";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
@@ -25,6 +27,10 @@ export type ReceiptOutcome =
       readonly code: string;
       /** The service's error message; empty if there is none. */
       readonly message: string;
+      /** The code and data with which the service has refused the call. */
+      readonly refusal?: FailureDetails["refusal"];
+      /** The two versions, if `code` is `OTHER_VERSION`. */
+      readonly versions?: FailureDetails["versions"];
     };
 
 /** A call and its outcome as plain data. */
@@ -35,6 +41,11 @@ export interface DescribedCall {
   /** The argument: null for none, `{ hex }` for bytes in a service's own format. */
   readonly args: Json;
   readonly outcome: ReceiptOutcome;
+  /**
+   * The version of the service by which `name`, `args` and the result must be read. Absent below feature level 4, and for the calls of
+   * earlier client libraries. A saved receipt has the version only in its certified bytes, so that version 0.3.0 can verify it.
+   */
+  readonly version?: string;
 }
 
 interface DecodedCall extends Pick<DescribedCall, "name" | "args"> {
@@ -58,7 +69,19 @@ export function describeCall(operation: Uint8Array, outcome: Outcome): Described
       ),
   );
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
-  return { kind, name: reading.name, args: reading.args, outcome: describeOutcome(outcome, reading) };
+  const { name, args } = reading;
+  const version =
+    name === "" || reading.isOfStore ? undefined : versionOf(outcome.ok ? outcome.result : body);
+  return { kind, name, args, outcome: describeOutcome(outcome, reading), ...(version && { version }) };
+}
+
+/** A failure with details as version 0.3.0 writes it into a receipt; undefined for any other outcome. */
+export function withoutDetails(outcome: Outcome | undefined): ReceiptOutcome | undefined {
+  if (outcome?.ok !== false || outcome.code !== OutcomeCode.ServiceFailed) return undefined;
+  const { text = "" } = outcome;
+  return readFailure(text).message === text
+    ? undefined
+    : { ok: false, code: "SERVICE_FAILED", message: text };
 }
 
 function decodeServiceCall(body: Uint8Array): DecodedCall {
@@ -95,8 +118,9 @@ function describeOutcome(outcome: Outcome, { value, isOfStore }: DecodedCall): R
   const refusal = isOfStore ? readRefusal(message) : null;
   if (refusal !== null) return { ok: false, code: refusal.code, message: refusal.reason };
   if (outcome.code === OutcomeCode.Malformed) return { ok: false, code: "UNKNOWN_OPERATION", message };
-  const code = outcome.code === OutcomeCode.InvalidArguments ? "BAD_ARGUMENT" : "SERVICE_FAILED";
-  return { ok: false, code, message };
+  if (outcome.code === OutcomeCode.InvalidArguments) return { ok: false, code: "BAD_ARGUMENT", message };
+  const failure = readFailure(message);
+  return { ok: false, code: failure.versions ? "OTHER_VERSION" : "SERVICE_FAILED", ...failure };
 }
 
 function asHex(bytes: Uint8Array): Json {

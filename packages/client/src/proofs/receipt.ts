@@ -5,7 +5,7 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { verifyReply } from "../verify-reply.ts";
-import { type DescribedCall, describeCall } from "./receipt-contents.ts";
+import { type DescribedCall, describeCall, withoutDetails } from "./receipt-contents.ts";
 import { replyFromJson, replyToJson } from "./reply-json.ts";
 import type { VerifiedReply } from "./verified-reply.ts";
 
@@ -55,8 +55,15 @@ export function looksLikeReceipt(json: unknown): boolean {
  * `cluster` is the cluster's identity in hexadecimal.
  */
 export function toReceipt(cluster: string, operation: Uint8Array, reply: VerifiedReply): Receipt {
-  const proven = readReply(cluster, operation, reply);
-  return { receipt: FORMAT_VERSION, ...proven, operation: toHex(operation), reply: replyToJson(reply) };
+  const { version, ...proven } = readReply(cluster, operation, reply);
+  const receipt: Receipt = {
+    receipt: FORMAT_VERSION,
+    ...proven,
+    operation: toHex(operation),
+    reply: replyToJson(reply),
+  };
+  // Not enumerable, because version 0.3.0 refuses a saved receipt that has a further field.
+  return Object.defineProperty(receipt, "version", { value: version });
 }
 
 /** Verifies a receipt offline, and returns what it proves. Throws {@link InvalidReceiptError}. */
@@ -72,7 +79,12 @@ export async function checkReceipt(json: unknown, cluster: ClusterDescription): 
       'the certificate does not cover the receipt\'s "reply": the reply was changed, or is of another cluster',
     );
   }
-  checkSameFields(json as Record<string, unknown>, { ...toReceipt(identity, operation, reply) });
+  const [given, earlier] = [json as Record<string, unknown>, withoutDetails(reply.outcomes[0])];
+  const isEarlier = earlier !== undefined && isSame(given["outcome"], earlier);
+  checkSameFields(given, {
+    ...toReceipt(identity, operation, reply),
+    ...(isEarlier && { outcome: earlier }),
+  });
   return readReply(identity, operation, reply);
 }
 

@@ -1,6 +1,7 @@
 import type { Answer, Arguments, Name } from "@destiny/core/service/call-types";
 import type { DefinedService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { withVersion } from "@destiny/core/service/versions/version-tag";
 import type { Client } from "../calls/client.ts";
 import type { SubmitOptions } from "../calls/connect-options.ts";
 import { resultOf } from "../calls/operation-result.ts";
@@ -51,13 +52,20 @@ export function serviceClient<Commands, Queries>(
     (name: Name<Commands & Queries>) =>
     (result: Uint8Array): never =>
       service.decode(name, result) as never;
+  const version = service.contract?.version;
   return {
     command: async (name, ...args) => {
-      const operation = encodeOperation(OperationKind.Command, service.command(name, ...args));
+      const operation = encodeOperation(
+        OperationKind.Command,
+        withVersion(service.command(name, ...args), version),
+      );
       return call(client, operation, decoderOf(name), options);
     },
     query: async (name, ...args) => {
-      const operation = encodeOperation(OperationKind.Query, service.query(name, ...args));
+      const operation = encodeOperation(
+        OperationKind.Query,
+        withVersion(service.query(name, ...args), version),
+      );
       return call(client, operation, decoderOf(name), options);
     },
   };

@@ -5,6 +5,8 @@ import type { Digest } from "../kernel/ids.ts";
 import type { Parameters } from "../parameters.ts";
 import { KEY_VALUE } from "../service/key-value.ts";
 import type { Service } from "../service/service.ts";
+import type { PendingCommands } from "../service/versions/scheduled-commands.ts";
+import type { Change } from "../wire/change.ts";
 import { ClientTable } from "./client-table.ts";
 import { EpochState, type EpochStateOptions } from "./epochs/epoch-state.ts";
 import { EventLog } from "./events/event-log.ts";
@@ -27,7 +29,9 @@ type OptionalOption =
 
 export interface ExecutionStateOptions
   extends Pick<ExecutorOptions, RequiredOption | OptionalOption>,
-    Pick<EpochStateOptions, "epoch" | "convert"> {
+    Pick<EpochStateOptions, "epoch"> {
+  /** As in {@link EpochStateOptions}. The function also gets the scheduled commands, which the next version must be able to run. */
+  readonly convert?: ((change: Change, scheduled?: PendingCommands) => boolean) | undefined;
   readonly faults: FaultModel;
   readonly parameters: Parameters;
   /**
@@ -68,7 +72,8 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const clients = new ClientTable(faults.n, parameters.pipeline, options.keptBytesMax);
   const administrators = options.epoch?.administrators;
   const members = new Membership({ self, hash, identities, administrators, push });
-  const epoch = new EpochState({ ...options, members });
+  const convert = (change: Change): boolean => options.convert?.(change, time.pendingCommands) ?? true;
+  const epoch = new EpochState({ ...options, members, convert });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
   const time = new AgreedTime({ faults, parameters, hash, hostKeys, isForLeases: isKeyValue(service) });
   // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`

@@ -76,6 +76,8 @@ export class Replica {
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly #jobs: Jobs;
   readonly #memory: MemoryCheck | null;
+  /** The scheduled commands, which the trial of an upgrade reads. */
+  readonly time: Pick<ExecutionState["time"], "pendingCommands">;
   readonly #state: ExecutionState;
   readonly #epoch: EpochState;
   readonly #epochs: Epochs;
@@ -105,6 +107,7 @@ export class Replica {
     this.#jobs = new Jobs(this.#port);
     const state = createExecutionState({ ...options, ...this.#stateHooks() });
     this.#state = state;
+    this.time = state.time;
     const { clients, roster: members, members: epoch, executor, time } = state;
     this.#epoch = epoch;
     this.#history = historyInEpoch(given.history, epoch);

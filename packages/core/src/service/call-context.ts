@@ -10,6 +10,7 @@ import { cancelThrough, type Invocation } from "./invocation.ts";
 import { copyData, encodeData, encodeWrapped } from "./plain-data.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
 import { StateOutsideCommandError } from "./transaction.ts";
+import { withVersion } from "./versions/version-tag.ts";
 
 /**
  * The commands, queries and events that a service has declared. `emit` and `schedule` are checked against
@@ -20,6 +21,8 @@ export interface Declarations {
   readonly queries: ReadonlyMap<string, FunctionParts>;
   /** The types of events with their schemas. Empty if the service declares none, and may therefore emit any. */
   readonly events: ReadonlyMap<string, StandardSchema | undefined>;
+  /** The version with which events and scheduled commands are tagged; absent below feature level 4. */
+  readonly taggedVersion?: string | undefined;
 }
 
 /** The latest time that a `Date` can hold. */
@@ -93,10 +96,11 @@ export class CallContext implements Context {
     return (type, data, options?: unknown) => {
       const invocation = this.#invocationFor("emit");
       this.#refuseOptions("emit", options);
+      const { events, taggedVersion } = this.#declarationsFor("emit");
       invocation.emit({
         type,
         key: NO_KEY,
-        data: encodeEvent(this.#declarationsFor("emit").events, type, data, this.#rules),
+        data: withVersion(encodeEvent(events, type, data, this.#rules), taggedVersion),
       });
     };
   }
@@ -105,10 +109,10 @@ export class CallContext implements Context {
     return (at, command, args, options?: unknown) => {
       const invocation = this.#invocationFor("schedule");
       this.#refuseOptions("schedule", options);
-      const { commands } = this.#declarationsFor("schedule");
+      const { commands, taggedVersion } = this.#declarationsFor("schedule");
       const number = invocation.schedule(
         checkTime(at),
-        encodeScheduled(commands, command, args, this.#rules),
+        withVersion(encodeScheduled(commands, command, args, this.#rules), taggedVersion),
       );
       // Below feature level 4 there is no number, and a command that returns this value must still answer null.
       return (typeof number === "number" ? `${ID_PREFIX}${number}` : undefined) as string;

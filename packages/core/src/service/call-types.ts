@@ -1,5 +1,6 @@
 import type { Context, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
+import type { Refusal } from "./refusal.ts";
 
 /** Commands by name. Each command receives the state, the client's arguments and a context. */
 export type CommandsOver<State, Events = AnyEvents> = Readonly<
@@ -33,11 +34,13 @@ type ArgumentList<Value> = [Value] extends [never]
     ? [args?: Value]
     : [args: Value];
 
-/** The result type that a client sees: the function's return type, with null in place of undefined. */
+/** The result type that a client sees: the function's return type, without refusals, and with null in place of undefined. */
 export type Answer<Function> = Function extends (...args: never) => infer Result
   ? UndefinedAsNull<Result>
   : never;
-type UndefinedAsNull<Result> = Exclude<Result, void> | (undefined extends Result ? null : never);
+type UndefinedAsNull<Result> =
+  | Exclude<Exclude<Result, Refusal>, void>
+  | (undefined extends Result ? null : never);
 
 /** Makes a function that returns a promise a type error. */
 export type Synchronous<Functions> = NoInfer<{

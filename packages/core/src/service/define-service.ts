@@ -17,21 +17,27 @@ import type { AnyEvents, EventKinds, EventsOf } from "./event-kinds.ts";
 import { type Beginning, parameterAt } from "./founding.ts";
 import { CustomState, PlainState, type Snapshots, setupRulesAt } from "./held-state.ts";
 import { encodeWrapped } from "./plain-data.ts";
+import { checkRefusals, type DeclaredRefusal } from "./refusal.ts";
 import type { Service, ServiceId } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
 import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
 import { TypedService } from "./typed-service.ts";
+import { type Contract, contractOf } from "./versions/contract.ts";
 import { PLAIN_SNAPSHOTS, type StoredForm } from "./versions/conversion.ts";
+import type { Compatibility, Signatures } from "./versions/from-previous.ts";
 import { checkSuccession, type ServiceVersion } from "./versions/versions.ts";
 
 /** A version of a service whose functions get this state. */
-export interface Holding<State> extends ServiceVersion {
+export interface Holding<State, Types = unknown> extends ServiceVersion {
   /** Exists only for type inference, and is never set. */
   readonly stateType?: State;
+  /** Exists only for type inference, and is never set. */
+  readonly signatureTypes?: Types;
 }
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
-interface CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
+interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before>
+  extends Compatibility<Before, Signatures<Commands & Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
    * The version of the service's rules, `1` if absent. Raise the version when the same commands would lead to
@@ -40,11 +46,13 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
    */
   readonly version?: string | number;
   /** The version before this one, as `defineService` returned it. A replica runs that version until the cluster is upgraded. */
-  readonly previous?: Holding<Old>;
+  readonly previous?: Holding<Old, Before>;
   /** Checks the founding data (`destiny init --with FILE`). `initial` gets the schema's output. */
   readonly founding?: StandardSchema<unknown, Founding>;
   /** The types of events, each declared by `event<Data>()` or by a schema. A service that declares none may emit any. */
   readonly events?: Events;
+  /** The reasons for which the service refuses calls, each made by `refusal`. `/openapi.json` describes them. */
+  readonly refusals?: readonly DeclaredRefusal[];
   readonly commands: Commands &
     CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">> &
     Synchronous<Commands>;
@@ -68,7 +76,8 @@ export interface ServiceDefinition<
   Events extends EventKinds = EventKinds,
   Founding = void,
   Old = unknown,
-> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old> {
+  Before = unknown,
+> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before> {
   /** The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside `command(…)` and `query(…)`. */
   readonly initial: (founding: Founding) => State;
   /**
@@ -99,7 +108,8 @@ export interface CollectionsDefinition<
   Events extends EventKinds = EventKinds,
   Founding = void,
   Old = unknown,
-> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding, Old> {
+  Before = unknown,
+> extends CommonDefinition<Collections<Kinds>, Commands, Queries, Events, Founding, Old, Before> {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */
   readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
@@ -118,6 +128,7 @@ export type AnyDefinition =
 const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   ...{ name: true, version: true, previous: true, founding: true, initial: true, collections: true },
   ...{ commands: true, queries: true, events: true, convert: true, snapshot: true, restore: true },
+  ...{ refusals: true, fromPrevious: true, unversioned: true },
 };
 
 /**
@@ -125,15 +136,15 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
  * results with it. `Events` maps each type of event to the type of its data.
  */
 export interface DefinedService<Commands, Queries, Events = AnyEvents, State = unknown>
-  extends Holding<State> {
+  extends Holding<State, Signatures<Commands & Queries, Events>> {
   /**
    * Creates the state machine for one replica, in the initial state. It behaves as at the newest feature
    * level until the replica sets a level.
    */
   create(): Service;
-  /** The bytes of a command. Throws a TypeError if the arguments are not plain data. */
+  /** The bytes of a command, without a version. Throws a TypeError if the arguments are not plain data. */
   command<N extends Name<Commands>>(name: N, ...args: Arguments<Commands[N]>): Uint8Array;
-  /** The bytes of a query. Throws a TypeError if the arguments are not plain data. */
+  /** The bytes of a query, without a version. Throws a TypeError if the arguments are not plain data. */
   query<N extends Name<Queries>>(name: N, ...args: Arguments<Queries[N]>): Uint8Array;
   /** Decodes a verified result of the command or query `name`. Throws a `DecodeError`. */
   decode<N extends Name<Commands & Queries>>(name: N, result: Uint8Array): Answer<(Commands & Queries)[N]>;
@@ -154,8 +165,9 @@ export function defineService<
   Events extends EventKinds = EventKinds,
   Founding = unknown,
   Old = unknown,
+  Before = unknown,
 >(
-  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old>,
+  definition: CollectionsDefinition<Kinds, Commands, Queries, Events, Founding, Old, Before>,
 ): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 /**
  * Makes a service of functions over one state. Throws a TypeError for a definition that contradicts itself.
@@ -168,8 +180,9 @@ export function defineService<
   Events extends EventKinds = EventKinds,
   Founding = unknown,
   Old = unknown,
+  Before = unknown,
 >(
-  definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old>,
+  definition: ServiceDefinition<State, Commands, Queries, Events, Founding, Old, Before>,
 ): DefinedService<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(
   definition: AnyDefinition,
@@ -177,9 +190,10 @@ export function defineService(
   return buildService(definition);
 }
 
-/** Makes a service from either form of definition, without inferring its types. Throws a TypeError for a definition that contradicts itself. */
+/** Makes a service from either form of definition, without inferring its types. `sameAs` is an earlier version with the same functions. Throws a TypeError for a definition that contradicts itself. */
 export function buildService(
   definition: AnyDefinition,
+  sameAs?: Contract,
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
   // The copy also makes a plain object of a module, as `import * as definition` gives it.
   checkOptionNames({ ...definition }, MEMBER_NAMES, (message) => new TypeError(`defineService: ${message}`));
@@ -189,16 +203,20 @@ export function buildService(
     if (queries.has(name)) throw new TypeError(`${name} is a command and a query of ${definition.name}`);
   }
   const events = eventsOf(definition);
+  const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
+  const contract = contractOf({ ...id, commands, queries, events }, definition, sameAs);
   const parts = {
+    contract,
+    refusals: checkRefusals(definition.refusals),
     beginning: beginningOf(definition),
     initial: definition.initial,
     commands,
     queries,
     events,
   };
-  const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   const version: ServiceVersion = {
     ...id,
+    contract,
     create: () => new TypedService(id, parts),
     previous: definition.previous,
     succession: { form: storedFormOf(definition), convert: definition.convert },

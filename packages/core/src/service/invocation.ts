@@ -5,7 +5,7 @@ export interface ServiceEvent {
   readonly type: string;
   /** The key that the event is about, by which readers of the key-value store filter. Empty for other services. */
   readonly key: Uint8Array;
-  /** Canonical JSON for a service that `defineService` made; otherwise any bytes. */
+  /** Canonical JSON for a service that `defineService` made, from feature level 4 with a version tag; otherwise any bytes. */
   readonly data: Uint8Array;
 }
 

@@ -24,6 +24,13 @@ export interface EventDescription {
   readonly data?: JsonSchema;
 }
 
+/** A reason for refusing calls in a {@link ServiceDescription}. */
+interface RefusalDescription {
+  readonly code: string;
+  /** The JSON Schema of the refusal's data. Absent if the refusal has no schema, or its library cannot give a JSON Schema. */
+  readonly data?: JsonSchema;
+}
+
 /** The commands, queries and events of a service, as plain data. */
 export interface ServiceDescription {
   readonly name: string;
@@ -32,4 +39,8 @@ export interface ServiceDescription {
   readonly functions: readonly FunctionDescription[];
   /** The declared types of events. A service that declares none may emit any type. */
   readonly events: readonly EventDescription[];
+  /** The refusals that the service lists. Absent if it lists none. */
+  readonly refusals?: readonly RefusalDescription[];
+  /** The commands and queries that only earlier versions have, the newest first. Absent if there are none. */
+  readonly formerFunctions?: readonly Pick<FunctionDescription, "name" | "kind">[];
 }

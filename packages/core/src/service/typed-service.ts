@@ -10,6 +10,7 @@ import { type Beginning, foundState } from "./founding.ts";
 import { type HeldState, type StateRules, setupRulesAt } from "./held-state.ts";
 import type { Invocation } from "./invocation.ts";
 import { encodeData } from "./plain-data.ts";
+import { type DeclaredRefusal, Refusal } from "./refusal.ts";
 import {
   InvalidArguments,
   MalformedOperation,
@@ -19,6 +20,9 @@ import {
 } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
 import { applySchema } from "./standard-schema.ts";
+import type { Contract } from "./versions/contract.ts";
+import { convertBack, convertForward, type Route, routeOfCall } from "./versions/routes.ts";
+import { versionOf, withVersion } from "./versions/version-tag.ts";
 
 /** The parts of a service's definition that `defineService` passes to the state machine. */
 export interface ServiceParts<State> extends Declarations {
@@ -26,13 +30,17 @@ export interface ServiceParts<State> extends Declarations {
   readonly beginning: Beginning<State>;
   /** The user's `initial` function. It is kept only to refuse an async one; `beginning` calls it. */
   readonly initial: unknown;
+  readonly refusals: readonly DeclaredRefusal[];
+  readonly contract: Contract;
 }
 
 /** A call as a client has sent it, with the function that it names. */
 interface ParsedCall {
-  readonly name: string;
+  readonly route: Route;
   readonly args: unknown;
   readonly target: FunctionParts;
+  /** Whether the result gets a version tag. A client that sends no tag gets none. */
+  readonly isTagged: boolean;
 }
 
 /** The state machine of a service that `defineService` made. */
@@ -41,6 +49,8 @@ export class TypedService<State> implements Service {
   readonly state: PagedState;
   readonly #heldState: HeldState<State>;
   readonly #parts: ServiceParts<State>;
+  /** What commands may emit and schedule, at the cluster's feature level. */
+  #declarations: Declarations;
   #refusesPromises = true;
   #hasApplicationsFeature = true;
   #rules: StateRules = setupRulesAt(NEWEST_FEATURE_LEVEL);
@@ -52,6 +62,7 @@ export class TypedService<State> implements Service {
   constructor(id: ServiceId, parts: ServiceParts<State>) {
     this.id = id;
     this.#parts = parts;
+    this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
     Object.assign(this.#heldState, this.#rules);
     this.state = this.#heldState.pages;
@@ -59,15 +70,15 @@ export class TypedService<State> implements Service {
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
-    const call = parseCall(operation, this.#parts.commands);
+    const call = this.#parse(operation, this.#parts.commands, invocation);
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
     this.#isProvisional = false;
     // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
-    return this.#heldState.change((state) => this.#run(call, state, invocation, this.#parts));
+    return this.#heldState.change((state) => this.#run(call, state, invocation, this.#declarations));
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
-    const call = parseCall(question, this.#parts.queries);
+    const call = this.#parse(question, this.#parts.queries, invocation);
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
     return this.#heldState.read((state) => this.#run(call, state, invocation, null));
   }
@@ -76,8 +87,21 @@ export class TypedService<State> implements Service {
     return describeService(this.id, this.#parts);
   }
 
+  /** Parses a call, and looks up the function that takes it. Throws if this version does not take calls of the caller's version. */
+  #parse(bytes: Uint8Array, functions: Declarations["commands"], invocation?: Invocation): ParsedCall {
+    const [name, args] = parseCall(bytes);
+    const { taggedVersion } = this.#declarations;
+    const tag = taggedVersion === undefined ? undefined : versionOf(bytes);
+    // An upgrade tags the scheduled commands, so one without a tag is of this version.
+    const isOwn = taggedVersion === undefined || (tag === undefined && invocation?.isScheduled === true);
+    const route = routeOfCall(this.#parts.contract, isOwn ? this.id.version : tag || undefined, name);
+    const target = functions.get(route.name);
+    if (target === undefined) throw new MalformedOperation("nothing of this name");
+    return { route, args, target, isTagged: tag !== undefined };
+  }
+
   #run(
-    { name, args, target: { run, schema } }: ParsedCall,
+    { route, args, target: { run, schema }, isTagged }: ParsedCall,
     state: State,
     invocation: Invocation | undefined,
     declarations: Declarations | null,
@@ -87,14 +111,13 @@ export class TypedService<State> implements Service {
     // `InvalidArguments`.
     const Failure = this.#hasApplicationsFeature ? InvalidArguments : Error;
     try {
-      const checked = schema === undefined ? args : applySchema(schema, args, name, Failure);
+      const given = convertForward(route, args);
+      const checked = schema === undefined ? given : applySchema(schema, given, route.name, Failure);
       // Below feature level 3, a function without a schema gets no context. It may have an optional third
       // parameter of its own, and the cluster's log must replay with the same results as before.
       const takesContext = this.#hasApplicationsFeature || schema !== undefined;
-      return encodeResult(
-        this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked)),
-        this.#rules,
-      );
+      const result = this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked));
+      return encodeResult(convertBack(route, result), this.#rules, isTagged ? route.version : undefined);
     } finally {
       context.end();
       // Throws `TimeNeeded` again, in case the function has caught it and then returned or thrown another
@@ -104,6 +127,7 @@ export class TypedService<State> implements Service {
   }
 
   #checkResult(result: unknown): unknown {
+    if (result instanceof Refusal) throw result;
     if (typeof result !== "object" || tagOf(result) !== "Promise") return result;
     // The caller gets an error in any case, so a rejection must not also end the process.
     (result as PromiseLike<unknown>).then(undefined, () => undefined);
@@ -134,6 +158,8 @@ export class TypedService<State> implements Service {
     this.#rules = setupRulesAt(featureLevel);
     Object.assign(this.#heldState, this.#rules);
     this.#heldState.plainReferences = hasFeature({ featureLevel }, "plainReferences");
+    const taggedVersion = hasFeature({ featureLevel }, "serviceVersions") ? this.id.version : undefined;
+    this.#declarations = { ...this.#parts, taggedVersion };
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
     else if (this.#awaitsFounding || (this.#heldState.plainReferences && this.#isProvisional))
@@ -169,16 +195,13 @@ function tagOf(value: unknown): unknown {
   return (value as { readonly [Symbol.toStringTag]?: unknown } | null | undefined)?.[Symbol.toStringTag];
 }
 
-/**
- * Parses a call, which is the JSON list `[name]` or `[name, args]`, and looks up the function that it names.
- */
-function parseCall(bytes: Uint8Array, functions: ReadonlyMap<string, FunctionParts>): ParsedCall {
+/** Parses a call, which is the JSON list `[name]` or `[name, args]`. */
+function parseCall(bytes: Uint8Array): readonly [name: string, args?: unknown] {
   const call = parse(bytes);
   if (!Array.isArray(call) || call.length > 2)
     throw new MalformedOperation("not a list of a name and arguments");
-  const target = functions.get(call[0]);
-  if (target === undefined) throw new MalformedOperation("nothing of this name");
-  return { name: call[0], args: call[1], target };
+  if (typeof call[0] !== "string") throw new MalformedOperation("nothing of this name");
+  return [call[0], call[1]];
 }
 
 function parse(bytes: Uint8Array): unknown {
@@ -191,8 +214,12 @@ function parse(bytes: Uint8Array): unknown {
   }
 }
 
-function encodeResult(value: unknown, { dropsUndefined }: StateRules): Uint8Array {
-  const result = encodeData(value ?? null, ["result"], dropsUndefined);
+function encodeResult(
+  value: unknown,
+  { dropsUndefined }: StateRules,
+  version: string | undefined,
+): Uint8Array {
+  const result = withVersion(encodeData(value ?? null, ["result"], dropsUndefined), version);
   // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
   if (result.length >= LIMITS.resultBytesMax) {
     throw new Error(`the result has ${result.length} bytes, and may have ${LIMITS.resultBytesMax - 1}`);

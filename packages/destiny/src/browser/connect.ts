@@ -7,7 +7,7 @@ import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
 import { CONNECT_OPTIONS, checkConnectOptions, openConnection } from "../open-connection.ts";
 import { fetchCluster, parseCluster } from "../parse-cluster.ts";
-import { openReceipt } from "../receipt.ts";
+import { openReceipt, type ReceiptOptions } from "../receipt.ts";
 import { GatewayLinks } from "./gateway-links.ts";
 
 /** Which cluster: what its `client.json` holds, or the address of that file. The page trusts it, and nothing else. */
@@ -55,8 +55,12 @@ export async function verifyProof(proof: AnyProof, source: ClusterSource): Promi
  * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with a `DestinyError` of the
  * code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of another cluster.
  */
-export async function verifyReceipt(receipt: unknown, source: ClusterSource): Promise<VerifiedReceipt> {
-  return openReceipt(receipt, await describeCluster(source));
+export async function verifyReceipt(
+  receipt: unknown,
+  source: ClusterSource,
+  options?: ReceiptOptions,
+): Promise<VerifiedReceipt> {
+  return openReceipt(receipt, await describeCluster(source), options);
 }
 
 /** Whether replies have certificates. A cluster with plain replies may have got certificates in a later epoch. */

@@ -5,6 +5,7 @@ export { command, query } from "@destiny/core/service/checked-function";
 export { type Collection, type CollectionOf, collection, type Range } from "@destiny/core/service/collection";
 export type { Context, QueryContext } from "@destiny/core/service/context";
 export { type EventKind, event } from "@destiny/core/service/event-kinds";
+export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/refusal";
 export type { ServiceDescription } from "@destiny/core/service/service-description";
 export type { StandardSchema } from "@destiny/core/service/standard-schema";
 export type { Call, Proven } from "../call.ts";

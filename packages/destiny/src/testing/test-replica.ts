@@ -18,6 +18,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { inScope, setPortable } from "@destiny/node/service/built-ins/command-scope";
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
+import { CallUpgrade } from "@destiny/node/service/call-upgrade";
 import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
@@ -91,8 +92,9 @@ export class TestReplica {
     const service = next.create();
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
     const running = new Convertible(this.#service, line.slice(place), NEWEST_FEATURE_LEVEL);
-    const failure = this.#guarded(
-      () => tryConversion(running, next.version) ?? runConversion(running, next.version),
+    const calls = new CallUpgrade(line.slice(place), { featureLevel: NEWEST_FEATURE_LEVEL }, this.#schedule);
+    const failure = calls.run(() =>
+      this.#guarded(() => tryConversion(running, next.version) ?? runConversion(running, next.version)),
     );
     if (failure !== null) throw new ConfigurationError(failure);
     service.state.load(pagesOf(running.service.state));

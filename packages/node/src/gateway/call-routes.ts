@@ -1,7 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { PlainDataError } from "@destiny/core/service/canonical-json";
+import { readFailure } from "@destiny/core/service/failure-details";
 import { OperationKind } from "@destiny/core/service/operation";
 import { encodeWrapped } from "@destiny/core/service/plain-data";
+import { UNSTATED, versionOf, withoutVersion, withVersion } from "@destiny/core/service/versions/version-tag";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { RouteContext } from "./backend/backend.ts";
 import { READ_PARAMETERS, refuseConsistency, withConsistency } from "./backend/consistency.ts";
@@ -11,6 +13,7 @@ import { type Answer, JSON_TYPE, methodNotAllowedError } from "./http/answer.ts"
 import { HttpError, httpErrorOfOutcome } from "./http/http-error.ts";
 import { readJsonBody } from "./http/read-json.ts";
 import { queryOf } from "./http/target.ts";
+import { statedVersionOf, VERSION_HEADER } from "./http/version-header.ts";
 
 const NEWLINE = Uint8Array.of(0x0a);
 
@@ -22,11 +25,11 @@ export async function callRoute(
 ): Promise<Answer> {
   if (request.method !== "POST") throw methodNotAllowedError("POST");
   const service = context.backend.service();
-  const called = service.functions.find((each) => each.name === name);
-  if (called === undefined) throw new HttpError(404, "no-such-call", describeCalls(service));
+  const stated = statedVersionOf(request);
+  const called = functionOf(service, name, stated);
   const query = queryOf(request, READ_PARAMETERS);
   if (called.kind === "command") refuseConsistency(query, `The command ${name}`);
-  const call = encodeCall(name, await readJsonBody(request));
+  const call = withVersion(encodeCall(name, await readJsonBody(request)), stated ?? UNSTATED);
 
   const kind = called.kind === "command" ? OperationKind.Command : OperationKind.Query;
   const { outcome, headers: place } = await executeOutcome(
@@ -34,17 +37,22 @@ export async function callRoute(
     call,
     withConsistency(request, context, query),
   );
-  const headers = { ...place, "Destiny-Caller": service.caller };
+  const version = (outcome.ok ? versionOf(outcome.result) : undefined) ?? service.version;
+  const headers = {
+    ...place,
+    "Destiny-Caller": service.caller,
+    [VERSION_HEADER]: encodeURIComponent(version),
+  };
   if (outcome.ok) {
     return {
       status: 200,
       headers: { ...headers, ...JSON_TYPE },
-      body: Buffer.concat([outcome.result, NEWLINE]),
+      body: Buffer.concat([withoutVersion(outcome.result), NEWLINE]),
     };
   }
   switch (outcome.code) {
     case OutcomeCode.ServiceFailed:
-      throw new HttpError(422, "call-failed", outcome.text || "The service has refused the call.", headers);
+      throw failureError(outcome.text ?? "", headers);
     case OutcomeCode.InvalidArguments:
     case OutcomeCode.Malformed:
       throw new HttpError(
@@ -56,6 +64,36 @@ export async function callRoute(
     default:
       throw httpErrorOfOutcome(outcome);
   }
+}
+
+/** The function that a call names. A call of another version goes to the service in any case, which takes it or names both versions. */
+function functionOf(
+  service: ServiceFacts,
+  name: string,
+  stated: string | undefined,
+): { readonly kind: string } {
+  const { functions, formerFunctions = [] } = service;
+  const isNamed = (each: { readonly name: string }): boolean => each.name === name;
+  const called =
+    functions.find(isNamed) ?? (stated === service.version ? undefined : formerFunctions.find(isNamed));
+  if (called !== undefined) return called;
+  if (service.kind === "functions" && (stated ?? service.version) !== service.version)
+    return { kind: "query" };
+  throw new HttpError(404, "no-such-call", describeCalls(service));
+}
+
+function failureError(text: string, headers: Answer["headers"]): HttpError {
+  const { message, ...details } = readFailure(text);
+  if (details.versions === undefined)
+    return new HttpError(
+      422,
+      "call-failed",
+      message || "The service has refused the call.",
+      headers,
+    ).withDetails(details);
+  const advice =
+    details.versions.client === null ? `: state your version in the header ${VERSION_HEADER}` : "";
+  return new HttpError(409, "other-version", `${message}${advice}`, headers).withDetails(details);
 }
 
 function encodeCall(name: string, argument: unknown): Uint8Array {

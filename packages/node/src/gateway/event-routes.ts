@@ -2,12 +2,15 @@ import type { IncomingMessage } from "node:http";
 import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { decodeJson } from "@destiny/core/service/canonical-json";
+import { versionOf } from "@destiny/core/service/versions/version-tag";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import type { RouteContext } from "./backend/backend.ts";
 import { lastEventIdOf } from "./backend/event-streams.ts";
 import { requireApplications } from "./backend/execute.ts";
 import { type Answer, methodNotAllowedError } from "./http/answer.ts";
+import { HttpError } from "./http/http-error.ts";
 import { queryOf } from "./http/target.ts";
+import { statedVersionsOf, VERSION_HEADER } from "./http/version-header.ts";
 
 /**
  * `GET /events`: the service's events as server-sent events, from the oldest, after a cursor, or from now on.
@@ -18,11 +21,15 @@ export async function eventsRoute(request: IncomingMessage, context: RouteContex
   const { events, streams } = context.backend;
   const query = queryOf(request, ["after"]);
   const after = await startingEventNumber(lastEventIdOf(request) ?? query.after, context);
-  const present = ({ type, data, number }: NumberedEvent) => ({
-    type,
-    ...dataPart(data),
-    cursor: cursorOf(events, number),
-  });
+  const known = statedVersionsOf(request);
+  const present = ({ type, data, number }: NumberedEvent) => {
+    const event = { type, ...dataPart(data), cursor: cursorOf(events, number) };
+    const { version, cursor } = event;
+    if (version === undefined || known === undefined || known.includes(version)) return event;
+    const message = `The next event is of version ${version}: add that version to ${VERSION_HEADER}, or skip the event with ?after=${cursor}.`;
+    const versions = { client: known.join(", "), service: version };
+    throw new HttpError(409, "other-version", message).withDetails({ versions, cursor });
+  };
   return streams.answer(request, {
     after: after === undefined ? undefined : cursorOf(events, after),
     read: (signal) => events.read({ after, signal, present }),
@@ -39,12 +46,12 @@ async function startingEventNumber(
 }
 
 /**
- * The field with an event's data: `data` if the bytes are JSON, and otherwise `dataBase64`. A service that
+ * The fields with an event's data: `data` and `version` if the bytes are JSON, and otherwise `dataBase64`. A service that
  * `defineService` did not make may emit any bytes.
  */
-function dataPart(data: Uint8Array): object {
+function dataPart(data: Uint8Array): { readonly version?: string | undefined; readonly dataBase64?: string } {
   return (
-    unlessMalformed(() => ({ data: decodeJson(data) })) ?? {
+    unlessMalformed(() => ({ data: decodeJson(data), version: versionOf(data) })) ?? {
       dataBase64: Buffer.from(data).toString("base64"),
     }
   );

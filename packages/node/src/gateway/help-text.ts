@@ -59,7 +59,7 @@ function serviceRoutesHelp({ functions, hasApplications }: ServiceFacts): string
   const calls = functions.map(({ kind }, index) => `  POST   ${paths[index]?.padEnd(width)}  a ${kind}\n`);
   const events = "  GET    /events    server-sent events, from the oldest; ?after=CURSOR or ?after=now\n";
   const usage = `The body of a call is its argument as JSON, or empty. The answer is the result as JSON, or 422 with the
-service's own error.
+service's own error. State the version of the service that you expect in the header Destiny-Version.
 `;
   return `${calls.join("")}  GET    /call      the name, the version and the calls, with their schemas
 ${hasApplications ? events : ""}${STATUS_ROUTES_HELP}

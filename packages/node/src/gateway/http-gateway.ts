@@ -240,9 +240,8 @@ export class HttpGateway {
   #errorResponse(error: unknown): Answer {
     const known = httpErrorOf(error);
     if (known === undefined) this.#options.unexpected(error);
-    const { status, code, message, headers } = known ?? new HttpError(500, "internal", "The gateway failed.");
-    const body = jsonText({ error: { code, message } });
-    return { status, headers: { ...headers, "Content-Type": "application/json" }, body };
+    const { status, body, headers } = known ?? new HttpError(500, "internal", "The gateway failed.");
+    return { status, headers: { ...headers, "Content-Type": "application/json" }, body: jsonText(body) };
   }
 
   #onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {

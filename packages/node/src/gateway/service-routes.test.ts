@@ -1,7 +1,9 @@
 import { command } from "@destiny/core/service/checked-function";
 import { defineService } from "@destiny/core/service/define-service";
+import { withDetails } from "@destiny/core/service/failure-details";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
 import { OperationKind } from "@destiny/core/service/operation";
+import { refusal } from "@destiny/core/service/refusal";
 import { InvalidArguments } from "@destiny/core/service/service";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import {
@@ -51,7 +53,7 @@ async function open(options: BedOptions = {}, service = counter.create()): Promi
     } catch (error) {
       const code =
         error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
-      return { ok: false, code, text: (error as Error).message };
+      return { ok: false, code, text: withDetails((error as Error).message, error) };
     }
   };
   bed = await GatewayBed.open({ service, events, execute }, options);
@@ -203,4 +205,84 @@ test("a client that does not read holds its stream back, and then loses it", asy
   await expect.poll(async () => (await bed.send("GET /events?after=now")).status).toBe(200);
   expect(bed.taken).toBeLessThan(1_000);
   await unread.body?.cancel().catch(() => undefined);
+});
+
+const tooMuch = refusal("TOO_MUCH", z.object({ limit: z.int() }));
+const tenths = defineService({
+  name: "counter",
+  version: "8 β",
+  previous: counter,
+  initial: () => ({ tenths: 0 }),
+  refusals: [tooMuch],
+  commands: {
+    add(state, amount: number, { emit }) {
+      if (amount > 99) throw tooMuch({ limit: 99 }, "too much");
+      state.tenths += amount;
+      emit("added", amount);
+      return "";
+    },
+  },
+  queries: { tenths: (state) => state.tenths },
+  fromPrevious: {
+    calls: {
+      add: { argument: ({ amount }) => amount * 10 },
+      sum: { name: "tenths", result: (sum) => sum / 10 },
+    },
+  },
+});
+const NEWEST = "8%20%CE%B2";
+
+async function callAs(version: string | undefined, name: string, body?: string) {
+  const response = await bed.send(
+    `POST /call/${name}`,
+    body,
+    version === undefined ? {} : { "Destiny-Version": version },
+  );
+  return [response.status, response.headers.get("Destiny-Version"), await response.text()] as const;
+}
+
+test("a call states its version, and an answer names its own", async () => {
+  await open({}, tenths.create());
+  expect(await callAs("7", "add", '{"amount":3}')).toEqual([200, "7", '""\n']);
+  expect(await callAs("7", "sum")).toEqual([200, "7", "3\n"]);
+  for (const [version, name, client] of [
+    ["9", "add", "9"],
+    ["9", "new", "9"],
+    [undefined, "add", null],
+  ] as const) {
+    const [status, , body] = await callAs(version, name, "1");
+    const versions = { client, service: "8 β" };
+    expect([status, JSON.parse(body).error]).toMatchObject([409, { code: "other-version", versions }]);
+  }
+  for (const version of ["", "%", "7, 8", "7".repeat(1_025)])
+    expect((await callAs(version, "tenths"))[2]).toContain("bad-version");
+  expect((await callAs(NEWEST, "sum"))[0]).toBe(404);
+  expect(await callAs(undefined, "tenths")).toEqual([200, NEWEST, "30\n"]);
+});
+
+test("a refusal has its code and data, and the OpenAPI document describes refusals and the version", async () => {
+  await open({}, tenths.create());
+  const [status, , body] = await callAs(NEWEST, "add", "100");
+  const error = {
+    code: "call-failed",
+    message: "too much",
+    refusal: { code: "TOO_MUCH", data: { limit: 99 } },
+  };
+  expect([status, JSON.parse(body)]).toEqual([422, { error }]);
+  const { paths, components } = Object((await bed.ask("GET /openapi.json")).body);
+  const header = { name: "Destiny-Version", in: "header", required: true, schema: { default: NEWEST } };
+  expect(paths["/call/add"].post.parameters).toMatchObject([header]);
+  expect(JSON.stringify(components.schemas.CallFailed)).toContain("#/components/schemas/TOO_MUCH.data");
+  expect(components.schemas["TOO_MUCH.data"].required).toEqual(["limit"]);
+});
+
+test("events name their version, and a stream ends at a version that its reader has not stated", async () => {
+  await open();
+  await add(1);
+  const read = (known: string) => bed.send("GET /events", undefined, { "Destiny-Version": known });
+  const [first] = await takeEvents(await read("6, 7"), 1);
+  expect(first).toMatchObject({ data: { amount: 1 }, version: "7" });
+  const refused = await read("6");
+  const error = { code: "other-version", versions: { client: "6", service: "7" }, cursor: first?.["cursor"] };
+  expect([refused.status, await refused.json()]).toMatchObject([409, { error }]);
 });

@@ -152,7 +152,9 @@ export class Readiness {
     const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING_REASON;
-    return shared.services.readiness(next, epoch) ?? own;
+    const { replica } = this.#run.driver;
+    const scheduled = "time" in replica ? replica.time.pendingCommands : undefined;
+    return shared.services.readiness(next, epoch, scheduled) ?? own;
   }
 
   /**

@@ -1,4 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { Schedule } from "@destiny/core/replica/time/schedule";
 import { PartEntries } from "@destiny/core/replica/tree-form";
 import { Part } from "@destiny/core/replica/tree-parts";
 import { decodeJson } from "@destiny/core/service/canonical-json";
@@ -7,6 +8,7 @@ import { defineService } from "@destiny/core/service/define-service";
 import { decodeValue, encodeGet, encodePut, KeyValue } from "@destiny/core/service/key-value";
 import type { Service, ServiceId } from "@destiny/core/service/service";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
+import { versionOf } from "@destiny/core/service/versions/version-tag";
 import { DamagedStateError, HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
@@ -251,4 +253,35 @@ test("after an upgrade, other code starts only with a later version or the opera
     expect(versions.open(inForce).id?.version).toBe("1");
     expect(versions.readiness({ ...inForce, epoch: 2 })).toBeNull();
   }
+});
+
+/** A schedule with one command that was scheduled below feature level 4, and a version that may declare that command. */
+function scheduledBefore(fromPrevious: "unchanged" | undefined) {
+  const entries = new PartEntries(new StateTree(nodes), Part.Time);
+  const schedule = new Schedule(entries, true);
+  schedule.add({ at: 1, caller: "c".repeat(32), command: encodeUtf8('["set",1]') }, 1);
+  const later = defineService({
+    ...{ name: "stock", version: 2, previous: v1, ...(fromPrevious && { fromPrevious }) },
+    collections: { items: collection<number>() },
+    commands: { set: () => null },
+  });
+  return { schedule, versions: versionsOf(later) };
+}
+
+test("a scheduled command that the next version does not take stops the upgrade from feature level 4 on", async () => {
+  const { schedule, versions } = scheduledBefore(undefined);
+  const [first, next] = [await epoch(0, v1), await epoch(1, v2, 4)];
+  inTree(versions.open(first));
+  expect(versions.readiness(next, first, schedule)).toContain("have not run (set of version 1)");
+  expect(versions.convert(changeTo(next), schedule)).toBe(false);
+  expect(versions.convert(changeTo(await epoch(1, v2, 3)), schedule)).toBe(true);
+  expect(versionOf(schedule.take().command)).toBeUndefined();
+});
+
+test("fromPrevious needs feature level 4, and the upgrade gives earlier scheduled commands their version", async () => {
+  const { schedule, versions } = scheduledBefore("unchanged");
+  inTree(versions.open(await epoch(0, v1)));
+  expect(versions.readiness(await epoch(1, v2, 3))).toContain("upgrade with --features 4");
+  expect(versions.convert(changeTo(await epoch(1, v2, 4)), schedule)).toBe(true);
+  expect(versionOf(schedule.take().command)).toBe("1");
 });

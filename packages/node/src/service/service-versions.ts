@@ -3,6 +3,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
 import { Convertible } from "@destiny/core/service/versions/convertible";
+import type { PendingCommands } from "@destiny/core/service/versions/scheduled-commands";
 import { lineOf } from "@destiny/core/service/versions/versions";
 import { withState } from "@destiny/core/service/with-state";
 import type { Change } from "@destiny/core/wire/change";
@@ -19,6 +20,7 @@ import { applyAccessRules } from "../genesis/access-rules.ts";
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
+import { CallUpgrade } from "./call-upgrade.ts";
 import { guardForGenesis } from "./guard-service.ts";
 import { runConversion, tryConversion } from "./guarded-conversion.ts";
 import { lastingState } from "./lasting-state.ts";
@@ -140,7 +142,11 @@ export class ServiceVersions {
    * the epoch before is open and the version changes, the conversion is tried on the present state. To be
    * called between events. The call may be repeated. `before` is the epoch that the change ends.
    */
-  readiness(next: Genesis, before: Genesis | undefined = this.#runningEpoch?.genesis): string | null {
+  readiness(
+    next: Genesis,
+    before: Genesis | undefined = this.#runningEpoch?.genesis,
+    scheduled?: PendingCommands,
+  ): string | null {
     const place = this.#versionIndexOf(next);
     if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
     const otherCode = this.#flawOfCode(next, before);
@@ -151,7 +157,7 @@ export class ServiceVersions {
     if (running !== null && place < running.place) return this.#downgradeReason(place, running);
     const refusal = this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
-    return this.#runTrial(running, place);
+    return this.#runTrial(running, place, this.#callUpgrade(running, next, scheduled));
   }
 
   /**
@@ -159,15 +165,18 @@ export class ServiceVersions {
    * succeeded. Passed to the core as `ReplicaOptions.convert`. Throws {@link ConfigurationError} if the
    * program lacks that version or is not the approved one, or the version is older than the running one.
    */
-  readonly convert = ({ description }: Change): boolean => {
+  readonly convert = ({ description }: Change, scheduled?: PendingCommands): boolean => {
     const running = present(this.#runningEpoch ?? undefined, "an open epoch");
     const next = decodeDescription(description);
     const place = this.#versionIndexOf(next);
     if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
     if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
     this.#checkCode(next, running.genesis);
+    const calls = this.#callUpgrade(running, next, scheduled);
     this.#conversionFailure =
-      place === running.place ? null : runConversion(running.convertible, this.#versionAt(place));
+      place === running.place
+        ? null
+        : calls.run(() => runConversion(running.convertible, this.#versionAt(place)));
     if (this.#conversionFailure !== null)
       this.#options.log("error", "the change is cancelled", { why: this.#conversionFailure });
     return this.#conversionFailure === null;
@@ -204,10 +213,15 @@ export class ServiceVersions {
     );
   }
 
-  #runTrial(running: OpenEpoch, place: number): string | null {
+  #callUpgrade({ place }: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): CallUpgrade {
+    const line = isInstance(this.#program) ? [] : lineOf(this.#program);
+    return new CallUpgrade(line.slice(place, this.#versionIndexOf(next) + 1), parametersOf(next), scheduled);
+  }
+
+  #runTrial(running: OpenEpoch, place: number, calls: CallUpgrade): string | null {
     const start = performance.now();
     if (this.#lastTrial?.place !== place || start >= this.#lastTrial.until) {
-      const failure = tryConversion(running.convertible, this.#versionAt(place));
+      const failure = calls.flaw() ?? tryConversion(running.convertible, this.#versionAt(place));
       const end = performance.now();
       this.#lastTrial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
     }

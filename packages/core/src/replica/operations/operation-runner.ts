@@ -1,5 +1,6 @@
 import { hasFeature } from "../../kernel/features.ts";
 import type { Digest } from "../../kernel/ids.ts";
+import { withDetails } from "../../service/failure-details.ts";
 import { OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
@@ -118,7 +119,9 @@ export class OperationRunner {
     if (error instanceof DamagedStateError) throw error;
     if (this.#invocation?.needsTime === true) return null;
     if (error instanceof MalformedOperation) return MALFORMED;
-    const text = this.#options.explainsFailures === true ? failureText(error) : "";
+    const { explainsFailures, parameters = {} } = this.#options;
+    const message = explainsFailures === true ? failureText(error) : "";
+    const text = hasFeature(parameters, "failureDetails") ? withDetails(message, error) : message;
     const code = error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
     return { ok: false, code, text };
   }

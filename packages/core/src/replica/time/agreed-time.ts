@@ -3,6 +3,7 @@ import { hasFeature } from "../../kernel/features.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { CLOCK_TOLERANCE, type Parameters } from "../../parameters.ts";
+import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { type ClockReading, readingOf } from "../../wire/clock-reading.ts";
 import { Reader } from "../../wire/reader.ts";
@@ -134,6 +135,11 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   get scheduled(): number {
     return this.#schedule?.size ?? 0;
+  }
+
+  /** Undefined in a cluster without an agreed time. */
+  get pendingCommands(): PendingCommands | undefined {
+    return this.#schedule ?? undefined;
   }
 
   /** Whether a request or a scheduled command waits for the time. */

@@ -1,5 +1,6 @@
 import { DIGEST_BYTES, type Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
+import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -33,7 +34,7 @@ interface Held {
 const NOTHING_HELD: Held = { count: 0, bytes: 0 };
 
 /** The scheduled commands: one entry of the tree for each, and their order in memory. */
-export class Schedule {
+export class Schedule implements PendingCommands {
   readonly #entries: Entries;
   /** A binary heap with the first command at index 0. */
   readonly #heap: HeapItem[] = [];
@@ -118,6 +119,24 @@ export class Schedule {
     const stored = present(this.#entries.get(keyOf({ at, number })), "the entry of a scheduled command");
     const value = new Uint8Array(stored);
     return { caller: new Reader(value).digest(), command: value.subarray(DIGEST_BYTES), at, number };
+  }
+
+  *commands(): Iterable<Uint8Array> {
+    for (const { key, value } of this.#entries.entries())
+      if (key[0] === SCHEDULED) yield value.subarray(DIGEST_BYTES);
+  }
+
+  rewrite(change: (command: Uint8Array) => Uint8Array): void {
+    const changed: (readonly [key: Uint8Array, value: Uint8Array])[] = [];
+    for (const { key, value } of this.#entries.entries()) {
+      if (key[0] !== SCHEDULED) continue;
+      const [caller, before] = [new Reader(value).digest(), value.subarray(DIGEST_BYTES)];
+      const after = change(before);
+      if (after === before) continue;
+      changed.push([key.slice(), new Writer(DIGEST_BYTES + after.length).digest(caller).raw(after).finish()]);
+      this.#account(caller, 0, after.length - before.length);
+    }
+    for (const [key, value] of changed) this.#entries.put(key, value);
   }
 
   #account(caller: Digest, count: number, bytes: number): void {

@@ -1,4 +1,5 @@
 import type { Service, ServiceId } from "../service.ts";
+import type { Contract } from "./contract.ts";
 import type { Convert, StoredForm } from "./conversion.ts";
 
 /**
@@ -19,6 +20,8 @@ export interface ServiceVersion extends ServiceId {
    * service.
    */
   readonly succession?: Succession | undefined;
+  /** The version's calls and events. Absent if an earlier release of `defineService` made the service. */
+  readonly contract?: Contract | undefined;
 }
 
 /** A version and all that precede it, the oldest first. */

@@ -162,7 +162,6 @@ export class EventStreams {
   #describeError(error: unknown): object {
     const known = httpErrorOf(error);
     if (known === undefined) this.#options.unexpected(error);
-    const { code, message } = known ?? new HttpError(500, "internal", "The gateway failed.");
-    return { error: { code, message } };
+    return (known ?? new HttpError(500, "internal", "The gateway failed.")).body;
   }
 }

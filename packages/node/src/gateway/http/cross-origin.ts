@@ -29,7 +29,7 @@ export class CrossOrigin {
       ...depends,
       "Access-Control-Allow-Origin": origin,
       "Access-Control-Expose-Headers":
-        "Destiny-Seq, Destiny-Entry, Destiny-Token, Destiny-Relay, Destiny-Caller, ETag",
+        "Destiny-Seq, Destiny-Entry, Destiny-Token, Destiny-Relay, Destiny-Caller, Destiny-Version, ETag",
     };
   }
 
@@ -38,7 +38,7 @@ export class CrossOrigin {
     this.check(request);
     return {
       "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, DELETE",
-      "Access-Control-Allow-Headers": "Content-Type, If-Match, If-None-Match, Last-Event-ID",
+      "Access-Control-Allow-Headers": "Content-Type, Destiny-Version, If-Match, If-None-Match, Last-Event-ID",
       "Access-Control-Max-Age": PREFLIGHT_MAX_AGE,
     };
   }

@@ -55,8 +55,12 @@ export type GatewayErrorCode =
   | "cursor-too-old"
   /** The key is not as `If-Match` or `If-None-Match` requires. Nothing has changed. */
   | "condition-failed"
-  /** The service's command or query threw an error, whose text is the message. Nothing has changed. */
+  /** The service's command or query threw an error, whose text is the message. `refusal` has the code and data of a refusal. Nothing has changed. */
   | "call-failed"
+  /** The call or the next event belongs to another version of the service. `versions` names both versions. Nothing has changed. */
+  | "other-version"
+  /** The header `Destiny-Version` is empty, too long or not percent-encoded UTF-8, or a call names several versions. */
+  | "bad-version"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "limit-exceeded"
   /**

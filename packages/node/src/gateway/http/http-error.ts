@@ -8,6 +8,7 @@ import {
   RefusedError,
   SupersededError,
 } from "@destiny/client/client-errors";
+import type { FailureDetails } from "@destiny/core/service/failure-details";
 import { readRefusal, type StoreRefusalCode } from "@destiny/core/service/key-value/refusal";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
@@ -20,6 +21,7 @@ export class HttpError extends Error {
   readonly status: number;
   readonly code: string;
   readonly headers: Readonly<Record<string, string>>;
+  #details: object = {};
 
   constructor(
     status: number,
@@ -31,6 +33,17 @@ export class HttpError extends Error {
     this.status = status;
     this.code = code;
     this.headers = headers;
+  }
+
+  /** The body of the response. */
+  get body(): { readonly error: object } {
+    return { error: { code: this.code, message: this.message, ...this.#details } };
+  }
+
+  /** Adds members for programs to the error in the body. */
+  withDetails(details: FailureDetails & { readonly cursor?: string }): this {
+    this.#details = details;
+    return this;
   }
 }
 

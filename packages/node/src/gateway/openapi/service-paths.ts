@@ -1,5 +1,6 @@
 import type { FunctionDescription, JsonSchema } from "@destiny/core/service/service-description";
 import type { ServiceFacts } from "../backend/service-facts.ts";
+import { VERSION_HEADER } from "../http/version-header.ts";
 import {
   dataOperation,
   errorResponse,
@@ -14,8 +15,18 @@ import {
   streamOperation,
 } from "./parts.ts";
 
+const EVENT_VERSION: Part = { version: STRING_SCHEMA };
+const ANSWER_VERSION: Part = {
+  [VERSION_HEADER]: {
+    description: "The version of the service whose form the result has.",
+    schema: STRING_SCHEMA,
+  },
+};
+
 /** The OpenAPI paths and schemas for the calls and events of a user's service. */
-export function servicePaths({ functions, events, hasApplications }: ServiceFacts): PathsAndSchemas {
+export function servicePaths(service: ServiceFacts): PathsAndSchemas {
+  const { functions, events, hasApplications, refusals = [] } = service;
+  const stated = versionParameter(service.version);
   const schemas: Record<string, Part> = {};
   const add = (name: string, schema: JsonSchema | undefined): Part => {
     if (schema === undefined) return {};
@@ -25,17 +36,26 @@ export function servicePaths({ functions, events, hasApplications }: ServiceFact
     schemas[key] = rebaseReferences(own, schemaRef(key).$ref) as Part;
     return schemaRef(key);
   };
+  const declared = refusals.map(({ code, data }) =>
+    objectOf({ code: { const: code }, data: add(`${code}.data`, data) }),
+  );
+  Object.assign(schemas, errorSchemas(declared));
   const calls = functions.map((each) => [
     `/call/${encodeURIComponent(each.name)}`,
-    { post: callOperation(each, add(`${each.name}.argument`, each.arguments)) },
+    { post: callOperation(each, add(`${each.name}.argument`, each.arguments), stated) },
   ]);
   if (!hasApplications) return { paths: Object.fromEntries(calls), schemas };
 
   const kinds = events.map(({ type, data }) =>
-    objectOf({ type: { const: type }, data: add(`${type}.data`, data), cursor: STRING_SCHEMA }),
+    objectOf(
+      { type: { const: type }, data: add(`${type}.data`, data), cursor: STRING_SCHEMA },
+      EVENT_VERSION,
+    ),
   );
   schemas["Event"] =
-    kinds.length > 0 ? { oneOf: kinds } : objectOf({ type: STRING_SCHEMA, data: {}, cursor: STRING_SCHEMA });
+    kinds.length > 0
+      ? { oneOf: kinds }
+      : objectOf({ type: STRING_SCHEMA, data: {}, cursor: STRING_SCHEMA }, EVENT_VERSION);
   const after = parameter(
     "query",
     "after",
@@ -45,20 +65,55 @@ export function servicePaths({ functions, events, hasApplications }: ServiceFact
   const taken = new Set(functions.map(({ name }) => name));
   let id = "events";
   while (taken.has(id)) id += "_";
-  const stream = { get: streamOperation(id, "The service's events, in order", "Event", [after]) };
+  const stream = {
+    get: streamOperation(
+      id,
+      "The service's events, in order",
+      "Event",
+      service.kind === "functions" ? [after, stated] : [after],
+    ),
+  };
   return { paths: { ...Object.fromEntries(calls), "/events": stream }, schemas };
 }
 
-function callOperation({ name, kind, needsArgument }: FunctionDescription, schema: Part): Part {
+/** The header is required and has one value, so that a generated client sends the version of the document from which it was made. */
+function versionParameter(version: string): Part {
+  const value = encodeURIComponent(version);
+  const schema = { type: "string", enum: [value], default: value };
+  const description = "The version of the service that this document describes.";
+  return { ...parameter("header", VERSION_HEADER, schema, description), required: true };
+}
+
+/** The errors of calls that have members for programs. A service may also make refusals that it does not list. */
+function errorSchemas(refusals: readonly Part[]): Record<string, Part> {
+  const errorWith = (optional: Part): Part =>
+    objectOf({ error: objectOf({ code: STRING_SCHEMA, message: STRING_SCHEMA }, optional) });
+  const any = objectOf({ code: STRING_SCHEMA, data: {} });
+  return {
+    CallFailed: errorWith({ refusal: refusals.length > 0 ? { anyOf: [...refusals, any] } : any }),
+    OtherVersion: errorWith({
+      versions: objectOf({ client: { type: ["string", "null"] }, service: STRING_SCHEMA }),
+    }),
+  };
+}
+
+function callOperation({ name, kind, needsArgument }: FunctionDescription, schema: Part, stated: Part): Part {
   const responses = {
-    200: jsonBody("The result; null for none.", {}),
+    200: { ...jsonBody("The result; null for none.", {}), headers: ANSWER_VERSION },
     400: errorResponse("The argument is not JSON, or does not fit its schema. Nothing has changed."),
-    422: errorResponse(`The ${kind} threw an error, whose text is the message. Nothing has changed.`),
+    409: jsonBody(
+      "The cluster runs a version that does not take this call. Nothing has changed.",
+      schemaRef("OtherVersion"),
+    ),
+    422: jsonBody(
+      `The ${kind} threw an error, or refused with a code and data. Nothing has changed.`,
+      schemaRef("CallFailed"),
+    ),
   };
   const requestBody = { ...jsonBody("The argument.", schema), required: needsArgument === true };
   return dataOperation(name, `The ${kind} ${name}`, responses, {
     requestBody,
-    ...(kind === "query" && { parameters: READ_PARAMETERS }),
+    parameters: kind === "query" ? [stated, ...READ_PARAMETERS] : [stated],
   });
 }
 

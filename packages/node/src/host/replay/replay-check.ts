@@ -3,6 +3,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Delivery } from "@destiny/core/ordering/orderer";
 import type { ExecutedRequest } from "@destiny/core/replica/executor";
 import { OperationKind } from "@destiny/core/service/operation";
+import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { decodeOutcome } from "@destiny/core/wire/reply";
 import type { EntryResults, ResultLog } from "../../store/log/result-log.ts";
 import type { StateChecksums } from "./state-checksums.ts";
@@ -157,7 +158,7 @@ export function describeOperations(operations: readonly Uint8Array[]): string {
  */
 export function describeOperation(operation: Uint8Array): string {
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
-  return `the ${kind} ${shortenForMessage(Buffer.from(operation.subarray(1, 4 * SHOWN_CHARACTERS_MAX)).toString("utf8"))}`;
+  return `the ${kind} ${shortenForMessage(Buffer.from(withoutVersion(operation).subarray(1, 4 * SHOWN_CHARACTERS_MAX)).toString("utf8"))}`;
 }
 
 /** Says in a few words what has become of an operation whose result has changed. */

@@ -1,6 +1,7 @@
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
 import { CLOCK_LIMITS } from "@destiny/core/replica/time/local-clock";
+import { withoutVersion } from "@destiny/core/service/versions/version-tag";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { HostLog } from "../../observability/host-log.ts";
 import { shortenForMessage } from "../replay/replay-check.ts";
@@ -45,7 +46,9 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       omitted += Number(logged > LOGGED_FAILURES_PER_SECOND);
       if (logged > LOGGED_FAILURES_PER_SECOND) return;
       log("warn", "scheduled command failed", {
-        command: shortenForMessage(Buffer.from(command.subarray(0, COMMAND_BYTES)).toString("utf8")),
+        command: shortenForMessage(
+          Buffer.from(withoutVersion(command).subarray(0, COMMAND_BYTES)).toString("utf8"),
+        ),
         due: formatDate(at),
         error: shortenForMessage(
           outcome.text ||

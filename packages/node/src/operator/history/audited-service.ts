@@ -43,9 +43,9 @@ export async function loadAuditedServices(
       check(genesis);
       return versions.open(genesis);
     },
-    convert(change) {
+    convert(change, scheduled) {
       check(decodeDescription(change.description));
-      return versions.convert(change);
+      return versions.convert(change, scheduled);
     },
   };
 }

@@ -1,0 +1,57 @@
+import type { Answer, Arguments } from "../call-types.ts";
+
+/** The types of one version's functions and events. */
+export interface Signatures<Functions = unknown, Events = unknown> {
+  readonly functions: Functions;
+  readonly events: Events;
+}
+
+/** The members of a definition that say what becomes of the calls and events of earlier versions. */
+export interface Compatibility<Old, New extends Signatures> {
+  /**
+   * How this version takes the calls and scheduled commands of `previous`, and how its readers take the events of `previous`. Whatever
+   * is not declared is refused with `OTHER_VERSION`. Put this member after `commands` and `queries`, or TypeScript cannot infer its types.
+   */
+  readonly fromPrevious?: "unchanged" | NoInfer<FromPrevious<Old extends Signatures ? Old : Signatures, New>>;
+  /**
+   * The version that a call without a version is taken to have, or false to refuse such calls. Later versions inherit the value. By
+   * default such a call runs as a call of this version, unless `fromPrevious` converts or leaves out its name.
+   */
+  readonly unversioned?: string | number | false;
+}
+
+interface FromPrevious<Old extends Signatures, New extends Signatures> {
+  /** By the name of the command or query in the previous version. */
+  readonly calls?: {
+    readonly [Name in keyof Old["functions"]]?: Conversion<Old["functions"][Name], Name, New["functions"]>;
+  };
+  /** By the type of the event in the previous version. */
+  readonly events?: {
+    readonly [Type in keyof Old["events"]]?: EventConversion<Old["events"][Type], Type, New["events"]>;
+  };
+  /** Takes the calls and events that are not listed, if this version has them too. */
+  readonly others?: "unchanged";
+}
+
+type Conversion<Old, Name, Functions> =
+  | (Name extends keyof Functions ? UnderSameName<CallMembers<Old, Functions[Name]>, "name"> : never)
+  | { [To in keyof Functions]: { readonly name: To } & CallMembers<Old, Functions[To]> }[keyof Functions];
+
+type EventConversion<Old, Type, Events> =
+  | (Type extends keyof Events ? UnderSameName<Converter<"data", Old, Events[Type]>, "type"> : never)
+  | { [To in keyof Events]: { readonly type: To } & Converter<"data", Old, Events[To]> }[keyof Events];
+
+/** `"unchanged"` is allowed only if no function is required. */
+type UnderSameName<Members, Rename extends string> =
+  | (Members & { readonly [Key in Rename]?: undefined })
+  | (Record<never, never> extends Members ? "unchanged" : never);
+
+type CallMembers<Old, New> = Converter<"argument", ArgumentOf<Old>, ArgumentOf<New>> &
+  Converter<"result", Answer<New>, Answer<Old>>;
+
+type ArgumentOf<Function> = [...Arguments<Function>, undefined][0];
+
+/** A member that holds a function from `From` to `To`. The member is optional if the types fit without the function. */
+type Converter<Key extends string, From, To> = [From] extends [To]
+  ? { readonly [Each in Key]?: (value: From) => To }
+  : { readonly [Each in Key]: (value: From) => To };

@@ -1,0 +1,45 @@
+import { unlessMalformed } from "../../wire/reader.ts";
+import { decodeJson } from "../canonical-json.ts";
+import { routeOf } from "./routes.ts";
+import { versionOf, withVersion } from "./version-tag.ts";
+import type { ServiceVersion } from "./versions.ts";
+
+/** The scheduled commands that have not run, as an upgrade needs them. */
+export interface PendingCommands {
+  /** In any order. */
+  commands(): Iterable<Uint8Array>;
+  /** Replaces each command by the result of `change`, unless that is the same array. */
+  rewrite(change: (command: Uint8Array) => Uint8Array): void;
+}
+
+/** The most names of commands that a reason lists. */
+const NAMES_SHOWN_MAX = 5;
+
+/** Why the next version could not run the scheduled commands; null if it can. A command without a version counts as one of the running version. */
+export function flawOfScheduled(
+  pending: PendingCommands,
+  running: ServiceVersion,
+  { contract }: ServiceVersion,
+): string | null {
+  if (contract === undefined) return null;
+  const refused = new Set<string>();
+  for (const command of pending.commands()) {
+    const version = versionOf(command) ?? running.version;
+    const name: unknown = Object(unlessMalformed(() => decodeJson(command)))[0];
+    if (typeof name === "string" && routeOf(contract, "calls", version, name) === null)
+      refused.add(`${name} of version ${version}`);
+  }
+  if (refused.size === 0) return null;
+  const names = [...refused].sort((a, b) => (a < b ? -1 : 1)).slice(0, NAMES_SHOWN_MAX);
+  return (
+    `version ${contract.version} does not take scheduled commands that have not run (${names.join(", ")}): ` +
+    "declare them in fromPrevious, or wait until they have run"
+  );
+}
+
+/** Gives the commands that were scheduled below feature level 4 the version that is ending, so that the next version converts them. */
+export function tagScheduled(pending: PendingCommands, running: ServiceVersion): void {
+  pending.rewrite((command) =>
+    versionOf(command) === undefined ? withVersion(command, running.version) : command,
+  );
+}

@@ -1,0 +1,53 @@
+import { unlessMalformed } from "../../wire/reader.ts";
+import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
+
+// A version tag names the version of the service for which a call, a result, an event or a scheduled command was
+// encoded. The tag is white space after the JSON, so earlier releases ignore it (docs/adr/service-versions.md).
+
+/** The four characters of white space that JSON allows. Each stands for two bits of the version's UTF-8. */
+const DIGITS: readonly number[] = [0x20, 0x09, 0x0a, 0x0d];
+const DIGITS_PER_BYTE = 4;
+/** The beginning of a tag: a carriage return and a tab, which no formatter of JSON writes. */
+const MARK: readonly number[] = [0x0d, 0x09];
+
+/** The tag of a caller that states no version, and wants to learn the version of the result. */
+export const UNSTATED = "";
+
+/** The JSON with a tag for this version. Returns the JSON unchanged if the version is undefined. */
+export function withVersion(json: Uint8Array, version: string | undefined): Uint8Array {
+  if (version === undefined) return json;
+  const name = encodeUtf8(version);
+  const tagged = new Uint8Array(json.length + MARK.length + DIGITS_PER_BYTE * name.length);
+  tagged.set(json);
+  tagged.set(MARK, json.length);
+  let at = json.length + MARK.length;
+  for (const byte of name) {
+    for (let shift = 6; shift >= 0; shift -= 2, at += 1) tagged[at] = DIGITS[(byte >> shift) & 3] as number;
+  }
+  return tagged;
+}
+
+/** The version in the tag after some JSON; undefined if there is no tag. */
+export function versionOf(bytes: Uint8Array): string | undefined {
+  const end = endOfJson(bytes);
+  const first = end + MARK.length;
+  const length = (bytes.length - first) / DIGITS_PER_BYTE;
+  if (bytes[end] !== MARK[0] || bytes[end + 1] !== MARK[1] || !Number.isInteger(length)) return undefined;
+  const name = new Uint8Array(length);
+  for (let at = first; at < bytes.length; at += 1) {
+    const index = Math.floor((at - first) / DIGITS_PER_BYTE);
+    name[index] = ((name[index] as number) << 2) | DIGITS.indexOf(bytes[at] as number);
+  }
+  return unlessMalformed(() => decodeUtf8(name)) ?? undefined;
+}
+
+/** A view of the JSON without its tag. */
+export function withoutVersion(bytes: Uint8Array): Uint8Array {
+  return versionOf(bytes) === undefined ? bytes : bytes.subarray(0, endOfJson(bytes));
+}
+
+function endOfJson(bytes: Uint8Array): number {
+  let end = bytes.length;
+  while (end > 0 && DIGITS.includes(bytes[end - 1] as number)) end -= 1;
+  return end;
+}

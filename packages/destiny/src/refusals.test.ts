@@ -1,0 +1,104 @@
+// `npm run types` checks the types in this file.
+
+import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { OutcomeCode } from "@destiny/core/wire/reply";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { expect, expectTypeOf, test } from "vitest";
+import { z } from "zod";
+import { defineService, refusal } from "./index.ts";
+import { testService } from "./testing.ts";
+
+const soldOut = refusal<{ left: number }>("SOLD_OUT");
+const closed = refusal("CLOSED");
+const banned = refusal("BANNED", z.object({ reason: z.string() }));
+
+const shop = defineService({
+  name: "shop",
+  initial: () => ({ stock: { left: 2 } }),
+  refusals: [soldOut, banned],
+  commands: {
+    buy({ stock }, count: number, { emit }) {
+      stock.left -= count;
+      emit("bought", count);
+      return stock.left < 0 ? soldOut(stock, "not enough") : stock.left;
+    },
+    ban(_state, reason: unknown) {
+      throw banned({ reason: reason as string });
+    },
+    fail(_state, message: string) {
+      throw new Error(message);
+    },
+    buyLater: (_state, count: number, { now, schedule }) => void schedule(now + 1, "buy", count),
+  },
+  queries: { left: ({ stock }) => stock.left, hours: () => closed() },
+});
+
+test("a returned refusal reaches the client with its code and data, and undoes the command", async () => {
+  const tested = testService(shop);
+  const calls = tested.as("a");
+  const error: unknown = await calls.buy(3).catch((thrown) => thrown);
+  expect(error).toMatchObject({ code: "SERVICE_FAILED", message: "not enough", mayHaveExecuted: false });
+  expect([banned.is(error), soldOut.is(null)]).toEqual([false, false]);
+  if (!soldOut.is(error)) expect.unreachable();
+  expectTypeOf(error.refusal.data).toEqualTypeOf<{ left: number }>();
+  expect(error.refusal).toEqual({ code: "SOLD_OUT", data: { left: -1 } });
+  expect([await calls.left(), tested.events]).toEqual([2, []]);
+  expectTypeOf(await calls.buy(1)).toEqualTypeOf<number>();
+});
+
+test("thrown refusals, queries and scheduled commands have a code and data too", async () => {
+  const tested = testService(shop);
+  await expect(tested.as("a").ban("a\nb")).rejects.toMatchObject({ refusal: { data: { reason: "a\nb" } } });
+  await expect(tested.as("a").hours()).rejects.toMatchObject({
+    message: "CLOSED",
+    refusal: { code: "CLOSED", data: null },
+  });
+  await tested.as("a").buyLater(5);
+  expect(tested.advance(1)).toMatchObject([{ error: { refusal: { data: { left: -3 } } } }]);
+});
+
+test("data that is too large or does not fit its schema gives a failure that names the cause", async () => {
+  const { ban } = testService(shop).as("a");
+  await expect(ban("x".repeat(4083))).rejects.toMatchObject({
+    refusal: { data: { reason: "x".repeat(4083) } },
+  });
+  await expect(ban("x".repeat(4084))).rejects.toThrow(
+    "refusal BANNED: the data has 4097 bytes, and may have 4096",
+  );
+  await expect(ban(7)).rejects.toThrow("refusal BANNED: reason:");
+});
+
+test.each(['{"refusal":{"code":"SOLD_OUT"}}', '{"versions":{"service":"2"}}'])(
+  "an error whose message ends with %s is an ordinary failure",
+  async (line) => {
+    const error = await testService(shop)
+      .as("a")
+      .fail(`no\n${line}`)
+      .catch((thrown) => thrown);
+    expect([error.code, error.refusal]).toEqual(["SERVICE_FAILED", undefined]);
+  },
+);
+
+test.each([
+  [3, "not enough"],
+  [4, 'not enough\n{"refusal":{"code":"SOLD_OUT","data":{"left":-1}}}'],
+])("at feature level %i, an earlier client gets an ordinary failure with a text", (featureLevel, text) => {
+  const service = shop.create();
+  service.state.setFeatureLevel?.(featureLevel);
+  const runner = new OperationRunner({
+    service,
+    hash: digestOf,
+    explainsFailures: true,
+    parameters: { featureLevel },
+  });
+  const occasion = { caller: "", origin: "", isScheduled: false, seq: 1, entry: 0, time: 0 };
+  const operation = encodeOperation(OperationKind.Command, shop.command("buy", 3));
+  expect(runner.runOne(operation, occasion, 0)).toEqual({ ok: false, code: OutcomeCode.ServiceFailed, text });
+});
+
+test("an invalid declaration is refused where it is made", () => {
+  for (const code of ["", "sold out", "x".repeat(65)]) expect(() => refusal(code)).toThrow("1 to 64 letters");
+  const definition = { name: "shop", initial: () => ({}), commands: {}, refusals: { soldOut } as never };
+  expect(() => defineService(definition)).toThrow("refusals must be a list");
+});

@@ -1,0 +1,47 @@
+import { hasFeature } from "@destiny/core/kernel/features";
+import {
+  flawOfScheduled,
+  type PendingCommands,
+  tagScheduled,
+} from "@destiny/core/service/versions/scheduled-commands";
+import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+
+/** The part of a service's upgrade that concerns calls and scheduled commands. */
+export class CallUpgrade {
+  /** The running version, and the later ones up to the version of the next epoch. */
+  readonly #line: readonly ServiceVersion[];
+  readonly #checksVersions: boolean;
+  readonly #scheduled: PendingCommands | undefined;
+
+  constructor(
+    line: readonly ServiceVersion[],
+    nextParameters: { readonly featureLevel: number },
+    scheduled: PendingCommands | undefined,
+  ) {
+    this.#line = line;
+    this.#checksVersions = hasFeature(nextParameters, "serviceVersions");
+    this.#scheduled = this.#checksVersions ? scheduled : undefined;
+  }
+
+  /** Why a replica is not ready for the upgrade; null if it is. */
+  flaw(): string | null {
+    const declaring = this.#line
+      .slice(1)
+      .find(({ contract }) => (contract?.fromPrevious ?? contract?.unversioned) !== undefined);
+    if (this.#checksVersions || declaring === undefined) return this.#flawOfScheduled();
+    return `version ${declaring.version} has fromPrevious or unversioned, which need feature level 4: upgrade with --features 4`;
+  }
+
+  /** Converts the data by `convert`, and hands the scheduled commands to the next version. Returns why nothing has changed, or null. */
+  run(convert: () => string | null): string | null {
+    const failure = this.#flawOfScheduled() ?? convert();
+    const [running] = this.#line;
+    if (failure === null && this.#scheduled && running?.contract) tagScheduled(this.#scheduled, running);
+    return failure;
+  }
+
+  #flawOfScheduled(): string | null {
+    const [running, next] = [this.#line[0], this.#line.at(-1)];
+    return this.#scheduled && running && next ? flawOfScheduled(this.#scheduled, running, next) : null;
+  }
+}
