@@ -6,7 +6,13 @@ import type {
   NoFunctions,
   QueriesOver,
 } from "@destiny/core/service/call-types";
-import type { Collection, CollectionKinds, Collections } from "@destiny/core/service/collection";
+import type {
+  Collection,
+  CollectionKinds,
+  Collections,
+  ConvertEach,
+  RepairEach,
+} from "@destiny/core/service/collection";
 import {
   type AnyDefinition,
   buildService,
@@ -117,7 +123,7 @@ function callableService(
 /** The definition of each service, for {@link revertTo}. */
 const definitions = new WeakMap<object, AnyDefinition>();
 
-/** The version that {@link revertTo} makes. `convert` turns the data of `previous` back, if the earlier rules cannot read that data. */
+/** The version that {@link revertTo} makes. `convert` or `convertEach` turns the data of `previous` back, if the earlier rules cannot read that data. */
 interface Reversion<Old, State, Before = unknown, Own extends Signatures = Signatures>
   extends Compatibility<Before, Own> {
   readonly version: string | number;
@@ -128,6 +134,8 @@ interface Reversion<Old, State, Before = unknown, Own extends Signatures = Signa
       ? ConvertCollections<Old, State>
       : ConvertState<Old, State>
   >;
+  readonly convertEach?: NoInfer<ConvertEach<Old, State>>;
+  readonly repairEach?: NoInfer<RepairEach<State>>;
 }
 
 const REVERSION_NAMES: OptionNames<Reversion<never, never>> = {
@@ -136,6 +144,8 @@ const REVERSION_NAMES: OptionNames<Reversion<never, never>> = {
   convert: true,
   fromPrevious: true,
   unversioned: true,
+  convertEach: true,
+  repairEach: true,
 };
 
 /**
@@ -148,7 +158,7 @@ export function revertTo<Commands, Queries, Events, State, Old, Before = unknown
   reversion: Reversion<Old, State, Before, Signatures<Commands & Queries, Events>>,
 ): Service<Commands, Queries, Events, State> {
   checkOptionNames(reversion, REVERSION_NAMES, (message) => new TypeError(`revertTo: ${message}`));
-  const { version, previous, convert, fromPrevious, unversioned } = reversion;
+  const { version, previous, convert, convertEach, repairEach, fromPrevious, unversioned } = reversion;
   const definition = definitions.get(earlier);
   if (definition === undefined) throw new TypeError("revertTo takes what defineService returns");
   if (version === undefined || previous === undefined)
@@ -158,7 +168,7 @@ export function revertTo<Commands, Queries, Events, State, Old, Before = unknown
   const collections = "collections" in definition && {
     collections: { ...Object.fromEntries(kept), ...definition.collections },
   };
-  const own = { version, previous, convert, fromPrevious, unversioned };
+  const own = { version, previous, convert, convertEach, repairEach, fromPrevious, unversioned };
   return callableService({ ...definition, ...collections, ...own } as never, earlier.contract) as never;
 }
 

@@ -2,6 +2,7 @@
 
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
+import type { CollectionProgress } from "@destiny/core/service/background-work";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { AnyEvents } from "@destiny/core/service/event-kinds";
 import { LIMITS } from "@destiny/core/wire/limits";
@@ -18,6 +19,14 @@ export interface TestOptions {
   readonly with?: unknown;
   /** The agreed time at the start: milliseconds since 1970, or a date. The present time if absent. */
   readonly now?: number | Date | undefined;
+}
+
+export type { CollectionProgress };
+
+/** Options of {@link TestedService.upgrade}. */
+export interface UpgradeOptions {
+  /** How many background steps run before `upgrade` returns; all if absent. With 0, entries are unconverted and new indexes refuse lookups. */
+  readonly steps?: number | undefined;
 }
 
 /** An event that a command has emitted. */
@@ -44,10 +53,16 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
   /**
    * Does what `destiny upgrade` does: converts the data, and returns the service in the later version, with the same clock, events and
    * scheduled commands. Calls through this object are then calls of an old client. If the conversion fails, or a scheduled command could not run, throws and changes nothing.
+   * Single entries for which `convertEach` or a new index fails do not stop the upgrade, and are listed in `conversions`.
    */
   upgrade<NextCommands, NextQueries, NextEvents>(
     next: Service<NextCommands, NextQueries, NextEvents>,
+    options?: UpgradeOptions,
   ): TestedService<NextCommands, NextQueries, NextEvents>;
+  /** Runs `count` background steps, or all that are left. A step converts up to 1,000 entries, or fewer with indexes. */
+  runSteps(count?: number): void;
+  /** The collections whose conversions or indexes are unfinished, as `destiny status --json` lists them. */
+  readonly conversions: CollectionProgress[];
   /** The agreed time, which only `advance` changes. */
   readonly now: number;
   /** All events so far, the oldest first. */
@@ -55,6 +70,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
 }
 
 const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true };
+const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { steps: true };
 
 /**
  * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors that a client would get.
@@ -73,7 +89,9 @@ function testedOn<Commands, Queries, Events>(
   service: Service<Commands, Queries, Events>,
 ): TestedService<Commands, Queries, Events> {
   return {
-    upgrade(next) {
+    upgrade(next, options) {
+      checkOptionNames(options, UPGRADE_OPTIONS, (message) => new DestinyError("BAD_ARGUMENT", message));
+      const steps = checkSteps(options?.steps);
       if (typeof next?.create !== "function")
         throw new DestinyError("BAD_ARGUMENT", "upgrade takes what defineService returns");
       try {
@@ -81,7 +99,12 @@ function testedOn<Commands, Queries, Events>(
       } catch (error) {
         throw toDestinyError(error);
       }
+      replica.runSteps(steps);
       return testedOn(replica, next);
+    },
+    runSteps: (count) => replica.runSteps(checkSteps(count)),
+    get conversions() {
+      return replica.conversions;
     },
     as(key) {
       if (typeof key === "string" && key !== "") return service(new Connection(transportTo(replica, key)));
@@ -114,6 +137,15 @@ function start(service: Pick<Service<unknown, unknown>, "create">, options: Test
   } catch (error) {
     throw toDestinyError(error);
   }
+}
+
+function checkSteps(count: number | undefined): number {
+  if (count === undefined || (Number.isInteger(count) && count >= 0))
+    return count ?? Number.POSITIVE_INFINITY;
+  throw new DestinyError(
+    "BAD_ARGUMENT",
+    `the number of steps must be a whole number from 0 on, not ${count}`,
+  );
 }
 
 function checkMillis(name: string, millis: number): number {

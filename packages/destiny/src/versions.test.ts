@@ -144,7 +144,7 @@ test("a conversion that touches too many entries fails, also if it catches the e
       }
     },
   });
-  expect(() => testService(users).upgrade(greedy)).toThrow(/may touch 10000 entries.*ordinary commands/);
+  expect(() => testService(users).upgrade(greedy)).toThrow(/may touch 10000 entries.*convertEach/);
 });
 
 test("revertTo brings back earlier rules as a further version", async () => {

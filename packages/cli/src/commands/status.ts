@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { failuresOf } from "@destiny/node/gateway/live/cluster-view";
+import { conversionRemarksOf } from "@destiny/node/gateway/live/conversion-remarks";
 import { divergences } from "@destiny/node/gateway/live/divergences";
 import { epochNumberOf, isGuest } from "@destiny/node/gateway/live/epoch-of-status";
 import { obstaclesOf } from "@destiny/node/gateway/live/obstacles";
@@ -56,8 +57,8 @@ With external signers, a third table has a line for each signer:
               T3 has its keys in memory only. The signer reports its own tier, which is no proof
 
 Below the tables are what the cluster survives, who approves a new signer, the epoch, a
-pending change with who is not ready and why, the machines that join or leave, and
-warnings about clocks and the agreed time.
+pending change with who is not ready and why, the machines that join or leave, the
+progress of conversions and indexes with their failed entries, and warnings about clocks and the agreed time.
 
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
 have waited for 10 s while nothing has executed.`;
@@ -97,7 +98,8 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
     printLine(
       `${tableOf(genesis, statuses)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`,
     );
-    for (const warning of timeWarningsOf(statuses.filter((each) => each !== null))) printLine(warning);
+    const reports = statuses.filter((each) => each !== null);
+    for (const line of [...conversionRemarksOf(reports), ...timeWarningsOf(reports)]) printLine(line);
   }
   if (genesis.replicas.every((replica) => statusAddressOf(replica) === null)) {
     throw new Failure(

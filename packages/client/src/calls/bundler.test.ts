@@ -1,4 +1,4 @@
-import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/replica/failure-text";
+import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DeadlineError, SupersededError } from "../client-errors.ts";

@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/replica/failure-text";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { runningMillis } from "@destiny/system/time/running-time";

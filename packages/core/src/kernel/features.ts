@@ -63,6 +63,8 @@ const FIRST_LEVEL = {
   serviceVersions: 4,
   /** The text of a failed outcome ends with the code and data of a refusal, or with the versions that do not fit. */
   failureDetails: 4,
+  /** Collections have indexes and pages, and their entries are converted one by one. Ranges take `after` and `limit`. */
+  largeCollections: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

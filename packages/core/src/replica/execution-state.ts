@@ -3,6 +3,7 @@ import type { FaultModel } from "../kernel/fault-model.ts";
 import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
 import type { Parameters } from "../parameters.ts";
+import type { BackgroundWork } from "../service/background-work.ts";
 import { KEY_VALUE } from "../service/key-value.ts";
 import type { Service } from "../service/service.ts";
 import type { PendingCommands } from "../service/versions/scheduled-commands.ts";
@@ -62,6 +63,8 @@ export interface ExecutionState extends StateParts {
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state. */
   readonly sources: readonly ReadSource[];
+  /** The background work of the service's collections; undefined for other states, and after the end of the epoch. */
+  background(): BackgroundWork | undefined;
   /** Begins an epoch. `restore` must load the final state of the previous epoch into the parts. */
   enterEpoch(restore: () => void): void;
 }
@@ -75,7 +78,13 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const convert = (change: Change): boolean => options.convert?.(change, time.pendingCommands) ?? true;
   const epoch = new EpochState({ ...options, members, convert });
   const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
-  const time = new AgreedTime({ faults, parameters, hash, hostKeys, isForLeases: isKeyValue(service) });
+  // After the end of an epoch, the service's state may be that of the next version.
+  const background = (): BackgroundWork | undefined =>
+    epoch.hasEnded ? undefined : service.state.background;
+  const time = new AgreedTime({
+    ...{ faults, parameters, hash, hostKeys, isForLeases: isKeyValue(service) },
+    hasBackgroundWork: service.state.background && (() => background()?.isPending() === true),
+  });
   // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`
   // below.
   const events = new EventLog(parameters);
@@ -98,7 +107,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time.forgetAgreedTime();
   };
   const parts = { clients, members: epoch, service: service.state, direct: [events, time] };
-  return { ...parts, roster: members, time, events, executor, sources, enterEpoch };
+  return { ...parts, roster: members, time, events, executor, sources, enterEpoch, background };
 }
 
 /** Whether a service is the store. The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */

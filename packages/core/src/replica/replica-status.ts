@@ -1,6 +1,7 @@
 import type { Configuration } from "../kernel/configurations.ts";
 import type { Digest, SequenceNumber } from "../kernel/ids.ts";
 import type { InstanceStatus } from "../ordering/orderer.ts";
+import type { CollectionProgress } from "../service/background-work.ts";
 import type { EpochStatus } from "./epochs/epochs.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import type { PeerProgress } from "./status-exchange.ts";
@@ -32,6 +33,8 @@ export interface ReplicaStatus {
    */
   readonly admittedWith: Configuration | null;
   readonly time: TimeStatus;
+  /** The collections whose conversions or indexes are unfinished; undefined for a service without collections. */
+  readonly conversions?: readonly CollectionProgress[] | undefined;
   readonly epoch: EpochStatus;
   readonly instances: readonly InstanceStatus[];
 }

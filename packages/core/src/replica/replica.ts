@@ -241,6 +241,7 @@ export class Replica {
 
   /** Start-up step 3: begins to take part in the protocol. */
   start(): void {
+    this.#state.background()?.checkProgram();
     this.#memory?.start();
     this.#state.roster.start();
     this.#history?.onStart(this.assigns);
@@ -292,6 +293,7 @@ export class Replica {
       configuration: this.#state.roster.executed,
       admittedWith: Number.isFinite(this.#state.roster.ownSince) ? this.#state.roster.ownSince : null,
       time: this.#clock.status,
+      conversions: this.#state.background()?.progress(),
       epoch: this.#epochs.status,
       instances: this.#orderer.status(),
     };
@@ -379,6 +381,7 @@ export class Replica {
 
   /** Called after a state transfer up to slot `seq`. Clients that retry are answered from the new table. */
   #onInstalled(seq: SequenceNumber): void {
+    this.#state.background()?.checkProgram();
     this.#transferCount += 1;
     this.#work.reset();
     this.#proofs.retire(seq);

@@ -1,4 +1,4 @@
-import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { OpenValues } from "./open-values.ts";
 
 /** The map that stores the encoded entries of all collections, by entry name. */
@@ -6,6 +6,15 @@ export interface EntryMap {
   get(name: string): Uint8Array | undefined;
   put(name: string, value: Uint8Array): void;
   delete(name: string): void;
+}
+
+/** A record of the engine, such as a node of an index, which a command decodes once and changes in place. */
+export interface DecodedRecord<Value> {
+  readonly value: Value;
+  /** The size of the value's encoding; null if that is not known. */
+  bytes: number | null;
+  /** Whether the record is encoded and written when the command succeeds. */
+  isChanged: boolean;
 }
 
 /**
@@ -16,6 +25,7 @@ export class CollectionChanges {
   readonly #saved: EntryMap;
   /** The buffered writes of the running command. Null marks a deletion. */
   readonly #changes = new Map<string, Uint8Array | null>();
+  readonly #records = new Map<string, DecodedRecord<unknown>>();
   /**
    * The values that the running command may change in place; null outside a command, or if values are frozen.
    */
@@ -35,6 +45,8 @@ export class CollectionChanges {
     try {
       const result = run();
       open?.save();
+      for (const [name, { value, isChanged }] of this.#records)
+        if (isChanged) this.#changes.set(name, encodeJson(value));
       for (const [name, value] of this.#changes) {
         if (value === null) this.#saved.delete(name);
         else this.#saved.put(name, value);
@@ -44,6 +56,7 @@ export class CollectionChanges {
       this.#writable = false;
       this.open = null;
       this.#changes.clear();
+      if (this.#records.size > 0) this.#records.clear();
     }
   }
 
@@ -52,10 +65,30 @@ export class CollectionChanges {
     return changed === undefined ? this.#saved.get(name) !== undefined : changed !== null;
   }
 
-  /** Decodes the value. Every call returns a new copy. */
-  get(name: string): Json | undefined {
+  /** The value of a record, which the caller must not change. */
+  read(name: string): Json | undefined {
+    const record = this.#records.get(name);
+    if (record !== undefined) return record.value as Json;
     const bytes = this.bytes(name);
     return bytes === undefined ? undefined : decodeJson(bytes);
+  }
+
+  /** A record that stays decoded until the running command ends. Its value is `absent` if it is not stored. */
+  record<Value>(name: string, absent: Value): DecodedRecord<Value> {
+    this.checkWritable();
+    let record = this.#records.get(name);
+    if (record === undefined) {
+      const bytes = this.bytes(name);
+      record = { value: bytes ? decodeJson(bytes) : absent, bytes: bytes?.length ?? null, isChanged: false };
+      this.#records.set(name, record);
+    }
+    return record as DecodedRecord<Value>;
+  }
+
+  /** Replaces a record. The value is encoded when the command succeeds, so later changes in place count. */
+  write(name: string, value: object): void {
+    this.checkWritable();
+    this.#records.set(name, { value, bytes: null, isChanged: true });
   }
 
   /** The encoded value, as a view that must not be changed or kept. */
@@ -73,6 +106,7 @@ export class CollectionChanges {
   delete(name: string): void {
     this.checkWritable();
     this.#changes.set(name, null);
+    this.#records.delete(name);
   }
 
   checkWritable(): void {

@@ -1,17 +1,3 @@
-import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
-import { sameBytes } from "../wire/reply.ts";
-import { encodeUtf8, isWellFormed } from "../wire/utf8.ts";
-import { decodeJson, type Json, PlainDataError } from "./canonical-json.ts";
-import { CollectionChanges, type EntryMap } from "./collection-changes.ts";
-import { freezeClass } from "./freeze-class.ts";
-import type { HeldState, StateRules } from "./held-state.ts";
-import { KeyIndex } from "./key-index.ts";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value.ts";
-import { OpenValues } from "./open-values.ts";
-import { PagedMap } from "./paged-map.ts";
-import { encodeData } from "./plain-data.ts";
-import type { PagedState } from "./service.ts";
-
 /** Selects the entries to iterate over. An empty range selects all entries. */
 export interface Range {
   /** Only keys that begin with this text. */
@@ -22,10 +8,11 @@ export interface Range {
   readonly to?: string;
   /** Whether to iterate in descending order. */
   readonly reverse?: boolean;
+  /** Only keys that follow this key in the direction of the iteration: the `next` of the previous page. From feature level 4. */
+  readonly after?: string | null | undefined;
+  /** The most entries. A page has 100 unless given, and at most 1,000. From feature level 4. */
+  readonly limit?: number | undefined;
 }
-
-/** Replies list these names, so a further name needs a new feature level. */
-const RANGE_NAMES: OptionNames<Range> = { prefix: true, from: true, to: true, reverse: true };
 
 /**
  * A map from text to plain data, which may be larger than memory. Keys are ordered as by `<`. A command may change a value in
@@ -48,6 +35,63 @@ export interface Collection<Value> {
   entries(range?: Range): IterableIterator<[string, Value]>;
   /** Like {@link entries}, but yields only the keys. */
   keys(range?: Range): IterableIterator<string>;
+  /** The first entries of a range, and where the next page begins. From feature level 4. */
+  page(range?: Range): CollectionPage<Value>;
+}
+
+/** Some entries of a range. A page ends before its limit when its entries have 128 KiB, so that the page fits into a result. */
+export interface CollectionPage<Value> {
+  readonly entries: [string, Value][];
+  /** Whether the range has further entries. */
+  readonly more: boolean;
+  /** If there are further entries, the `after` of the next page. */
+  readonly next?: string;
+}
+
+type KeyPart = string | number | boolean;
+
+/**
+ * The key under which an index lists an entry. Booleans precede numbers, which precede texts. A list is one key of several parts, and is
+ * ordered by its first part, then by its second, and so on.
+ */
+export type IndexKey = KeyPart | readonly [KeyPart, ...KeyPart[]];
+
+/** Computes an entry's key in an index from the entry alone. The index leaves the entry out if the result is null or undefined. */
+export type KeyFunction<Value> = (value: Value, key: string) => IndexKey | null | undefined;
+
+/** A key, or the first parts of a key of several parts. */
+type KeyStart<Key> = Key extends readonly [...infer First, unknown] ? Readonly<Key> | KeyStart<First> : Key;
+
+/** Selects entries by their keys in an index. */
+export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "limit"> {
+  /** Only entries with this key. */
+  readonly equals?: Readonly<Key>;
+  /** A text with which the key begins, or a list of the key's first parts. */
+  readonly prefix?: string | (Key extends readonly unknown[] ? KeyStart<Key> : never) | undefined;
+  /** Inclusive lower bound of the keys. */
+  readonly from?: KeyStart<Key> | undefined;
+  /** Exclusive upper bound of the keys. */
+  readonly to?: KeyStart<Key> | undefined;
+  /** The `next` of the previous page of this index. */
+  readonly after?: string | null | undefined;
+}
+
+/**
+ * The entries of a collection, ordered by their keys in an index and then by their own keys. A lookup sees the changes that its command has
+ * made before, and yields each entry once. It throws while the index is being built.
+ */
+export interface CollectionIndex<Value, Key = IndexKey> {
+  /** Iterates over the entries' own keys and their values. */
+  entries(range?: IndexRange<Key>): IterableIterator<[string, Value]>;
+  /** Like {@link entries}, but yields only the entries' own keys. */
+  keys(range?: IndexRange<Key>): IterableIterator<string>;
+  /** The first entries of a range, and where the next page begins. */
+  page(range?: IndexRange<Key>): CollectionPage<Value>;
+}
+
+/** A collection with indexes. `Keys` maps the name of each index to the type of its keys. */
+export interface IndexedCollection<Value, Keys> extends Collection<Value> {
+  index<Name extends keyof Keys & string>(name: Name): CollectionIndex<Value, Keys[Name]>;
 }
 
 /** Declares the type of the values of a collection. */
@@ -56,191 +100,55 @@ export interface CollectionOf<Value> {
   readonly value?: Value;
 }
 
+/** Declares a collection with indexes. */
+export interface IndexedCollectionOf<Value, Keys> extends CollectionOf<Value> {
+  /** The key function of each index. */
+  readonly indexes: {
+    readonly [Name in keyof Keys]: (value: never, key: string) => Keys[Name] | null | undefined;
+  };
+}
+
+/** The result of {@link collection}. */
+export interface CollectionDeclaration<Value> extends CollectionOf<Value> {
+  /**
+   * Declares indexes by their key functions: `withIndexes({ byOwner: (note) => note.owner })`. A later version keeps an index if it
+   * declares the same function object and does not convert the entries. Otherwise the index is built anew. From feature level 4.
+   */
+  withIndexes<Functions extends Readonly<Record<string, KeyFunction<Value>>>>(
+    indexes: Functions,
+  ): IndexedCollectionOf<Value, { [Name in keyof Functions]: NonNullable<ReturnType<Functions[Name]>> }>;
+}
+
 /** Names a collection in a service's definition: `collections: { accounts: collection<Account>() }`. */
-export function collection<Value>(): CollectionOf<Value>;
-export function collection(options?: unknown): CollectionOf<unknown> {
-  if (typeof options === "object" || typeof options === "function")
-    throw new TypeError("collection() takes no options and no schema: write collection<Value>()");
-  return {};
+export function collection<Value>(): CollectionDeclaration<Value>;
+export function collection(options?: unknown): CollectionDeclaration<unknown> {
+  if (typeof options === "object" || typeof options === "function") {
+    throw new TypeError(
+      "collection() takes no options and no schema: write collection<Value>(), or collection<Value>().withIndexes({ … })",
+    );
+  }
+  return { withIndexes: (indexes) => ({ indexes }) as never };
 }
 
 export type CollectionKinds = Readonly<Record<string, CollectionOf<unknown>>>;
 /** The first argument of a service's functions: the collections by name. */
 export type Collections<Kinds extends CollectionKinds> = {
-  readonly [Name in keyof Kinds]: Collection<Kinds[Name] extends CollectionOf<infer Value> ? Value : never>;
+  readonly [Name in keyof Kinds]: Kinds[Name] extends IndexedCollectionOf<infer Value, infer Keys>
+    ? IndexedCollection<Value, Keys>
+    : Collection<Kinds[Name] extends CollectionOf<infer Value> ? Value : never>;
 };
 
-/**
- * A state that consists of collections. The cost of a command or a checkpoint depends on the entries that
- * were touched, not on the size of the state.
- */
-export class CollectionsState<State> implements HeldState<State> {
-  readonly pages: PagedState;
-  readonly #changes: CollectionChanges;
-  readonly #collections: State;
-  plainReferences: boolean;
-  checksOptions: boolean;
-  dropsUndefined: boolean;
+type ValueIn<Held> = Held extends { get(key: string): infer Value } ? Exclude<Value, undefined> : never;
 
-  /**
-   * A conversion between versions passes `entries`, which then store the collections in place of this state's
-   * own map.
-   */
-  constructor(
-    names: readonly string[],
-    { plainReferences, checksOptions, dropsUndefined }: StateRules,
-    initial?: (collections: State) => void,
-    entries?: EntryMap,
-  ) {
-    this.plainReferences = plainReferences;
-    this.checksOptions = checksOptions;
-    this.dropsUndefined = dropsUndefined;
-    const map = new PagedMap();
-    this.pages = map;
-    this.#changes = new CollectionChanges(entries ?? map);
-    const collections = names.map((name) => [name, new StoredCollection(name, this.#changes, this)]);
-    this.#collections = Object.freeze(Object.fromEntries(collections)) as State;
-    if (initial !== undefined) this.change(initial);
-  }
+/** For collections that two versions have: the function that returns the new value of one entry. */
+export type ConvertEach<Old, State> = {
+  readonly [Name in keyof State & keyof Old]?: (
+    value: ValueIn<Old[Name]>,
+    key: string,
+  ) => ValueIn<State[Name]>;
+};
 
-  change<Result>(run: (collections: State) => Result): Result {
-    return this.#changes.change(() => run(this.#collections), this.plainReferences ? new OpenValues() : null);
-  }
-
-  read<Result>(run: (collections: State) => Result): Result {
-    return run(this.#collections);
-  }
-}
-
-class StoredCollection implements Collection<Json> {
-  readonly #name: string;
-  readonly #values: CollectionChanges;
-  readonly #index: KeyIndex;
-  readonly #rules: StateRules;
-
-  constructor(name: string, values: CollectionChanges, rules: StateRules) {
-    if (/[:#]/.test(name) || !isWellFormed(name))
-      throw new TypeError(`a collection cannot be called ${name}: leave out colons and number signs`);
-    this.#name = name;
-    this.#values = values;
-    this.#rules = rules;
-    this.#index = new KeyIndex(values, `${name}#`);
-    Object.freeze(this);
-  }
-
-  get size(): number {
-    return this.#index.size;
-  }
-
-  get(key: string): Json | undefined {
-    const entryName = this.#entryNameOf(key);
-    const { open } = this.#values;
-    const known = open?.get(entryName);
-    if (known !== undefined) return known;
-    const bytes = this.#values.bytes(entryName);
-    if (bytes === undefined) return undefined;
-    const value = decodeJson(bytes);
-    if (typeof value !== "object" || open === null || !open.countRead(bytes.length)) return freeze(value);
-    const before = new Uint8Array(bytes);
-    open.set(entryName, value, () => this.#save(key, value, before));
-    return value;
-  }
-
-  has(key: string): boolean {
-    return this.#values.has(this.#entryNameOf(key));
-  }
-
-  set(key: string, value: Json, options?: unknown): void {
-    if (options !== undefined && this.#rules.checksOptions)
-      throw new Error(`${this.#name}.set takes no options`);
-    const entryName = this.#entryNameOf(key);
-    const bytes = this.#encode(key, value);
-    const isNew = !this.#values.has(entryName);
-    if (isNew) this.#checkKey(key);
-    this.#values.set(entryName, bytes);
-    this.#values.open?.set(entryName, value, () => this.#save(key, value, bytes));
-    if (isNew) this.#index.add(key);
-  }
-
-  delete(key: string): boolean {
-    this.#values.checkWritable();
-    const entryName = this.#entryNameOf(key);
-    if (!this.#values.has(entryName)) return false;
-    this.#values.delete(entryName);
-    this.#values.open?.delete(entryName);
-    this.#index.remove(key);
-    return true;
-  }
-
-  *entries(range?: Range): Generator<[string, Json]> {
-    for (const key of this.keys(range)) yield [key, this.get(key) as Json];
-  }
-
-  keys(range: Range = {}): Generator<string> {
-    if (this.#rules.checksOptions)
-      checkRange(range, (message) => new Error(`a range of ${this.#name}: ${message}`));
-    return this.#keysIn(range);
-  }
-
-  #keysIn({ prefix = "", from = "", to, reverse = false }: Range): Generator<string> {
-    const start = from < prefix ? prefix : from;
-    const after = afterPrefix(prefix);
-    const end = to === undefined || (after !== undefined && after < to) ? after : to;
-    return reverse ? this.#index.descending(start, end) : this.#index.ascending(start, end);
-  }
-
-  #encode(key: string, value: Json): Uint8Array {
-    const bytes = encodeData(value, [this.#name, key], this.#rules.dropsUndefined);
-    if (bytes.length > VALUE_BYTES_MAX) {
-      throw new Error(
-        `a value in ${this.#name} has ${bytes.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
-      );
-    }
-    return bytes;
-  }
-
-  #save(key: string, value: Json, before: Uint8Array): void {
-    const bytes = this.#encode(key, value);
-    if (!sameBytes(bytes, before)) this.#values.set(this.#entryNameOf(key), bytes);
-  }
-
-  /** The name of a key's entry in the map that all collections share. */
-  #entryNameOf(key: string): string {
-    if (typeof key !== "string")
-      throw new PlainDataError(`a key in ${this.#name} is text, not ${typeof key}`);
-    return `${this.#name}:${key}`;
-  }
-
-  #checkKey(key: string): void {
-    if (!isWellFormed(key)) throw new PlainDataError("a key with half of a surrogate pair is not plain data");
-    const { length } = encodeUtf8(key);
-    if (length > KEY_BYTES_MAX)
-      throw new Error(`a key in ${this.#name} has ${length} bytes, and may have ${KEY_BYTES_MAX}`);
-  }
-}
-
-freezeClass(StoredCollection);
-// The iterators of a collection inherit from the generators of the index.
-freezeClass(KeyIndex);
-
-function checkRange(range: Range, errorOf: (message: string) => Error): void {
-  checkOptionNames(range, RANGE_NAMES, errorOf);
-  for (const name of ["prefix", "from", "to", "reverse"] as const) {
-    const type = name === "reverse" ? "boolean" : "string";
-    if (range[name] !== undefined && typeof range[name] !== type) throw errorOf(`${name} must be a ${type}`);
-  }
-}
-
-/** The smallest string above all strings that begin with `prefix`; undefined if there is none. */
-function afterPrefix(prefix: string): string | undefined {
-  const kept = prefix.replace(/\uffff+$/, "");
-  if (kept === "") return undefined;
-  return kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1);
-}
-
-/** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
-function freeze<Value extends Json | undefined>(value: Value): Value {
-  if (typeof value !== "object" || value === null) return value;
-  for (const member of Object.values(value)) freeze(member as Json);
-  return Object.freeze(value);
-}
+/** For collections: the function that returns the value of an entry whose conversion has failed. It gets what that conversion got. */
+export type RepairEach<State> = {
+  readonly [Name in keyof State]?: (value: unknown, key: string) => ValueIn<State[Name]>;
+};

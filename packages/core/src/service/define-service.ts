@@ -11,7 +11,9 @@ import type {
 } from "./call-types.ts";
 import { decodeJson } from "./canonical-json.ts";
 import { type AnyFunction, type FunctionParts, partsOf } from "./checked-function.ts";
-import { type CollectionKinds, type Collections, CollectionsState } from "./collection.ts";
+import type { CollectionKinds, Collections, ConvertEach, RepairEach } from "./collection.ts";
+import { CollectionsState } from "./collections/collections-state.ts";
+import { layoutRulesOf } from "./collections/layout-rules.ts";
 import { describeService } from "./describe-service.ts";
 import type { AnyEvents, EventKinds, EventsOf } from "./event-kinds.ts";
 import { type Beginning, parameterAt } from "./founding.ts";
@@ -23,7 +25,7 @@ import type { ServiceDescription } from "./service-description.ts";
 import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
 import { TypedService } from "./typed-service.ts";
 import { type Contract, contractOf } from "./versions/contract.ts";
-import { PLAIN_SNAPSHOTS, type StoredForm } from "./versions/conversion.ts";
+import { PLAIN_SNAPSHOTS, rulesIn, type StoredForm } from "./versions/conversion.ts";
 import type { Compatibility, Signatures } from "./versions/from-previous.ts";
 import { checkSuccession, type ServiceVersion } from "./versions/versions.ts";
 
@@ -115,9 +117,16 @@ export interface CollectionsDefinition<
   readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
   /**
    * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of both versions, and one that
-   * this version lacks must be empty afterwards. `before` shows the data as it was before the conversion.
+   * this version lacks must be empty afterwards. `before` shows the data as it was before the conversion. For large data, use `convertEach`.
    */
   readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds>>>;
+  /**
+   * Converts collections of any size while the cluster serves: `{ prices: (euros) => ({ cents: euros * 100 }) }`. A function runs when an
+   * entry is read, and in the background. Its result must depend only on its arguments. From feature level 4.
+   */
+  readonly convertEach?: NoInfer<ConvertEach<Old, Collections<Kinds>>>;
+  /** Gives this version's value to each entry for which `convertEach` of this or an earlier version has failed. */
+  readonly repairEach?: NoInfer<RepairEach<Collections<Kinds>>>;
 }
 
 /** Either form of definition, with the type parameters erased. */
@@ -129,6 +138,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   ...{ name: true, version: true, previous: true, founding: true, initial: true, collections: true },
   ...{ commands: true, queries: true, events: true, convert: true, snapshot: true, restore: true },
   ...{ refusals: true, fromPrevious: true, unversioned: true },
+  ...{ convertEach: true, repairEach: true },
 };
 
 /**
@@ -205,10 +215,11 @@ export function buildService(
   const events = eventsOf(definition);
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   const contract = contractOf({ ...id, commands, queries, events }, definition, sameAs);
+  const form = storedFormOf(definition);
   const parts = {
     contract,
     refusals: checkRefusals(definition.refusals),
-    beginning: beginningOf(definition),
+    beginning: beginningOf(definition, form),
     initial: definition.initial,
     commands,
     queries,
@@ -219,7 +230,7 @@ export function buildService(
     contract,
     create: () => new TypedService(id, parts),
     previous: definition.previous,
-    succession: { form: storedFormOf(definition), convert: definition.convert },
+    succession: { form, convert: definition.convert },
   };
   checkSuccession(version);
   return {
@@ -254,24 +265,34 @@ function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSch
 }
 
 function storedFormOf(definition: AnyDefinition): StoredForm {
-  if ("collections" in definition) return { kind: "collections", names: Object.keys(definition.collections) };
+  if ("collections" in definition) {
+    const before = definition.previous?.succession?.form;
+    const rules = layoutRulesOf(definition, before?.kind === "collections" ? rulesIn(before) : undefined);
+    return { kind: "collections", names: [...rules.keys()], rules };
+  }
+  if ((Reflect.get(definition, "convertEach") ?? Reflect.get(definition, "repairEach")) !== undefined)
+    throw new TypeError(
+      `${definition.name} has no collections, so it takes convert, not convertEach or repairEach`,
+    );
   const { snapshot, restore } = definition;
   return { kind: "snapshot", snapshots: snapshot && restore ? { snapshot, restore } : PLAIN_SNAPSHOTS };
 }
 
 /** Derives from a service's definition how the service's first state is made. */
-function beginningOf(definition: AnyDefinition): Beginning<object> {
+function beginningOf(definition: AnyDefinition, form: StoredForm): Beginning<object> {
   const { founding: schema } = definition;
   if (schema !== undefined) checkSchema(schema, `the member founding of ${definition.name}`);
   if ("collections" in definition) {
-    const { collections, initial } = definition;
-    const names = Object.keys(collections);
+    const { initial } = definition;
+    const layouts = rulesIn(form);
     return {
       schema,
       parameter: parameterAt(initial, 1),
       hold: (rules, founding) =>
-        new CollectionsState(names, rules, initial && ((state) => initial(state as never, founding))),
-      empty: () => new CollectionsState(names, setupRulesAt(NEWEST_FEATURE_LEVEL)),
+        new CollectionsState(layouts, rules, {
+          initial: initial && ((state) => initial(state as never, founding)),
+        }),
+      empty: () => new CollectionsState(layouts, setupRulesAt(NEWEST_FEATURE_LEVEL)),
     };
   }
   const { initial, snapshot, restore } = definition;

@@ -2,6 +2,7 @@ import { hasFeature } from "../kernel/features.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
 import { CopyingTree } from "./copying-tree.ts";
+import type { Invocation } from "./invocation.ts";
 import { copyData } from "./plain-data.ts";
 import type { PagedState } from "./service.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
@@ -20,10 +21,12 @@ export interface HeldState<State> {
   checksOptions?: boolean;
   /** Whether the cluster has the feature `undefinedMembers`. A state with its own serialization ignores it. */
   dropsUndefined?: boolean;
+  /** Throws a `ConfigurationError` if the state's declarations need a higher feature level. */
+  setFeatureLevel?(featureLevel: number): void;
   /** Runs a command. If it throws, the state is as it was before. */
-  change<Result>(run: (state: State) => Result): Result;
+  change<Result>(run: (state: State) => Result, invocation?: Invocation): Result;
   /** Runs a query. */
-  read<Result>(run: (state: State) => Result): Result;
+  read<Result>(run: (state: State) => Result, invocation?: Invocation): Result;
 }
 
 /** The rules of a state that depend on the feature level. */

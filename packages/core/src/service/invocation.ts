@@ -65,6 +65,11 @@ export interface Invocation {
   cancel?(number: number): boolean;
   /** Throws {@link TimeNeeded} again if `now` has thrown it. Call this before committing changes, as a user's code may have caught the error. */
   check(): void;
+  /**
+   * Runs a function in which `Date.now()` and `Math.random()` throw. It is for code whose result must not depend on the operation
+   * that happens to run it, such as the conversion of an entry. Absent where these built-ins are not guarded.
+   */
+  withoutAgreedValues?<Result>(run: () => Result): Result;
 }
 
 /** Calls `cancel`. Throws if a service that wraps another has passed on an invocation of its own without that method. */

@@ -11,6 +11,7 @@ const SPLIT_KEYS_MIN = 4;
  */
 type Leaf = string[];
 type Branch = [string, number][];
+type Item = (Leaf | Branch)[number];
 
 /** The metadata of an index. */
 interface Head {
@@ -45,7 +46,7 @@ interface LeafPath {
 }
 
 /**
- * The keys of one collection, sorted by UTF-16 code units. The index is a B+ tree whose nodes are stored in
+ * The keys of one collection or the rows of one index, sorted by UTF-16 code units. The index is a B+ tree whose nodes are stored in
  * the same map as the collection's values. A new key usually changes one node of about a kilobyte. The tree's
  * shape depends on the order of the changes, which is the same at all replicas.
  */
@@ -67,17 +68,15 @@ export class KeyIndex {
 
   /** Adds a key, which must not be in the index yet. */
   add(key: string): void {
-    const { steps, id, leaf } = this.#find((first) => first <= key);
+    const { steps, id, leaf } = this.#find((first) => first <= key, true);
     let { size, root, height, next } = this.#head;
-    leaf.splice(countBefore(leaf, key), 0, key);
     let below = id;
-    let half = this.#writeOrSplit(id, leaf, next);
+    let half = this.#insertOrSplit(id, countBefore(leaf, key), key, next);
     for (const step of steps.toReversed()) {
       if (half === null) break;
-      step.branch.splice(step.at + 1, 0, [half, next]);
-      next += 1;
       below = step.id;
-      half = this.#writeOrSplit(below, step.branch, next);
+      half = this.#insertOrSplit(below, step.at + 1, [half, next], next + 1);
+      next += 1;
     }
     if (half !== null) {
       root = next + 1;
@@ -94,7 +93,7 @@ export class KeyIndex {
 
   /** Removes a key, which must be in the index. */
   remove(key: string): void {
-    const { steps, id, leaf } = this.#find((first) => first <= key);
+    const { steps, id, leaf } = this.#find((first) => first <= key, true);
     const { size, next, ...top } = this.#head;
     leaf.splice(countBefore(leaf, key), 1);
     let below = id;
@@ -108,6 +107,19 @@ export class KeyIndex {
     }
     this.#write(below, left);
     this.#writeHead({ size: size - 1, next, ...this.#collapseRoot(top) });
+  }
+
+  /**
+   * Deletes up to `count` nodes, and returns whether the whole index is deleted. After the first call, the
+   * index can no longer be read.
+   */
+  discard(count: number): boolean {
+    const head = this.#head;
+    const next = Math.max(0, head.next - count);
+    for (let id = next; id < head.next; id += 1) this.#values.delete(this.#prefix + id);
+    if (next === 0) this.#values.delete(this.#prefix);
+    else this.#writeHead({ ...head, next });
+    return next === 0;
   }
 
   /**
@@ -148,23 +160,23 @@ export class KeyIndex {
   }
 
   get #head(): Head {
-    return (this.#values.get(this.#prefix) ?? EMPTY_HEAD) as unknown as Head;
+    return (this.#values.read(this.#prefix) ?? EMPTY_HEAD) as unknown as Head;
   }
 
   #writeHead(head: Head): void {
     this.#version += 1;
-    this.#values.set(this.#prefix, encodeJson(head));
+    this.#values.write(this.#prefix, head);
   }
 
   /** Finds the last leaf whose lower bound satisfies `isBefore`, or else the first leaf. */
-  #find(isBefore: (first: string) => boolean): LeafPath {
+  #find(isBefore: (first: string) => boolean, isForChange = false): LeafPath {
     const { root, height } = this.#head;
     const steps: Step[] = [];
     let id = root;
     let start = "";
     let end: string | undefined;
     for (let level = height; level > 0; level -= 1) {
-      const branch = this.#read<Branch>(id);
+      const branch = this.#read<Branch>(id, isForChange);
       const at = Math.max(
         0,
         branch.findLastIndex(([first]) => isBefore(first)),
@@ -174,32 +186,37 @@ export class KeyIndex {
       end = branch[at + 1]?.[0] ?? end;
       [, id] = branch[at] as [string, number];
     }
-    return { steps, id, leaf: this.#read<Leaf>(id), start, end };
+    return { steps, id, leaf: this.#read<Leaf>(id, isForChange), start, end };
   }
 
-  /** Reads a node. The result is a copy, which the caller may change. */
-  #read<T extends Leaf | Branch>(id: number): T {
-    return (this.#values.get(this.#prefix + id) ?? []) as unknown as T;
+  /** Reads a node. Only a node that is read for a change may be changed in place. */
+  #read<T extends Leaf | Branch>(id: number, isForChange = false): T {
+    const name = this.#prefix + id;
+    return (isForChange
+      ? this.#values.record(name, []).value
+      : (this.#values.read(name) ?? [])) as unknown as T;
   }
 
-  /** Writes a node and returns its encoded size. */
-  #write(id: number, node: Leaf | Branch): number {
-    const bytes = encodeJson(node);
-    this.#values.set(this.#prefix + id, bytes);
-    return bytes.length;
+  #write(id: number, node: Leaf | Branch): void {
+    this.#values.write(this.#prefix + id, node);
   }
 
   /**
-   * Writes a node, and splits it if it is too large. After a split, the second half has the id `next` and its
-   * first key is returned. Returns null if there was no split.
+   * Inserts an item into a node, and splits the node if it is too large. After a split, the second half has
+   * the id `next` and its first key is returned. Returns null if there was no split.
    */
-  #writeOrSplit(id: number, node: Leaf | Branch, next: number): string | null {
-    const bytes = this.#write(id, node);
-    if (bytes <= NODE_BYTES_MAX || node.length < SPLIT_KEYS_MIN) return null;
+  #insertOrSplit(id: number, at: number, item: Item, next: number): string | null {
+    const record = this.#values.record<Item[]>(this.#prefix + id, []);
+    const node = record.value;
+    const comma = Number(node.length > 0);
+    record.bytes = (record.bytes ?? encodeJson(node).length) + comma + encodeJson(item).length;
+    record.isChanged = true;
+    node.splice(at, 0, item);
+    if (record.bytes <= NODE_BYTES_MAX || node.length < SPLIT_KEYS_MIN) return null;
     const half = node.splice(node.length >> 1);
-    this.#write(id, node);
-    this.#write(next, half);
-    const [first] = half as [string | [string, number]];
+    record.bytes = null;
+    this.#write(next, half as Leaf | Branch);
+    const [first] = half as [Item];
     return typeof first === "string" ? first : first[0];
   }
 

@@ -37,8 +37,8 @@ export class OpenValues {
     this.#values.delete(name);
   }
 
-  /** Writes all changed objects to their collections. Throws if an object is no longer a valid value. */
-  save(): void {
-    for (const { save } of this.#values.values()) save();
+  /** Writes the changed objects whose entries' names begin with `prefix`. Throws if an object is no longer a valid value. */
+  save(prefix = ""): void {
+    for (const [name, { save }] of this.#values) if (name.startsWith(prefix)) save();
   }
 }

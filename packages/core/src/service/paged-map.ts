@@ -34,6 +34,8 @@ export class PagedMap implements PagedState {
   #entries: Entries | null = null;
   /** The progress of the incremental copy (`copyInto`) that precedes `moveInto`. */
   #copy: CopyInProgress | null = null;
+  /** How often `load` or `moveInto` has replaced the content. */
+  #replacements = 0;
 
   constructor(options: { readonly pageCount?: number } = {}) {
     this.pageCount = options.pageCount ?? PAGES;
@@ -55,7 +57,13 @@ export class PagedMap implements PagedState {
     return this.#entries;
   }
 
+  /** A number that changes whenever the content is replaced as a whole, as by a restart or a state transfer. */
+  get generation(): number {
+    return this.#replacements + (this.#entries?.tree?.generation() ?? 0);
+  }
+
   moveInto(entries: Entries): void {
+    this.#replacements += 1;
     this.copyInto(entries, Number.POSITIVE_INFINITY);
     for (const page of this.#pages) page.clear();
     this.#copy = null;
@@ -140,6 +148,7 @@ export class PagedMap implements PagedState {
     }
     const loaded = pages.map((bytes, index) => this.#parse(bytes, index));
     this.#forgetCopy();
+    this.#replacements += 1;
     this.#pages = loaded;
     this.#size = loaded.reduce((sum, page) => sum + page.size, 0);
     this.#dirty.fill(1);

@@ -1,5 +1,6 @@
 import type { Digest } from "../kernel/ids.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
+import type { BackgroundWork } from "./background-work.ts";
 import type { Json } from "./canonical-json.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import type { ServiceDescription } from "./service-description.ts";
@@ -65,6 +66,8 @@ export interface PagedState {
    * cannot make its service anew calls the method again when the level is raised.
    */
   setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean): void;
+  /** Present for a state of collections. A state that wraps another must forward this member. */
+  readonly background?: BackgroundWork | undefined;
 }
 
 /** The service cannot parse the operation or query. The client is at fault, and the state is unchanged. */

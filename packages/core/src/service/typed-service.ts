@@ -74,13 +74,16 @@ export class TypedService<State> implements Service {
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
     this.#isProvisional = false;
     // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
-    return this.#heldState.change((state) => this.#run(call, state, invocation, this.#declarations));
+    return this.#heldState.change(
+      (state) => this.#run(call, state, invocation, this.#declarations),
+      invocation,
+    );
   }
 
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
     const call = this.#parse(question, this.#parts.queries, invocation);
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
-    return this.#heldState.read((state) => this.#run(call, state, invocation, null));
+    return this.#heldState.read((state) => this.#run(call, state, invocation, null), invocation);
   }
 
   describe(): ServiceDescription {
@@ -160,6 +163,7 @@ export class TypedService<State> implements Service {
     this.#heldState.plainReferences = hasFeature({ featureLevel }, "plainReferences");
     const taggedVersion = hasFeature({ featureLevel }, "serviceVersions") ? this.id.version : undefined;
     this.#declarations = { ...this.#parts, taggedVersion };
+    this.#heldState.setFeatureLevel?.(featureLevel);
     if (this.#refusesPromises) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
     else if (this.#awaitsFounding || (this.#heldState.plainReferences && this.#isProvisional))

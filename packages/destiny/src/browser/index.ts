@@ -2,7 +2,19 @@ export type { Receipt, VerifiedReceipt } from "@destiny/client/proofs/receipt";
 export type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
 export type { Json } from "@destiny/core/service/canonical-json";
 export { command, query } from "@destiny/core/service/checked-function";
-export { type Collection, type CollectionOf, collection, type Range } from "@destiny/core/service/collection";
+export {
+  type Collection,
+  type CollectionDeclaration,
+  type CollectionIndex,
+  type CollectionOf,
+  type CollectionPage,
+  collection,
+  type IndexedCollection,
+  type IndexedCollectionOf,
+  type IndexKey,
+  type IndexRange,
+  type Range,
+} from "@destiny/core/service/collection";
 export type { Context, QueryContext } from "@destiny/core/service/context";
 export { type EventKind, event } from "@destiny/core/service/event-kinds";
 export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/refusal";

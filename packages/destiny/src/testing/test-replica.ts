@@ -5,6 +5,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { OperationRunner } from "@destiny/core/replica/operations/operation-runner";
 import type { ScheduledCommand, ScheduleSink } from "@destiny/core/replica/operations/schedule-changes";
 import { Schedule } from "@destiny/core/replica/time/schedule";
+import type { CollectionProgress } from "@destiny/core/service/background-work";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core/service/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -99,6 +100,19 @@ export class TestReplica {
     if (failure !== null) throw new ConfigurationError(failure);
     service.state.load(pagesOf(running.service.state));
     this.#service = service;
+  }
+
+  get conversions(): CollectionProgress[] {
+    return this.#service.state.background?.progress() ?? [];
+  }
+
+  /** Runs background steps until none is left, or `count` have run. */
+  runSteps(count: number): void {
+    const { background } = this.#service.state;
+    this.#guarded(() => {
+      for (let done = 0; done < count && background?.isPending() === true; done += 1)
+        runGuarded(undefined, () => background.step());
+    });
   }
 
   /** Runs an operation of the caller with this name. */

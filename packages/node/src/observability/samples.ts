@@ -57,6 +57,26 @@ const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
     "How far this replica's clock has jumped ahead, while the replica ignores the jump",
     ({ time }) => (time.jumpMillis ?? 0) / 1_000,
   ],
+  [
+    "conversion_running",
+    "1 while background steps convert entries of collections, or build or delete indexes",
+    ({ conversions = [] }) => Number(conversions.some(({ isRunning }) => isRunning)),
+  ],
+  [
+    "conversion_entries",
+    "Entries that the collections with unfinished conversions or indexes had when that work began",
+    ({ conversions = [] }) => conversions.reduce((sum, { total }) => sum + total, 0),
+  ],
+  [
+    "conversion_remaining_entries",
+    "Entries of collections that are not converted and indexed yet, failed entries included",
+    ({ conversions = [] }) => conversions.reduce((sum, { remaining }) => sum + remaining, 0),
+  ],
+  [
+    "conversion_failed_entries",
+    "Entries of collections for which a conversion or the key function of a new index has failed",
+    ({ conversions = [] }) => conversions.reduce((sum, { failed }) => sum + failed, 0),
+  ],
 ];
 
 const INSTANCE_READINGS: readonly Reading<InstanceStatus>[] = [

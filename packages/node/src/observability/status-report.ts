@@ -3,6 +3,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
 import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
+import type { CollectionProgress } from "@destiny/core/service/background-work";
 import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";
@@ -129,6 +130,8 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly progress?: ProgressReport;
   /** The agreed time, and what waits for it. Absent before version 0.3.0. */
   readonly time?: TimeStatus;
+  /** The collections whose conversions or indexes are unfinished. Absent before version 0.4.0. */
+  readonly conversions?: readonly CollectionProgress[];
   /** Whether the native addon is in use. Absent before version 0.3.0. */
   readonly nativeCode?: boolean;
 }
@@ -185,6 +188,7 @@ export function statusReport(
     clients,
     queuedBytes,
     time: core.time,
+    conversions: core.conversions ?? [],
     instances,
     refused: Object.fromEntries(misbehaviour),
     ...more,

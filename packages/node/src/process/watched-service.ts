@@ -2,7 +2,6 @@ import { Worker } from "node:worker_threads";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
 import { decodeJson } from "@destiny/core/service/canonical-json";
-import type { Invocation } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import { withState } from "@destiny/core/service/with-state";
 import { requestsOf } from "@destiny/core/wire/batch";
@@ -43,6 +42,9 @@ export interface WatchOptions extends Pick<WatchdogData, "replica" | "parent"> {
 const HOOK_SYMBOL_KEY = "destiny.stuck-call";
 const CALL_NUMBER_MAX = 0x7fff_ffff;
 const NAME_LENGTH_MAX = 200;
+/** The name under which a stuck background step is reported. */
+const BACKGROUND_STEP = "convertEach, repairEach or the key function of an index";
+const NO_BODY: Uint8Array = new Uint8Array(0);
 
 /**
  * Notices a function of the service that does not return. Such a function blocks the event loop, and with it
@@ -55,8 +57,8 @@ export class WatchedService {
   readonly #worker: Worker;
   #callCount = 0;
   #delivery: Delivery | null = null;
-  #method: "apply" | "query" = "apply";
-  #body: Uint8Array = new Uint8Array(0);
+  #method = "apply";
+  #body: Uint8Array = NO_BODY;
   #restoreSignals: (() => void) | null = null;
 
   constructor({ replica, parent, logger }: WatchOptions) {
@@ -76,10 +78,16 @@ export class WatchedService {
 
   /** Wraps a service so that the watchdog's thread sees when its calls begin and end. */
   watch(service: Service): Service {
+    const { background } = service.state;
+    const step = (): void => this.#run(BACKGROUND_STEP, NO_BODY, () => background?.step());
+    // A state of collections has a constant number of pages, so it can be copied.
+    const state = background ? { ...service.state, background: { ...background, step } } : service.state;
     return {
-      ...withState(service, service.state),
-      apply: (operation, invocation) => this.#run(service, "apply", operation, invocation),
-      query: (question, invocation) => this.#run(service, "query", question, invocation),
+      ...withState(service, state),
+      apply: (operation, invocation) =>
+        this.#run("apply", operation, () => service.apply(operation, invocation)),
+      query: (question, invocation) =>
+        this.#run("query", question, () => service.query(question, invocation)),
     };
   }
 
@@ -93,13 +101,13 @@ export class WatchedService {
     await this.#worker.terminate();
   }
 
-  #run(service: Service, method: "apply" | "query", body: Uint8Array, invocation?: Invocation): Uint8Array {
+  #run<Result>(method: string, body: Uint8Array, call: () => Result): Result {
     this.#method = method;
     this.#body = body;
     this.#callCount = (this.#callCount % CALL_NUMBER_MAX) + 1;
     Atomics.store(this.#sharedCallNumber, 0, this.#callCount);
     try {
-      return service[method](body, invocation);
+      return call();
     } finally {
       Atomics.store(this.#sharedCallNumber, 0, 0);
       this.#restoreSignals?.();

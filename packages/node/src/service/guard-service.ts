@@ -106,15 +106,17 @@ export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog
 
 /**
  * Wraps a service's state so that its accesses to the replica's store run outside the guard. A command may
- * read its entries from the disk, and the store needs the real clock and timers for that.
+ * read its entries from the disk, and the store needs the real clock and timers for that. Background steps
+ * run a user's functions, and so run under the guard.
  */
 function withUnguardedStore(state: PagedState): PagedState {
-  const { moveInto, copyInto } = state;
+  const { moveInto, copyInto, background } = state;
   if (moveInto === undefined) return state;
   return {
     get pageCount() {
       return state.pageCount;
     },
+    background: background && { ...background, step: () => runGuarded(undefined, () => background.step()) },
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),

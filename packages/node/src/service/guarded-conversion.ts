@@ -1,14 +1,14 @@
 import { runInNewContext } from "node:vm";
-import { invariant } from "@destiny/core/kernel/invariant";
-import type { Convertible, StoreRead } from "@destiny/core/service/versions/convertible";
+import { InvariantViolation, invariant } from "@destiny/core/kernel/invariant";
+import type { Convertible, StoreRead, Supervisor } from "@destiny/core/service/versions/convertible";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "./built-ins/command-scope.ts";
 import { withDeterminismGuard } from "./determinism-guard.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 
 /**
- * How long the trial of a conversion may read the state. A trial that is still running after twice this time
- * is ended by force.
+ * After this time, the trial of a conversion that reads no new entries counts as an endless loop. Code that
+ * reads no entry at all is ended by force after twice this time.
  */
 const TRIAL_MILLIS_MAX = 1_000;
 /** Characters of an error's text that a report shows. */
@@ -30,37 +30,64 @@ export function runConversion(running: Convertible, version: string): string | n
 }
 
 /**
- * Runs a conversion for a limited time, and discards the result. Returns why the conversion has failed, or
- * null.
+ * Runs a conversion, and discards the result. Returns why the conversion has failed, or null. Counts and bytes limit its size. Time only
+ * ends an endless loop: a conversion that still reads new entries after `millis` is tried again for twice as long.
  */
 export function tryConversion(
   running: Convertible,
   version: string,
   millis: number = TRIAL_MILLIS_MAX,
 ): string | null {
-  const tooSlow = new Error(
-    `the conversion has not ended after ${millis} ms: end any endless loop, and convert large data by ordinary commands`,
+  const supervise: Supervisor = (attempt) => {
+    for (let allowed = millis; ; allowed *= 2) {
+      const ended = attemptFor(allowed, attempt);
+      if (ended !== null) return ended.result;
+    }
+  };
+  try {
+    runUnderGuard(() => running.prepare(version, supervise));
+  } catch (error) {
+    if (error instanceof InvariantViolation) throw error;
+    return describeFailure(error, version);
+  }
+  return null;
+}
+
+/**
+ * Runs an attempt for a limited time. Returns null if the attempt was ended, but has read a new entry in the second half of that time.
+ * A conversion may read only so many entries, so that cannot happen for ever. Throws if the attempt was ended without such progress.
+ */
+function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result): { result: Result } | null {
+  const endless = new Error(
+    "the conversion has not ended, and reads no further entries: end the endless loop",
   );
-  const deadline = performance.now() + millis;
-  let isReading = false;
+  const clock = (): number => inScope("replica", () => performance.now());
+  const start = clock();
+  const names = new Set<string>();
+  let [isReading, progressMillis] = [false, 0];
   // The timeout that forces the end skips all `finally` blocks, and must not interrupt a read of the
   // replica's store. So reads are refused from half of that timeout on.
-  const read: StoreRead = (run) => {
-    if (inScope("replica", () => performance.now()) > deadline) throw tooSlow;
+  const read: StoreRead = (run, name) => {
+    const elapsed = clock() - start;
+    if (!names.has(name)) progressMillis = elapsed;
+    names.add(name);
+    if (elapsed > millis) throw endless;
     isReading = true;
     const value = run();
     isReading = false;
     return value;
   };
   try {
-    const trial = (): unknown => running.prepare(version, read);
-    runUnderGuard(() => runInNewContext("trial()", { trial }, { timeout: 2 * millis, displayErrors: false }));
+    const trial = (): Result => attempt(read);
+    const options = { timeout: 2 * millis, displayErrors: false };
+    return { result: runGuarded(undefined, () => runInNewContext("trial()", { trial }, options)) };
   } catch (error) {
     const wasForced = (error as { code?: unknown } | null)?.code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
-    invariant(!(wasForced && isReading), "a read of the store that ends within the time of a trial");
-    return describeFailure(wasForced ? tooSlow : error, version);
+    if (!wasForced && error !== endless) throw error;
+    invariant(!isReading, "a read of the store that ends within the time of a trial");
+    if (progressMillis > millis / 2) return null;
+    throw endless;
   }
-  return null;
 }
 
 /**

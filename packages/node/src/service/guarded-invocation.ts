@@ -95,6 +95,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
     this.#inner.check();
   }
 
+  withoutAgreedValues<Result>(run: () => Result): Result {
+    return runGuarded(undefined, run);
+  }
+
   random(): number {
     this.#random ??= agreedRandom(this.seed(), 1);
     return this.#random();

@@ -16,6 +16,7 @@ export function lastingState(state: PagedState): PagedState {
     get pageCount() {
       return state.pageCount;
     },
+    background: state.background,
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),

@@ -151,11 +151,30 @@ test("the trial of an endless conversion ends, whether or not the loop reads the
       },
     });
     expect(tryConversion(new Convertible(v1.create(), [v1, endless]), "2", 50)).toMatch(
-      /not ended after 50 ms/,
+      /has not ended, and reads no further entries/,
     );
     expect(currentScope()).toBe("replica");
   }
 });
+
+test("the trial of a slow conversion is limited by its entries, not by its time", () => {
+  const trialOf = (count: number): string | null => {
+    const slow = defineService({
+      ...{ name: "stock", version: 2, commands: {} },
+      previous: v1,
+      collections: { items: collection<number>() },
+      convert({ items }) {
+        for (let at = 0; at < count; at += 1) {
+          if (at % 10 === 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 0.5);
+          items.set(`${at}`, at);
+        }
+      },
+    });
+    return tryConversion(new Convertible(v1.create(), [v1, slow]), "2", 300);
+  };
+  expect(trialOf(7_000)).toBeNull();
+  expect(trialOf(13_000)).toMatch(/may touch 10000 entries of collections: .*convertEach/);
+}, 30_000);
 
 test("the old version holds a converted snapshot that it cannot read, also after a restart", async () => {
   const common = { name: "text", commands: {} };

@@ -1,8 +1,8 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { failureText } from "@destiny/core/replica/failure-text";
 import { PartEntries } from "@destiny/core/replica/tree-form";
 import { Part } from "@destiny/core/replica/tree-parts";
+import { failureText } from "@destiny/core/service/failure-text";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { OperationKind } from "@destiny/core/service/operation";

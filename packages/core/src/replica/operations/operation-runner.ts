@@ -1,12 +1,12 @@
 import { hasFeature } from "../../kernel/features.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { withDetails } from "../../service/failure-details.ts";
+import { failureText } from "../../service/failure-text.ts";
 import { OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/reply.ts";
-import { failureText } from "../failure-text.ts";
 import { type InvocationOptions, type Occasion, RunningInvocation } from "./running-invocation.ts";
 
 export interface OperationRunnerOptions extends InvocationOptions {

@@ -34,6 +34,8 @@ export interface AgreedTimeOptions {
   readonly hostKeys: readonly Digest[];
   /** Whether the service needs the time only for leases. From feature level 4, such a service reads and schedules by the elapsed time. */
   readonly isForLeases: boolean;
+  /** Whether the service has background work, of which each round runs one step (docs/adr/background-steps.md). */
+  readonly hasBackgroundWork?: (() => boolean) | undefined;
 }
 
 /**
@@ -142,9 +144,18 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#schedule ?? undefined;
   }
 
-  /** Whether a request or a scheduled command waits for the time. */
+  /** Whether a request, a scheduled command or a background step waits for the end of a round. */
   get isAwaited(): boolean {
-    return this.#deferred.size > 0 || this.scheduled > 0;
+    return this.#deferred.size > 0 || this.scheduled > 0 || this.hasBackgroundWork;
+  }
+
+  /** Whether the service has collections. */
+  get mayHaveBackgroundWork(): boolean {
+    return this.#options.hasBackgroundWork !== undefined;
+  }
+
+  get hasBackgroundWork(): boolean {
+    return this.#options.hasBackgroundWork?.() === true;
   }
 
   get lastNumber(): number {
@@ -179,7 +190,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#timestamps.size === 0 ? 0 : (this.#timestamps.get(this.#options.hostKeys.indexOf(key)) ?? 0);
   }
 
-  /** How long it takes until a reading of this clock is useful: at most 0 if it is useful now, and infinite if nothing waits. */
+  /** How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and infinite if none waits. */
   millisUntilWanted({ clock, offset }: CountedReading): number {
     if (this.#deferred.size > 0) return 0;
     if (!this.hasElapsedTime) return this.#nextDueTime - clock;
@@ -196,7 +207,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#timestamps.set(replica, request.timestamp);
     this.#changeCount += 1;
     const reading = { clock, offset: elapsed === undefined ? this.elapsed.offset : clock - elapsed };
-    if (round !== this.#round || this.millisUntilWanted(reading) > 0) return;
+    if (round !== this.#round || (this.millisUntilWanted(reading) > 0 && !this.hasBackgroundWork)) return;
 
     this.#readings.set(replica, reading);
     this.#hasNewReading = true;
@@ -257,7 +268,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     if (!this.#hasNewReading) return false;
     this.#hasNewReading = false;
     const agreed = this.agreement();
-    if (agreed === null || agreed === "offsets differ") return false;
+    if (agreed === null || agreed === "offsets differ") return this.#endRoundWithoutTime();
 
     // The agreed time does not advance until all commands and requests that are due at the current time have
     // run. That backlog is finite.
@@ -354,6 +365,14 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   #noDeferredRequests(): DeferredRequests {
     const { hash, parameters } = this.#options;
     return new DeferredRequests(hash, parameters.pipeline, hasFeature(parameters, "clientShares"));
+  }
+
+  /** Ends a round that only a background step waits for, so that steps also run while the clocks disagree. */
+  #endRoundWithoutTime(): boolean {
+    if (this.#readings.size < this.readingsNeeded || !this.hasBackgroundWork) return false;
+    if ([...this.#readings.values()].some((reading) => this.millisUntilWanted(reading) <= 0)) return false;
+    this.#beginRound();
+    return true;
   }
 
   #beginRound(): void {

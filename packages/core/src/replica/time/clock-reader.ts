@@ -10,6 +10,7 @@ import type { AgreedTime } from "./agreed-time.ts";
 import type { CountedReading } from "./agreement.ts";
 import { LocalClock, withinRange } from "./local-clock.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
+import { StepPace } from "./step-pace.ts";
 
 const FIRST_PERIOD_MILLIS = 1_000;
 /**
@@ -74,7 +75,7 @@ export interface TimeStatus {
 }
 
 /**
- * Submits readings of this replica's clock while requests or scheduled commands wait for the agreed time
+ * Submits readings of this replica's clock while requests, scheduled commands or background steps wait for a round
  * (docs/adr/agreed-time.md).
  */
 export class ClockReader {
@@ -82,6 +83,7 @@ export class ClockReader {
   /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
   readonly #time: AgreedTime;
   readonly #clock: LocalClock | null;
+  readonly #pace = new StepPace();
   #seenChanges = 0;
   #round = 0;
   /** The number of readings that this replica has taken in the round `#round`. */
@@ -102,6 +104,8 @@ export class ClockReader {
   constructor(options: ClockReaderOptions) {
     this.#options = options;
     this.#time = options.time;
+    // A new epoch may begin with background work, which should not wait for the first status period.
+    if (options.time.mayHaveBackgroundWork) this.#seenChanges = -1;
     this.#clock = options.clock === undefined ? null : new LocalClock(options.clock, options.monotonicClock);
   }
 
@@ -130,7 +134,10 @@ export class ClockReader {
     this.#sample(clock);
     if (!time.isAwaited || !clock.isUsable || isBehind()) return this.#cancelTimer();
     const { now } = clock;
-    const wait = time.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset });
+    const wait = Math.min(
+      time.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset }),
+      time.hasBackgroundWork ? this.#pace.millisUntilReading(time.round, now) : Number.POSITIVE_INFINITY,
+    );
     if (wait > 0) this.#setTimer(wait);
     else this.#readIfDue(now);
   }

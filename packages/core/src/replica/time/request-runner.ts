@@ -104,12 +104,13 @@ export class RequestRunner {
   }
 
   /**
-   * Called after the requests of each entry. If a round has ended, runs the due scheduled commands and then
-   * the deferred requests, so a request sees the effects of all commands that were due at its time.
+   * Called after the requests of each entry. If a round has ended, runs a background step, the due scheduled
+   * commands and then the deferred requests, so a request sees the effects of all commands that were due at its time.
    */
   endEntry(entry: RunningEntry): void {
     const { time } = this.#options;
     if (time?.endEntry() !== true) return;
+    if (time.hasBackgroundWork) this.#options.service.state.background?.step();
     for (let count = 0; time.hasDueCommand; count += 1) {
       if (count === TIME_LIMITS.scheduledPerEntryMax) return;
       this.#runScheduled(time, entry.delivery);

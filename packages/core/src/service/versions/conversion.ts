@@ -1,7 +1,9 @@
 import { decodeJson, PlainDataError } from "../canonical-json.ts";
-import { type Collection, CollectionsState } from "../collection.ts";
+import type { Collection } from "../collection.ts";
 import type { EntryMap } from "../collection-changes.ts";
-import type { Snapshots, StateRules } from "../held-state.ts";
+import { CollectionsState } from "../collections/collections-state.ts";
+import { type LayoutRules, PLAIN_RULES, synchronous, withoutIndexes } from "../collections/layout-rules.ts";
+import { type Snapshots, type StateRules, setupRulesAt } from "../held-state.ts";
 import { encodeData } from "../plain-data.ts";
 
 /**
@@ -20,14 +22,20 @@ const CONVERSION_LIMITS = {
   bytesMax: 16_777_216,
 };
 
-const LARGE_DATA_ADVICE = "convert large data by ordinary commands of the new version";
+const LARGE_DATA_ADVICE =
+  "keep large data in collections, and convert it with convertEach, which has no such limit";
 
 /** The function `convert` of a service's definition. Only a conversion of collections gets `before`. */
 export type Convert = (state: never, before: never) => unknown;
 
 /** How one version stores its state. */
 export type StoredForm =
-  | { readonly kind: "collections"; readonly names: readonly string[] }
+  | {
+      readonly kind: "collections";
+      readonly names: readonly string[];
+      /** Absent if a release before 0.4.0 made the service. */
+      readonly rules?: LayoutRules;
+    }
   | { readonly kind: "snapshot"; readonly snapshots: Snapshots<object> };
 
 /** Serializes and deserializes a state of plain data, as canonical JSON. */
@@ -51,28 +59,45 @@ export function convertSnapshot(
   if (convert === undefined) return bytes;
   checkSize(bytes.length, "read");
   const state = from.restore(new Uint8Array(bytes));
-  const returned = refusePromise(convert(state as never, undefined as never));
+  const returned = synchronous(convert(state as never, undefined as never), "convert");
   const next = returned === undefined ? state : (returned as object);
   const converted = to === PLAIN_SNAPSHOTS ? encodeState(next, dropsUndefined) : to.snapshot(next);
   checkSize(converted.length, "write");
   return converted;
 }
 
+/** The declarations of a version's collections. */
+export function rulesIn(form: StoredForm): LayoutRules {
+  if (form.kind !== "collections") return new Map();
+  return form.rules ?? new Map(form.names.map((name) => [name, PLAIN_RULES]));
+}
+
+/** The change of collections from one version to the next. */
+export interface CollectionsUpgrade {
+  readonly version: string;
+  readonly from: LayoutRules;
+  readonly to: LayoutRules;
+  readonly convert: Convert | undefined;
+  /** The level of the epoch that the upgrade ends. */
+  readonly featureLevel: number | undefined;
+}
+
 /**
- * Converts the collections in `entries` atomically. Throws if `convert` throws, or if a collection that the
- * new version lacks still has data.
+ * Runs `convert` on the collections in `entries` atomically, and begins the conversions of single entries and the builds of indexes.
+ * Throws if `convert` throws, if a collection that the new version lacks still has data, or if no entry of a sample can be converted.
  */
-export function convertCollections(
-  entries: EntryMap,
-  [from, to]: readonly [readonly string[], readonly string[]],
-  convert: Convert | undefined,
-  rules: StateRules,
-): void {
+export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrade): void {
   type Named = Readonly<Record<string, Collection<unknown>>>;
-  const before = new CollectionsState<Named>(from, rules, undefined, entries).read((named) => named);
-  new CollectionsState<Named>([...new Set([...from, ...to])], rules, undefined, entries).change((state) => {
-    refusePromise(convert?.(state as never, before as never));
-    const lost = from.find((name) => !to.includes(name) && state[name]?.size !== 0);
+  const { from, to, convert, featureLevel = 1 } = upgrade;
+  const rules = setupRulesAt(featureLevel);
+  const lacking = [...from].filter(([name]) => !to.has(name));
+  const both = new Map([...lacking.map(([name, each]) => [name, withoutIndexes(each)] as const), ...to]);
+  const before = new CollectionsState<Named>(from, rules, { entries });
+  const after = new CollectionsState<Named>(both, rules, { entries, upgrade });
+  for (const each of [before, after]) each.setFeatureLevel(featureLevel);
+  after.upgrade((state) => {
+    before.read((unconverted) => synchronous(convert?.(state as never, unconverted as never), "convert"));
+    const [lost] = lacking.find(([name]) => state[name]?.size !== 0) ?? [];
     if (lost === undefined) return;
     throw new Error(
       `the new version lacks the collection ${lost}, which is not empty: declare the collection, or delete its keys in convert`,
@@ -156,11 +181,4 @@ export class PendingEntries implements EntryMap {
 function checkSize(bytes: number, verb: "read" | "write"): void {
   const { bytesMax } = CONVERSION_LIMITS;
   if (bytes > bytesMax) throw new Error(`a conversion may ${verb} ${bytesMax} bytes: ${LARGE_DATA_ADVICE}`);
-}
-
-function refusePromise(result: unknown): unknown {
-  if (Object.prototype.toString.call(result) !== "[object Promise]") return result;
-  // The conversion fails in any case, so a rejection must not also end the process.
-  (result as PromiseLike<unknown>).then(undefined, () => undefined);
-  throw new PlainDataError("convert must not be async or return a promise");
 }

@@ -5,11 +5,22 @@ import { type StateRules, setupRulesAt } from "../held-state.ts";
 import type { PagedState, Service } from "../service.ts";
 import { joinPages, SnapshotPages } from "../snapshot-pages.ts";
 import { withState } from "../with-state.ts";
-import { convertCollections, convertSnapshot, PendingEntries } from "./conversion.ts";
+import { convertCollections, convertSnapshot, PendingEntries, rulesIn } from "./conversion.ts";
 import type { ServiceVersion, Succession } from "./versions.ts";
 
-/** Wraps each read of the stored state during a conversion, and returns the result of `read`. */
-export type StoreRead = (read: () => Uint8Array | undefined) => Uint8Array | undefined;
+/** Wraps each read of a stored entry during a conversion, and returns the result of `read`. */
+export type StoreRead = (read: () => Uint8Array | undefined, name: string) => Uint8Array | undefined;
+
+/**
+ * Runs the part of a conversion that has a user's code, and may end an endless loop by throwing. An attempt that has read stored entries
+ * may be abandoned and repeated.
+ */
+export type Supervisor = <Result>(attempt: (read: StoreRead) => Result) => Result;
+
+const UNSUPERVISED: Supervisor = (attempt) => attempt((read) => read());
+
+/** A version in the line of an upgrade. */
+type Step = Succession & { readonly version: string };
 
 /**
  * One version of a service, whose data can be converted for later versions. The converted data is checkpointed before the next epoch
@@ -20,7 +31,7 @@ export class Convertible {
   /** The running version, then the later ones. */
   readonly #versions: readonly ServiceVersion[];
   readonly #runningState: PagedState;
-  readonly #rules: StateRules;
+  readonly #featureLevel: number | undefined;
   /**
    * The state after a conversion, serialized by a later version; null while the running version holds the
    * state.
@@ -28,7 +39,7 @@ export class Convertible {
   #converted: PagedState | null = null;
 
   constructor(service: Service, line: readonly ServiceVersion[], featureLevel?: number) {
-    this.#rules = setupRulesAt(featureLevel);
+    this.#featureLevel = featureLevel;
     this.#versions = line;
     this.#runningState = service.state;
     const holdsSnapshots = line.length > 1 && service.state.moveInto === undefined;
@@ -39,14 +50,21 @@ export class Convertible {
    * Runs the conversions up to a later version without changing the state. Returns the function that commits
    * the result. Throws if a conversion throws or exceeds a limit.
    */
-  prepare(version: string, read: StoreRead = (run) => run()): () => void {
+  prepare(version: string, supervise: Supervisor = UNSUPERVISED): () => void {
     const line = this.#versions.slice(0, this.#versions.findIndex((each) => each.version === version) + 1);
-    const steps = line.map(({ succession }) => present(succession, "versions that defineService made"));
+    const steps = line.map((each) => ({
+      ...present(each.succession, "versions that defineService made"),
+      version: each.version,
+    }));
     invariant(steps.length > 1, "a conversion needs at least two versions");
     if (this.#runningState.moveInto !== undefined)
-      return prepareCollections(mapOf(this.#runningState), steps, read, this.#rules);
+      return supervise((read) =>
+        prepareCollections(mapOf(this.#runningState), steps, read, this.#featureLevel),
+      );
     const pages = pagesOf(this.#runningState);
-    const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps, this.#rules));
+    const converted = heldSnapshot(
+      convertSnapshots(joinPages(pages), steps, setupRulesAt(this.#featureLevel), supervise),
+    );
     // A trial load, which throws if the new version cannot read the converted state.
     line.at(-1)?.create().state.load(pagesOf(converted));
     return () => {
@@ -85,32 +103,44 @@ export class Convertible {
   }
 }
 
-function convertSnapshots(first: Uint8Array, steps: readonly Succession[], rules: StateRules): Uint8Array {
+function convertSnapshots(
+  first: Uint8Array,
+  steps: readonly Step[],
+  rules: StateRules,
+  supervise: Supervisor,
+): Uint8Array {
   let bytes = first;
   for (const [index, { form, convert }] of steps.entries()) {
     const from = steps[index - 1]?.form;
+    const supervised: typeof convert = convert && ((...given) => supervise(() => convert(...given)));
     if (from?.kind === "snapshot" && form.kind === "snapshot")
-      bytes = convertSnapshot(bytes, [from.snapshots, form.snapshots], convert, rules);
+      bytes = convertSnapshot(bytes, [from.snapshots, form.snapshots], supervised, rules);
   }
   return bytes;
 }
 
 function prepareCollections(
   saved: EntryMap,
-  steps: readonly Succession[],
+  steps: readonly Step[],
   read: StoreRead,
-  rules: StateRules,
+  featureLevel: number | undefined,
 ): () => void {
   const entries = new PendingEntries({
-    get: (name) => read(() => saved.get(name)),
+    get: (name) => read(() => saved.get(name), name),
     put: (name, value) => saved.put(name, value),
     delete: (name) => saved.delete(name),
   });
   try {
-    for (const [index, { form, convert }] of steps.entries()) {
+    for (const [index, { version, form, convert }] of steps.entries()) {
       const from = steps[index - 1]?.form;
       if (from?.kind === "collections" && form.kind === "collections")
-        convertCollections(entries, [from.names, form.names], convert, rules);
+        convertCollections(entries, {
+          version,
+          from: rulesIn(from),
+          to: rulesIn(form),
+          convert,
+          featureLevel,
+        });
     }
   } finally {
     entries.check();

@@ -1,6 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../../observability/status-report.ts";
+import { conversionRemarksOf } from "./conversion-remarks.ts";
 import { divergences } from "./divergences.ts";
 import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
@@ -219,6 +220,7 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
       noticeRemark(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
     ),
     ...timeWarningsOf(statuses).map(noticeRemark),
+    ...conversionRemarksOf(statuses).map(noticeRemark),
     ...pendingChangeRemarks(statuses),
     ...complaintRemarks(sight),
     ...absentCoordinatorRemarks(sight),

@@ -66,6 +66,7 @@ export class StateChecksums {
         return state.pageCount;
       },
       setFeatureLevel: (...given) => state.setFeatureLevel?.(...given),
+      background: state.background,
       takeDirty: () => state.takeDirty(),
       page: (index) => state.page(index),
       load: (pages) => {

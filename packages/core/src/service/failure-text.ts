@@ -1,4 +1,4 @@
-import { PlainDataError } from "../service/canonical-json.ts";
+import { PlainDataError } from "./canonical-json.ts";
 
 /** Longest text that a client gets, in UTF-16 code units. */
 const TEXT_MAX = 1_000;

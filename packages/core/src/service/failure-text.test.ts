@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { encodeJson } from "../service/canonical-json.ts";
+import { encodeJson } from "./canonical-json.ts";
 import { failureText } from "./failure-text.ts";
 
 class Rejected extends Error {

@@ -1,0 +1,38 @@
+/** An entry that could not be converted or indexed. */
+export interface FailedEntry {
+  readonly key: string;
+  /** The cause, in a sentence that names the entry. */
+  readonly error: string;
+}
+
+/** How far the entries and indexes of one collection are from the form that the running version declares. */
+export interface CollectionProgress {
+  readonly collection: string;
+  /** Whether steps still run. If not, only failed entries remain. */
+  readonly isRunning: boolean;
+  /** The number of entries when the work began. */
+  readonly total: number;
+  /** The number of entries that are not converted and indexed yet, failed entries included. */
+  readonly remaining: number;
+  readonly failed: number;
+  /** The first few failed entries, in the order of their keys. */
+  readonly failures: readonly FailedEntry[];
+  /** The versions whose `convertEach` or `repairEach` the remaining entries may need, the oldest first. */
+  readonly versions: readonly string[];
+  /** The indexes that are being built, and refuse lookups. */
+  readonly building: readonly string[];
+  /** The indexes that are being deleted. */
+  readonly dropping: readonly string[];
+}
+
+/** The work that a state does between commands: it converts entries, and builds and deletes indexes (docs/adr/background-steps.md). */
+export interface BackgroundWork {
+  /** Whether {@link step} has work. The answer depends only on the replicated state. */
+  isPending(): boolean;
+  /** Does a bounded part of the work. Every replica must call it at the same position in the order. */
+  step(): void;
+  /** The collections that have unfinished work or failed entries. */
+  progress(): CollectionProgress[];
+  /** Throws a `ConfigurationError` if stored entries need a conversion that the program lacks. */
+  checkProgram(): void;
+}

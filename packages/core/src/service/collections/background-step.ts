@@ -1,0 +1,99 @@
+import { present } from "../../kernel/invariant.ts";
+import { type Entry, hasBytesAt } from "../../state-tree/page-bytes.ts";
+import type { TreeView } from "../../state-tree/state-tree.ts";
+import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
+import { type Cursor, type Layout, rowsOf } from "./catalog.ts";
+import { COLLECTION_LIMITS } from "./limits.ts";
+import { decodeEntry, type StoredEntry } from "./stored-entry.ts";
+import type { Storage, Table } from "./table.ts";
+
+/** What visiting an entry costs in addition to its bytes, so that a step also ends among tiny entries. */
+const VISIT_BYTES = 32;
+
+/**
+ * One step of the background work: brings outdated entries of one collection up to date, or else deletes nodes of a dropped index. The
+ * step is bounded by counts and bytes, so every replica does the same (docs/adr/background-steps.md).
+ */
+export class BackgroundStep {
+  readonly #storage: Storage;
+  readonly #tree: TreeView | undefined;
+  #entries = 0;
+  #bytes = 0;
+
+  /** `tree` is undefined if the state is not in a tree, as in `testService`. */
+  constructor(storage: Storage, tree: TreeView | undefined) {
+    this.#storage = storage;
+    this.#tree = tree;
+  }
+
+  /** Must run inside a change of the state. */
+  run(tables: ReadonlyMap<string, Table>): void {
+    const { catalog, changes } = this.#storage;
+    catalog.save();
+    // The smallest collection goes first, so that its indexes do not wait for a large collection.
+    const [layout] = catalog.layouts
+      .filter(({ cursor }) => cursor !== null)
+      .sort((a, b) => a.total - b.total);
+    const [dropped] = catalog.dropped;
+    if (layout !== undefined)
+      layout.cursor = this.#advance(present(tables.get(layout.name), "a table"), layout);
+    else if (dropped !== undefined && rowsOf(changes, dropped.id).discard(COLLECTION_LIMITS.stepNodesMax))
+      catalog.dropped.shift();
+  }
+
+  get #isOver(): boolean {
+    return this.#entries >= COLLECTION_LIMITS.stepEntriesMax || this.#bytes >= COLLECTION_LIMITS.stepBytesMax;
+  }
+
+  #advance(table: Table, layout: Layout): Cursor | null {
+    if (layout.remaining === 0) return null;
+    const isLarge = layout.total > COLLECTION_LIMITS.keyOrderEntriesMax;
+    const cursor =
+      isLarge && this.#tree ? this.#inPageOrder(table, layout, this.#tree) : this.#inKeyOrder(table, layout);
+    return layout.remaining === 0 ? null : cursor;
+  }
+
+  #inKeyOrder(table: Table, layout: Layout): Cursor | null {
+    for (const [key, entry] of table.entriesFrom(layout.cursor?.key ?? "")) {
+      if (this.#isOver) return { key };
+      if (table.isDue(layout, entry)) this.#update(table, layout, key, entry);
+      else this.#entries += 1;
+      this.#bytes += entry.json.length;
+    }
+    return null;
+  }
+
+  /** Neighbouring keys lie in different pages, so only this order writes each page once. It also reads the pages of other collections. */
+  #inPageOrder(table: Table, layout: Layout, tree: TreeView): Cursor | null {
+    let position: Uint8Array | null = Uint8Array.from(layout.cursor?.page ?? []);
+    while (position !== null && !this.#isOver) {
+      const { entries, next } = tree.scan(position);
+      if (this.#visitPage(table, layout, entries)) position = next;
+    }
+    return position && { page: [...position] };
+  }
+
+  /** Returns false if the step is over before the page's end. The next step then skips the entries that this one has visited. */
+  #visitPage(table: Table, layout: Layout, entries: readonly Entry[]): boolean {
+    const prefix = encodeUtf8(table.prefix);
+    for (const { key, value } of entries) {
+      const entry = hasBytesAt(key, 0, prefix) ? decodeEntry(value) : undefined;
+      if (entry === undefined || !table.isDue(layout, entry)) continue;
+      if (this.#isOver) return false;
+      this.#update(table, layout, decodeUtf8(key.subarray(prefix.length)), entry);
+    }
+    this.#bytes += entries.reduce(
+      (sum, { key, value }) => sum + key.length + value.length + VISIT_BYTES,
+      VISIT_BYTES,
+    );
+    return true;
+  }
+
+  #update(table: Table, layout: Layout, key: string, entry: StoredEntry): void {
+    const { failed } = layout;
+    this.#bytes += table.update(layout, key, entry);
+    // The list of failed keys costs as much as an index.
+    this.#entries +=
+      1 + COLLECTION_LIMITS.indexWeight * (layout.indexes.length + Math.abs(layout.failed - failed));
+  }
+}

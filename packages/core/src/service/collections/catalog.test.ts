@@ -1,0 +1,93 @@
+import { expect, test } from "vitest";
+import { decodeUtf8 } from "../../wire/utf8.ts";
+import { decodeJson } from "../canonical-json.ts";
+import { collection } from "../collection.ts";
+import { defineService } from "../define-service.ts";
+import type { Service } from "../service.ts";
+import { Convertible, pagesOf } from "../versions/convertible.ts";
+
+const plain = defineService({
+  name: "numbers",
+  collections: { numbers: collection<number>() },
+  initial({ numbers }) {
+    numbers.set("a", 2);
+    numbers.set("b", 1);
+  },
+  commands: { set: ({ numbers }, key: string) => numbers.set(key, 0) },
+  queries: {
+    keys: ({ numbers }) => [...numbers.keys({ limit: 1 }), ...numbers.keys({ after: "a" })],
+    page: ({ numbers }) => numbers.page(),
+  },
+});
+const indexed = defineService({
+  name: "numbers",
+  collections: { numbers: collection<number>().withIndexes({ value: (value) => value }) },
+  commands: {},
+  queries: { sorted: ({ numbers }) => [...numbers.index("value").keys()] },
+});
+const next = { name: "numbers", collections: { numbers: collection<number>() }, commands: {} };
+const doubled = defineService({
+  ...next,
+  version: 2,
+  previous: plain,
+  convertEach: { numbers: (old) => 2 * old },
+});
+
+function continued(before: Service, version: { create(): Service }): Service {
+  const service = version.create();
+  service.state.load(pagesOf(before.state));
+  return service;
+}
+
+function finish({ state: { background } }: Service): void {
+  while (background?.isPending() === true) background.step();
+}
+
+test("a collection without indexes and conversions stores plain JSON and no catalog, also after an upgrade", () => {
+  const service = plain.create();
+  const before = pagesOf(service.state);
+  new Convertible(service, [plain, defineService({ ...next, version: 2, previous: plain })], 4).prepare(
+    "2",
+  )();
+  expect(pagesOf(service.state)).toEqual(before);
+  expect(before.map(decodeUtf8).join()).not.toMatch(/##|@\[/);
+});
+
+test("an index that an edit adds without a new version is built, also after an edit had removed it", () => {
+  const first = continued(plain.create(), indexed);
+  expect(() => first.query(indexed.query("sorted"))).toThrow("is being built");
+  finish(first);
+  const without = continued(first, plain);
+  without.apply(plain.command("set", "c"));
+  const again = continued(without, indexed);
+  finish(again);
+  expect(decodeJson(again.query(indexed.query("sorted")))).toEqual(["c", "b", "a"]);
+});
+
+test("a program must keep a conversion until no entry needs it", () => {
+  const service = plain.create();
+  new Convertible(service, [plain, doubled], 4).prepare("2")();
+  const stripped = defineService({ ...next, version: 2 });
+  const check = (before: Service) => () => continued(before, stripped).state.background?.checkProgram();
+  expect(check(service)).toThrow("still need convertEach or repairEach of version 2");
+  const converted = continued(service, doubled);
+  finish(converted);
+  expect(check(converted)).not.toThrow();
+});
+
+test("below level 4, indexes, conversions of entries and pages are refused, and ranges are as they were", () => {
+  const skipping = defineService({ ...next, version: 3, previous: doubled });
+  for (const version of [indexed, doubled, skipping])
+    expect(() => version.create().state.setFeatureLevel?.(3)).toThrow(/needs feature level 4 and has 3/);
+  expect(() => new Convertible(plain.create(), [plain, doubled], 3).prepare("2")).toThrow(
+    "raise the level alone",
+  );
+
+  const service = plain.create();
+  service.state.setFeatureLevel?.(3);
+  expect(decodeJson(service.query(plain.query("keys")))).toEqual(["a", "b", "a", "b"]);
+  expect(() => service.query(plain.query("page"))).toThrow("numbers.page needs a cluster of feature level 4");
+  service.state.setFeatureLevel?.(4, undefined, true);
+  expect(decodeJson(service.query(plain.query("keys")))).toEqual(["a", "b"]);
+  expect(decodeJson(service.query(plain.query("page")))).toMatchObject({ more: false });
+});

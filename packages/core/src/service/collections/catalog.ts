@@ -1,0 +1,199 @@
+import type { CollectionChanges } from "../collection-changes.ts";
+import { KeyIndex } from "../key-index.ts";
+import type { CollectionRules, LayoutRules } from "./layout-rules.ts";
+
+// The names of the entries that collections store. A collection's name has no colon and no number sign.
+//   NAME:KEY   an entry of a collection
+//   NAME#…     the sorted keys of the collection
+//   NAME#!…    the sorted keys of its failed entries
+//   ##         the catalog
+//   ##ID#…     the rows of an index
+const CATALOG_NAME = "##";
+
+/** An index as the catalog lists it. An index that is built anew gets a new id. */
+export interface IndexRecord {
+  readonly name: string;
+  readonly id: number;
+  isComplete: boolean;
+}
+
+/** Where the next step continues: at a key, or at a position in the state's pages. Empty before the first step. */
+export interface Cursor {
+  readonly key?: string;
+  readonly page?: readonly number[];
+}
+
+/** The record of a collection that has, or once had, indexes or conversions. */
+export interface Layout {
+  readonly name: string;
+  /** Grows with each upgrade that converts the entries or adds an index. An entry of an earlier generation is *outdated*. */
+  generation: number;
+  /** An entry needs each of these conversions whose generation is above its own. */
+  conversions: { readonly generation: number; readonly version: string }[];
+  indexes: IndexRecord[];
+  /** The number of entries when the generation began, how many of them are still outdated, and how many of those have failed. */
+  total: number;
+  remaining: number;
+  failed: number;
+  /** Counts the passes of the background steps over the collection. */
+  pass: number;
+  /** Null between passes. */
+  cursor: Cursor | null;
+}
+
+interface CatalogRecord {
+  readonly layouts: Layout[];
+  /** The indexes whose rows are not deleted yet. */
+  readonly dropped: { readonly collection: string; readonly name: string; readonly id: number }[];
+  nextIndexId: number;
+}
+
+/** The upgrade that brings the declarations into force. */
+export interface LayoutUpgrade {
+  readonly version: string;
+  readonly from: LayoutRules;
+}
+
+/**
+ * The stored record of generations, indexes and background work. A service that has never declared an index or a conversion stores none.
+ * Whenever the record is read from the state, it is fitted to the declarations, so no lookup uses an index that the state lacks. The
+ * fitted record is stored with the next write that depends on it.
+ */
+export class Catalog {
+  readonly #changes: CollectionChanges;
+  readonly #rules: LayoutRules;
+  readonly #upgrade: LayoutUpgrade | undefined;
+  #record: CatalogRecord = { layouts: [], dropped: [], nextIndexId: 1 };
+  #layouts = new Map<string, Layout>();
+  /** Whether the fitting has changed the record since it was last stored. */
+  #isUnsaved = false;
+  /** The layouts in which the fitting has begun a generation. */
+  readonly #renewed = new Set<Layout>();
+
+  constructor(changes: CollectionChanges, rules: LayoutRules, upgrade?: LayoutUpgrade) {
+    this.#changes = changes;
+    this.#rules = rules;
+    this.#upgrade = upgrade;
+  }
+
+  /** The layouts of the declared collections, sorted by name. */
+  get layouts(): Layout[] {
+    return this.#record.layouts.filter(({ name }) => this.#rules.has(name));
+  }
+
+  get dropped(): CatalogRecord["dropped"] {
+    return this.#record.dropped;
+  }
+
+  get isEmpty(): boolean {
+    return this.#layouts.size === 0;
+  }
+
+  /** Whether a background step has anything to do. */
+  get hasWork(): boolean {
+    return this.dropped.length > 0 || this.layouts.some(({ cursor }) => cursor !== null);
+  }
+
+  hasNewGeneration(layout: Layout): boolean {
+    return this.#renewed.has(layout);
+  }
+
+  layoutOf(collection: string): Layout | undefined {
+    return this.#layouts.get(collection);
+  }
+
+  /** Reads the record from the state, and fits it to the declarations. */
+  load(): void {
+    const stored = this.#changes.read(CATALOG_NAME) as CatalogRecord | undefined;
+    this.#record = stored ?? { layouts: [], dropped: [], nextIndexId: 1 };
+    this.#layouts = new Map(this.#record.layouts.map((layout) => [layout.name, layout]));
+    this.#isUnsaved = false;
+    this.#renewed.clear();
+    for (const [name, rules] of [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1))) this.#fit(name, rules);
+    this.#record.layouts.sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Stores the record when the running command succeeds, with the changes that are made in place until then. */
+  save(): void {
+    this.#changes.write(CATALOG_NAME, this.#record);
+    this.#isUnsaved = false;
+  }
+
+  /** Stores the record if the fitting has changed it. */
+  saveFitted(): void {
+    if (this.#isUnsaved) this.save();
+  }
+
+  #fit(name: string, rules: CollectionRules): void {
+    const conversion = this.#upgrade && rules.conversions.get(this.#upgrade.version);
+    const known = this.#layouts.get(name);
+    if (known === undefined && rules.indexes.size === 0 && conversion?.convert === undefined) return;
+    const layout = known ?? this.#addLayout(name);
+    const converts = conversion?.convert !== undefined;
+    const { hasAdded, hasDropped } = this.#fitIndexes(layout, rules, converts);
+    if (!(hasAdded || hasDropped || conversion !== undefined)) return;
+
+    this.#isUnsaved = true;
+    if (converts || hasAdded) {
+      layout.total = keysOf(this.#changes, name).size;
+      layout.remaining = layout.total;
+      layout.generation += Number(layout.total > 0);
+      this.#renewed.add(layout);
+    }
+    if (layout.remaining === 0) return complete(layout);
+    if (this.#upgrade !== undefined && conversion !== undefined)
+      layout.conversions.push({ generation: layout.generation, version: this.#upgrade.version });
+    // The new pass also tries the failed entries again.
+    layout.pass += 1;
+    layout.cursor = {};
+  }
+
+  /** A key function cannot be compared with another, so an upgrade keeps an index only if both versions declare the same object. */
+  #fitIndexes(
+    layout: Layout,
+    { indexes }: CollectionRules,
+    converts: boolean,
+  ): Record<"hasAdded" | "hasDropped", boolean> {
+    const before = this.#upgrade?.from.get(layout.name)?.indexes ?? indexes;
+    const isKept = ({ name }: IndexRecord): boolean =>
+      !converts && indexes.has(name) && indexes.get(name) === before.get(name);
+    const dropped = layout.indexes.filter((index) => !isKept(index));
+    this.#record.dropped.push(...dropped.map(({ name, id }) => ({ collection: layout.name, name, id })));
+    layout.indexes = layout.indexes.filter(isKept);
+    const added = [...indexes.keys()].filter((name) => !layout.indexes.some((index) => index.name === name));
+    for (const name of added) {
+      layout.indexes.push({ name, id: this.#record.nextIndexId, isComplete: false });
+      this.#record.nextIndexId += 1;
+    }
+    return { hasAdded: added.length > 0, hasDropped: dropped.length > 0 };
+  }
+
+  #addLayout(name: string): Layout {
+    const counts = { generation: 0, total: 0, remaining: 0, failed: 0, pass: 0 };
+    const layout: Layout = { name, ...counts, conversions: [], indexes: [], cursor: null };
+    this.#record.layouts.push(layout);
+    this.#layouts.set(name, layout);
+    return layout;
+  }
+}
+
+/** Records that a collection has no outdated entry. */
+export function complete(layout: Layout): void {
+  layout.conversions = [];
+  for (const index of layout.indexes) index.isComplete = true;
+}
+
+/** The sorted keys of a collection. */
+export function keysOf(changes: CollectionChanges, collection: string): KeyIndex {
+  return new KeyIndex(changes, `${collection}#`);
+}
+
+/** The sorted keys of a collection's failed entries. */
+export function failedKeysOf(changes: CollectionChanges, collection: string): KeyIndex {
+  return new KeyIndex(changes, `${collection}#!`);
+}
+
+/** The sorted rows of an index. */
+export function rowsOf(changes: CollectionChanges, id: number): KeyIndex {
+  return new KeyIndex(changes, `${CATALOG_NAME}${id}#`);
+}

@@ -1,0 +1,127 @@
+import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import { hasFeature } from "../../kernel/features.ts";
+import { present } from "../../kernel/invariant.ts";
+import type { BackgroundWork } from "../background-work.ts";
+import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
+import type { HeldState, StateRules } from "../held-state.ts";
+import type { Invocation } from "../invocation.ts";
+import { OpenValues } from "../open-values.ts";
+import { PagedMap } from "../paged-map.ts";
+import type { PagedState } from "../service.ts";
+import { BackgroundStep } from "./background-step.ts";
+import { Catalog, type LayoutUpgrade } from "./catalog.ts";
+import type { LayoutRules } from "./layout-rules.ts";
+import { checkProgram, checkSample, progressOf } from "./progress.ts";
+import { StoredCollection } from "./stored-collection.ts";
+import { type Storage, Table } from "./table.ts";
+
+export interface CollectionsOptions<State> {
+  /** Fills the collections. */
+  readonly initial?: ((collections: State) => void) | undefined;
+  /** In a conversion between versions: the map that stores the collections in place of the state's own map. */
+  readonly entries?: EntryMap;
+  /** In a conversion between versions: the upgrade to the version whose rules this state has. */
+  readonly upgrade?: LayoutUpgrade;
+}
+
+/**
+ * A state that consists of collections. The cost of a command or a checkpoint depends on the entries that
+ * were touched, not on the size of the state.
+ */
+export class CollectionsState<State> implements HeldState<State> {
+  readonly pages: PagedState;
+  readonly #map = new PagedMap();
+  readonly #storage: Storage;
+  readonly #tables: ReadonlyMap<string, Table>;
+  readonly #collections: State;
+  /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
+  #catalogGeneration: number | null = null;
+  plainReferences: boolean;
+  checksOptions: boolean;
+  dropsUndefined: boolean;
+  hasPages = true;
+
+  constructor(
+    layouts: LayoutRules,
+    rules: StateRules,
+    { initial, entries, upgrade }: CollectionsOptions<State> = {},
+  ) {
+    this.plainReferences = rules.plainReferences;
+    this.checksOptions = rules.checksOptions;
+    this.dropsUndefined = rules.dropsUndefined;
+    this.pages = Object.assign(this.#map, { background: this.#backgroundWork() });
+    const changes = new CollectionChanges(entries ?? this.#map);
+    this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
+    this.#tables = new Map([...layouts].map(([name, each]) => [name, new Table(name, each, this.#storage)]));
+    const collections = [...this.#tables].map(([name, table]) => [
+      name,
+      new StoredCollection(table, changes, this),
+    ]);
+    this.#collections = Object.freeze(Object.fromEntries(collections)) as State;
+    if (initial !== undefined) this.change(initial);
+  }
+
+  setFeatureLevel(featureLevel: number): void {
+    this.hasPages = hasFeature({ featureLevel }, "largeCollections");
+    if (this.hasPages) return;
+    for (const { name, rules } of this.#tables.values()) {
+      if (rules.indexes.size + rules.conversions.size === 0) continue;
+      throw new ConfigurationError(
+        `the collection ${name} has ${rules.indexes.size > 0 ? "indexes" : "convertEach or repairEach"}, for which the cluster needs ` +
+          `feature level 4 and has ${featureLevel}: first raise the level alone, with destiny upgrade`,
+      );
+    }
+  }
+
+  change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
+    this.#begin(invocation);
+    try {
+      return this.#storage.changes.change(
+        () => run(this.#collections),
+        this.plainReferences ? new OpenValues() : null,
+      );
+    } catch (error) {
+      // The command may have changed the catalog in place.
+      if (!this.#storage.catalog.isEmpty) this.#catalogGeneration = null;
+      throw error;
+    }
+  }
+
+  read<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
+    this.#begin(invocation);
+    return run(this.#collections);
+  }
+
+  /** Runs `convert` as a command, and begins the background work of the upgrade. Throws if that work would fail for a whole sample. */
+  upgrade(convert: (collections: State) => void): void {
+    const { catalog } = this.#storage;
+    this.change((collections) => {
+      catalog.saveFitted();
+      convert(collections);
+      this.#storage.changes.open?.save();
+      for (const layout of catalog.layouts) {
+        const table = present(this.#tables.get(layout.name), "a table");
+        if (catalog.hasNewGeneration(layout)) checkSample(table, layout);
+      }
+    });
+  }
+
+  #begin(invocation?: Invocation): void {
+    this.#storage.invocation = invocation;
+    const { generation } = this.#map;
+    // Below feature level 4 there is no catalog, and reading one would count against the limits of a conversion.
+    if (generation === this.#catalogGeneration || !this.hasPages) return;
+    this.#storage.catalog.load();
+    this.#catalogGeneration = generation;
+  }
+
+  #backgroundWork(): BackgroundWork {
+    return {
+      isPending: () => this.read(() => this.#storage.catalog.hasWork),
+      step: () =>
+        this.change(() => new BackgroundStep(this.#storage, this.#map.entries?.tree).run(this.#tables)),
+      progress: () => this.read(() => progressOf(this.#storage.catalog, this.#tables)),
+      checkProgram: () => this.read(() => checkProgram(this.#tables.values())),
+    };
+  }
+}

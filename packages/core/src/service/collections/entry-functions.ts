@@ -1,0 +1,91 @@
+// Runs a user's conversions and key functions on one entry, and names the entry in their errors.
+import { decodeJson, type Json } from "../canonical-json.ts";
+import { quoted } from "../key-value/refusal.ts";
+import { VALUE_BYTES_MAX } from "../key-value.ts";
+import { encodeData } from "../plain-data.ts";
+import type { Layout } from "./catalog.ts";
+import { ConversionError, causeOf, IndexKeyError } from "./errors.ts";
+import { encodeIndexKey } from "./index-key.ts";
+import { type CollectionRules, type EntryFunction, synchronous } from "./layout-rules.ts";
+import type { StoredEntry } from "./stored-entry.ts";
+
+/** Encodes a value of a collection. Throws if the value is not plain data, or is too large. */
+export function encodeValue(
+  collection: string,
+  key: string,
+  value: unknown,
+  dropsUndefined = true,
+): Uint8Array {
+  const bytes = encodeData(value, [collection, key], dropsUndefined);
+  if (bytes.length <= VALUE_BYTES_MAX) return bytes;
+  throw new Error(
+    `a value in ${collection} has ${bytes.length} bytes of JSON, and may have ${VALUE_BYTES_MAX}`,
+  );
+}
+
+/** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
+export function freeze<Value extends Json | undefined>(value: Value): Value {
+  if (typeof value !== "object" || value === null) return value;
+  for (const member of Object.values(value)) freeze(member as Json);
+  return Object.freeze(value);
+}
+
+/**
+ * The JSON of an entry in the running version. Each conversion gets a decoded copy, so the result does not depend on whether the
+ * entry was stored between two versions. Throws a {@link ConversionError}.
+ */
+export function convertEntry(
+  layout: Layout,
+  rules: CollectionRules,
+  key: string,
+  entry: StoredEntry,
+): Uint8Array {
+  let { json } = entry;
+  let failure: string | null = null;
+  const run = (convert: EntryFunction, subject: string): string | null => {
+    try {
+      const value = synchronous(convert(decodeJson(json), key), "the function");
+      if (value === undefined) throw new Error("the function must return the new value");
+      json = encodeValue(layout.name, key, value);
+      return null;
+    } catch (error) {
+      return `${subject} failed for the entry ${quoted(key)} of ${layout.name}: ${causeOf(error)}`;
+    }
+  };
+  for (const { generation, version } of layout.conversions) {
+    if (generation <= entry.generation) continue;
+    const { convert, repair } = rules.conversions.get(version) ?? { convert: missingConversion };
+    if (failure === null && convert !== undefined)
+      failure = run(convert, `convertEach of version ${version}`);
+    if (failure !== null && repair !== undefined) failure = run(repair, `repairEach of version ${version}`);
+  }
+  if (failure === null) return json;
+  throw new ConversionError(failure);
+}
+
+/** The keys of a value in the indexes of its collection. Throws an {@link IndexKeyError}. */
+export function indexKeysOf(
+  layout: Layout,
+  rules: CollectionRules,
+  key: string,
+  json: Uint8Array,
+): StoredEntry["indexKeys"] {
+  const keys: Record<number, string> = {};
+  if (layout.indexes.length === 0) return keys;
+  const value = freeze(decodeJson(json));
+  for (const { name, id } of layout.indexes) {
+    try {
+      const indexKey = synchronous(rules.indexes.get(name)?.(value, key), "the function");
+      if (indexKey !== undefined && indexKey !== null) keys[id] = encodeIndexKey(indexKey);
+    } catch (error) {
+      const subject = `the key function of the index ${name} failed for the entry ${quoted(key)} of ${layout.name}`;
+      throw new IndexKeyError(`${subject}: ${causeOf(error)}`);
+    }
+  }
+  return keys;
+}
+
+/** A replica does not start with such a program, but a replay of its log may. */
+function missingConversion(): never {
+  throw new Error("the program lacks this conversion");
+}

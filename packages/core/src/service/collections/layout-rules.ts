@@ -1,0 +1,106 @@
+import { isWellFormed } from "../../wire/utf8.ts";
+import { type Json, PlainDataError } from "../canonical-json.ts";
+import { COLLECTION_LIMITS } from "./limits.ts";
+
+/** A function of a user that gets one entry. */
+export type EntryFunction = (value: Json, key: string) => unknown;
+
+/** What one version does to each entry of a collection. */
+export interface EntryConversion {
+  readonly convert: EntryFunction | undefined;
+  readonly repair: EntryFunction | undefined;
+}
+
+/** What a version declares about one collection. */
+export interface CollectionRules {
+  /** The key functions, sorted by the name of the index. */
+  readonly indexes: ReadonlyMap<string, EntryFunction>;
+  /** The conversions of this version and of the versions before it, by version. */
+  readonly conversions: ReadonlyMap<string, EntryConversion>;
+}
+
+/** The rules of a version's collections, by the name of the collection. */
+export type LayoutRules = ReadonlyMap<string, CollectionRules>;
+
+/** The rules of a collection without indexes and conversions. */
+export const PLAIN_RULES: CollectionRules = { indexes: new Map(), conversions: new Map() };
+
+/** The members of a service's definition that concern collections. */
+interface Declarations {
+  readonly name: string;
+  readonly version?: string | number;
+  readonly collections: Readonly<Record<string, unknown>>;
+  readonly convertEach?: unknown;
+  readonly repairEach?: unknown;
+}
+
+/** Reads the rules from a definition. `before` has the previous version's rules. Throws a TypeError for a mistake in the definition. */
+export function layoutRulesOf(definition: Declarations, before: LayoutRules | undefined): LayoutRules {
+  const converts = entryFunctionsOf(definition, "convertEach", before);
+  const repairs = entryFunctionsOf(definition, "repairEach", before);
+  const rulesOf = (name: string, kind: unknown): CollectionRules => {
+    const conversions = new Map(before?.get(name)?.conversions);
+    if (converts.has(name) || repairs.has(name))
+      conversions.set(String(definition.version ?? 1), {
+        convert: converts.get(name),
+        repair: repairs.get(name),
+      });
+    return { indexes: indexesOf(name, kind), conversions };
+  };
+  return new Map(Object.entries(definition.collections).map(([name, kind]) => [name, rulesOf(name, kind)]));
+}
+
+/** The rules of a collection that the next version leaves out. */
+export function withoutIndexes(rules: CollectionRules): CollectionRules {
+  return { ...rules, indexes: PLAIN_RULES.indexes };
+}
+
+/** Returns the result of a user's function. Throws if the result is a promise. */
+export function synchronous(result: unknown, subject: string): unknown {
+  if (Object.prototype.toString.call(result) !== "[object Promise]") return result;
+  // The call fails in any case, so a rejection must not also end the process.
+  (result as PromiseLike<unknown>).then(undefined, () => undefined);
+  throw new PlainDataError(`${subject} must not be async or return a promise`);
+}
+
+function entryFunctionsOf(
+  definition: Declarations,
+  member: "convertEach" | "repairEach",
+  before: LayoutRules | undefined,
+): Map<string, EntryFunction> {
+  const subject = `${member} in version ${definition.version ?? 1} of ${definition.name}`;
+  const functions = functionsIn(definition[member], subject, "collection");
+  for (const name of functions.keys()) {
+    if (before === undefined)
+      throw new TypeError(`${subject} needs previous: the version whose collections are converted`);
+    if (!Object.hasOwn(definition.collections, name) || !before.has(name))
+      throw new TypeError(
+        `${subject} names ${name}, which must be a collection of this and the previous version`,
+      );
+  }
+  return functions;
+}
+
+function indexesOf(collection: string, kind: unknown): Map<string, EntryFunction> {
+  const subject = `withIndexes of ${collection}`;
+  const indexes = functionsIn((kind as { readonly indexes?: unknown } | null)?.indexes, subject, "index");
+  if (indexes.size > COLLECTION_LIMITS.indexesMax)
+    throw new TypeError(
+      `${subject} has ${indexes.size} indexes, and may have ${COLLECTION_LIMITS.indexesMax}`,
+    );
+  return indexes;
+}
+
+/** The functions of an object, sorted by name. */
+function functionsIn(given: unknown, subject: string, named: string): Map<string, EntryFunction> {
+  if (given === undefined) return new Map();
+  if (typeof given !== "object" || given === null || Array.isArray(given))
+    throw new TypeError(`${subject} takes an object with a function for each ${named}`);
+  const members = Object.entries(given).sort(([a], [b]) => (a < b ? -1 : 1));
+  for (const [name, member] of members) {
+    if (!isWellFormed(name)) throw new TypeError(`${subject}: a name has half of a surrogate pair`);
+    if (typeof member !== "function" || Object.prototype.toString.call(member) !== "[object Function]")
+      throw new TypeError(`${subject}: ${name} must be a function that is not async`);
+  }
+  return new Map(members);
+}

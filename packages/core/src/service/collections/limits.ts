@@ -1,0 +1,23 @@
+/** Limits of indexes, pages and background steps. They affect results and state digests, so a change needs a new feature level. */
+export const COLLECTION_LIMITS = {
+  /** The most indexes of one collection. */
+  indexesMax: 16,
+  /** The longest key in an index, in bytes of JSON. */
+  indexKeyBytesMax: 1_024,
+  /** The entries of a page, unless the range has a limit. */
+  pageEntries: 100,
+  pageEntriesMax: 1_000,
+  /** A page ends before the entry with which its keys and values would exceed this size: 128 KiB. */
+  pageBytesMax: 131_072,
+  /** The most entries that one step converts. An entry counts `indexWeight` more for each index of its collection. */
+  stepEntriesMax: 1_000,
+  indexWeight: 3,
+  /** A step ends when it has read and written this much: 1 MiB. */
+  stepBytesMax: 1_048_576,
+  /** The most nodes of dropped indexes that one step deletes. */
+  stepNodesMax: 500,
+  /** Steps visit a collection of up to this many entries in the order of its keys, and a larger one in the order of the state's pages. */
+  keyOrderEntriesMax: 10_000,
+  /** An upgrade is refused if a conversion or a new index fails for all of this many first entries of a collection. */
+  sampleEntries: 16,
+} as const;

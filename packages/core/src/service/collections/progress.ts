@@ -1,0 +1,65 @@
+// What operators learn of the background work: its progress, and why it cannot begin or continue.
+import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import type { CollectionProgress } from "../background-work.ts";
+import type { Catalog, Layout } from "./catalog.ts";
+import { COLLECTION_LIMITS } from "./limits.ts";
+import type { Table } from "./table.ts";
+
+/** The failed entries of one collection that a status shows. */
+const FAILURES_SHOWN = 3;
+
+/** The progress of each collection that has outdated entries or dropped indexes. */
+export function progressOf(catalog: Catalog, tables: ReadonlyMap<string, Table>): CollectionProgress[] {
+  const unfinished = catalog.layouts.filter(({ remaining }) => remaining > 0).map(({ name }) => name);
+  const names = new Set([...unfinished, ...catalog.dropped.map(({ collection }) => collection)]);
+  return [...names].map((collection) => {
+    const {
+      total = 0,
+      remaining = 0,
+      failed = 0,
+      cursor = null,
+      ...layout
+    } = catalog.layoutOf(collection) ?? {};
+    const dropping = catalog.dropped.filter((each) => each.collection === collection).map(({ name }) => name);
+    return {
+      ...{ collection, isRunning: cursor !== null || dropping.length > 0, total, remaining, failed },
+      failures: failed === 0 ? [] : (tables.get(collection)?.failures(FAILURES_SHOWN) ?? []),
+      ...namesIn(layout),
+      dropping,
+    };
+  });
+}
+
+function namesIn({
+  conversions = [],
+  indexes = [],
+}: Partial<Layout>): Pick<CollectionProgress, "versions" | "building"> {
+  return {
+    versions: conversions.map(({ version }) => version),
+    building: indexes.filter(({ isComplete }) => !isComplete).map(({ name }) => name),
+  };
+}
+
+/** Throws a `ConfigurationError` if outdated entries need a conversion that the rules lack. */
+export function checkProgram(tables: Iterable<Table>): void {
+  for (const { name, layout, rules } of tables) {
+    const missing = layout?.conversions.find(({ version }) => !rules.conversions.has(version));
+    if (missing === undefined) continue;
+    throw new ConfigurationError(
+      `entries of the collection ${name} still need convertEach or repairEach of version ${missing.version}, which this program lacks: ` +
+        "keep that version and its previous one in the program until destiny status no longer lists the collection",
+    );
+  }
+}
+
+/** Throws if the first entries of a collection are outdated, and none of them can be brought up to date. */
+export function checkSample(table: Table, layout: Layout): void {
+  const failures: string[] = [];
+  for (const [key, entry] of table.entriesFrom("")) {
+    const updated = entry.generation < layout.generation ? table.tryUpdate(layout, key, entry) : entry;
+    if (typeof updated !== "string") return;
+    if (failures.push(updated) === COLLECTION_LIMITS.sampleEntries) break;
+  }
+  if (failures.length > 1) throw new Error(`${failures[0]}; the next ${failures.length - 1} failed too`);
+  if (failures.length === 1) throw new Error(failures[0]);
+}

@@ -1,0 +1,116 @@
+import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
+import { encodeUtf8 } from "../../wire/utf8.ts";
+import { encodeJson, type Json } from "../canonical-json.ts";
+import type { CollectionPage, IndexRange, Range } from "../collection.ts";
+import type { KeyIndex } from "../key-index.ts";
+import { causeOf } from "./errors.ts";
+import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
+import { COLLECTION_LIMITS } from "./limits.ts";
+
+/** Replies list these names, so a further name needs a new feature level. */
+const RANGE_NAMES: OptionNames<Range> = {
+  ...{ prefix: true, from: true, to: true, reverse: true, after: true, limit: true },
+};
+const INDEX_RANGE_NAMES: OptionNames<IndexRange> = { equals: true, ...RANGE_NAMES };
+
+type ErrorOf = (message: string) => Error;
+
+/** Throws unless the range of a collection has known members of the right types. */
+export function checkRange(range: Range, errorOf: ErrorOf): void {
+  checkOptionNames(range, RANGE_NAMES, errorOf);
+  for (const name of ["prefix", "from", "to"] as const)
+    if (range[name] !== undefined && typeof range[name] !== "string")
+      throw errorOf(`${name} must be a string`);
+  checkPaging(range, errorOf);
+}
+
+/** Checks the range of an index, and returns the range of the index's rows. */
+export function rangeOfRows(range: IndexRange, errorOf: ErrorOf): Range {
+  checkOptionNames(range, INDEX_RANGE_NAMES, errorOf);
+  checkPaging(range, errorOf);
+  const { equals, prefix, from, to, after, limit, reverse = false } = range;
+  if (typeof after === "string" && !isRow(after))
+    throw errorOf("after must be the next of a page of this index");
+  const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeIndexKey): string => {
+    try {
+      return encoder(range[name] as never);
+    } catch (error) {
+      throw errorOf(`${name}: ${causeOf(error)}`);
+    }
+  };
+  const rows = { after, limit, reverse, from: from === undefined ? "" : encode("from") };
+  const bounded = to === undefined ? rows : { ...rows, to: encode("to") };
+  // An `equals` that is undefined by mistake must not select all entries.
+  if (equals !== undefined || "equals" in range) {
+    if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
+    return { ...bounded, prefix: rowOf(encode("equals"), "") };
+  }
+  if (prefix === undefined) return bounded;
+  return {
+    ...bounded,
+    prefix: encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeIndexKey),
+  };
+}
+
+/** The keys in a range, without regard to its limit. */
+export function keysIn(
+  keys: KeyIndex,
+  { prefix = "", from = "", to, reverse = false, after }: Range,
+): Generator<string> {
+  let start = from < prefix ? prefix : from;
+  let end = lower(to, afterPrefix(prefix));
+  if (typeof after === "string" && reverse) end = lower(end, after);
+  else if (typeof after === "string" && after >= start) start = `${after}\0`;
+  return reverse ? keys.descending(start, end) : keys.ascending(start, end);
+}
+
+/** The first `limit` keys. */
+export function* firstOf(keys: Iterable<string>, limit: number): Generator<string> {
+  let count = 0;
+  for (const key of keys) {
+    yield key;
+    count += 1;
+    if (count === limit) return;
+  }
+}
+
+/** Makes a page of the first positions of a range. A position is a key of a collection, or a row of an index. */
+export function pageOf(
+  positions: Iterable<string>,
+  entryAt: (position: string) => [string, Json],
+  { limit = COLLECTION_LIMITS.pageEntries }: Range,
+  errorOf: ErrorOf,
+): CollectionPage<Json> {
+  const { pageEntriesMax, pageBytesMax } = COLLECTION_LIMITS;
+  if (limit > pageEntriesMax) throw errorOf(`the limit of a page is at most ${pageEntriesMax}`);
+  const entries: [string, Json][] = [];
+  let [next, bytes] = ["", 0];
+  for (const position of positions) {
+    if (entries.length === limit) return { entries, more: true, next };
+    const entry = entryAt(position);
+    bytes += encodeUtf8(entry[0]).length + encodeJson(entry[1], true).length;
+    if (bytes > pageBytesMax && entries.length > 0) return { entries, more: true, next };
+    entries.push(entry);
+    next = position;
+  }
+  return { entries, more: false };
+}
+
+function checkPaging({ reverse, after, limit }: Range | IndexRange, errorOf: ErrorOf): void {
+  if (reverse !== undefined && typeof reverse !== "boolean") throw errorOf("reverse must be a boolean");
+  if (typeof (after ?? "") !== "string") throw errorOf("after must be a string");
+  if (limit !== undefined && !(Number.isInteger(limit) && limit >= 1))
+    throw errorOf("limit must be a whole number from 1 on");
+}
+
+/** The lower of two upper bounds, of which undefined is the highest. */
+function lower(one: string | undefined, other: string | undefined): string | undefined {
+  return one === undefined || (other !== undefined && other < one) ? other : one;
+}
+
+/** The smallest string above all strings that begin with `prefix`; undefined if there is none. */
+function afterPrefix(prefix: string): string | undefined {
+  const kept = prefix.replace(/\uffff+$/, "");
+  if (kept === "") return undefined;
+  return kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1);
+}

@@ -1,0 +1,142 @@
+import { sameBytes } from "../../wire/reply.ts";
+import { encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
+import { decodeJson, type Json, PlainDataError } from "../canonical-json.ts";
+import type { CollectionIndex, CollectionPage, IndexedCollection, IndexKey, Range } from "../collection.ts";
+import type { CollectionChanges } from "../collection-changes.ts";
+import { freezeClass } from "../freeze-class.ts";
+import { KeyIndex } from "../key-index.ts";
+import { quoted } from "../key-value/refusal.ts";
+import { KEY_BYTES_MAX } from "../key-value.ts";
+import { encodeValue, freeze } from "./entry-functions.ts";
+import { checkRange, firstOf, keysIn, pageOf } from "./ranges.ts";
+import { StoredIndex } from "./stored-index.ts";
+import type { Table } from "./table.ts";
+
+/** The rules of a collection that depend on the feature level. */
+export interface LevelRules {
+  /** Whether ranges are checked and take `after` and `limit`. Earlier versions ignore both, and their logs must replay alike. */
+  readonly checksOptions: boolean;
+  readonly dropsUndefined: boolean;
+  /** Whether the cluster has the feature `largeCollections`. */
+  readonly hasPages: boolean;
+}
+
+/** A collection as a service's functions get it. */
+export class StoredCollection implements IndexedCollection<Json, Record<string, IndexKey>> {
+  readonly #table: Table;
+  readonly #values: CollectionChanges;
+  readonly #rules: LevelRules;
+
+  constructor(table: Table, values: CollectionChanges, rules: LevelRules) {
+    this.#table = table;
+    this.#values = values;
+    this.#rules = rules;
+    Object.freeze(this);
+  }
+
+  get size(): number {
+    return this.#table.keys.size;
+  }
+
+  get(key: string): Json | undefined {
+    const entryName = this.#entryNameOf(key);
+    const { open } = this.#values;
+    const known = open?.get(entryName);
+    if (known !== undefined) return known;
+    const bytes = this.#table.read(key);
+    if (bytes === undefined) return undefined;
+    const value = decodeJson(bytes);
+    if (typeof value !== "object" || open === null || !open.countRead(bytes.length)) return freeze(value);
+    open.set(entryName, value, this.#saverOf(key, value, new Uint8Array(bytes)));
+    return value;
+  }
+
+  has(key: string): boolean {
+    return this.#values.has(this.#entryNameOf(key));
+  }
+
+  set(key: string, value: Json, options?: unknown): void {
+    if (options !== undefined && this.#rules.checksOptions)
+      throw new Error(`${this.#table.name}.set takes no options`);
+    const entryName = this.#entryNameOf(key);
+    const bytes = encodeValue(this.#table.name, key, value, this.#rules.dropsUndefined);
+    const isNew = !this.#values.has(entryName);
+    if (isNew) this.#checkKey(key);
+    this.#table.write(key, bytes, isNew);
+    this.#values.open?.set(entryName, value, this.#saverOf(key, value, bytes));
+  }
+
+  delete(key: string): boolean {
+    this.#values.checkWritable();
+    const entryName = this.#entryNameOf(key);
+    if (!this.#values.has(entryName)) return false;
+    this.#table.delete(key);
+    this.#values.open?.delete(entryName);
+    return true;
+  }
+
+  *entries(range?: Range): Generator<[string, Json]> {
+    for (const key of this.keys(range)) yield [key, this.get(key) as Json];
+  }
+
+  keys(range: Range = {}): Generator<string> {
+    if (!this.#rules.checksOptions) {
+      const { prefix, from, to, reverse } = range;
+      return keysIn(this.#table.keys, { prefix, from, to, reverse } as Range);
+    }
+    checkRange(range, (message) => this.#rangeError(message));
+    const keys = keysIn(this.#table.keys, range);
+    return range.limit === undefined ? keys : firstOf(keys, range.limit);
+  }
+
+  page(range: Range = {}): CollectionPage<Json> {
+    if (!this.#rules.hasPages)
+      throw new Error(`${this.#table.name}.page needs a cluster of feature level 4: run destiny upgrade`);
+    const errorOf = (message: string): Error => this.#rangeError(message);
+    checkRange(range, errorOf);
+    return pageOf(keysIn(this.#table.keys, range), (key) => [key, this.get(key) as Json], range, errorOf);
+  }
+
+  index(name: string): CollectionIndex<Json> {
+    const { name: collection, rules } = this.#table;
+    if (rules.indexes.has(name)) return new StoredIndex(name, this.#table, this.#values, this);
+    const declared =
+      rules.indexes.size === 0
+        ? "declare it with withIndexes"
+        : `it has ${[...rules.indexes.keys()].join(", ")}`;
+    throw new Error(`${collection} has no index ${quoted(String(name))}: ${declared}`);
+  }
+
+  #rangeError(message: string): Error {
+    return new Error(`a range of ${this.#table.name}: ${message}`);
+  }
+
+  /** The function that writes a value if the value was changed in place since it was last written. */
+  #saverOf(key: string, value: Json, written: Uint8Array): () => void {
+    let before = written;
+    return () => {
+      const bytes = encodeValue(this.#table.name, key, value, this.#rules.dropsUndefined);
+      if (!sameBytes(bytes, before)) this.#table.write(key, bytes, false);
+      before = bytes;
+    };
+  }
+
+  /** The name of a key's entry in the map that all collections share. */
+  #entryNameOf(key: string): string {
+    if (typeof key !== "string")
+      throw new PlainDataError(`a key in ${this.#table.name} is text, not ${typeof key}`);
+    return this.#table.prefix + key;
+  }
+
+  #checkKey(key: string): void {
+    if (!isWellFormed(key)) throw new PlainDataError("a key with half of a surrogate pair is not plain data");
+    const { length } = encodeUtf8(key);
+    if (length > KEY_BYTES_MAX)
+      throw new Error(`a key in ${this.#table.name} has ${length} bytes, and may have ${KEY_BYTES_MAX}`);
+  }
+}
+
+freezeClass(StoredCollection);
+// The iterators of a collection inherit from these generators.
+freezeClass(KeyIndex);
+freezeClass(firstOf);

@@ -1,0 +1,84 @@
+import { present } from "../../kernel/invariant.ts";
+import type { Json } from "../canonical-json.ts";
+import type { Collection, CollectionIndex, CollectionPage, IndexRange, Range } from "../collection.ts";
+import type { CollectionChanges } from "../collection-changes.ts";
+import { freezeClass } from "../freeze-class.ts";
+import { ConversionError, IndexBuildingError } from "./errors.ts";
+import { keyInRow } from "./index-key.ts";
+import { keysIn, pageOf, rangeOfRows } from "./ranges.ts";
+import type { Table } from "./table.ts";
+
+/** An index as a service's functions get it. */
+export class StoredIndex implements CollectionIndex<Json> {
+  readonly #name: string;
+  readonly #table: Table;
+  readonly #values: CollectionChanges;
+  readonly #collection: Pick<Collection<Json>, "get">;
+
+  constructor(
+    name: string,
+    table: Table,
+    values: CollectionChanges,
+    collection: Pick<Collection<Json>, "get">,
+  ) {
+    this.#name = name;
+    this.#table = table;
+    this.#values = values;
+    this.#collection = collection;
+    Object.freeze(this);
+  }
+
+  *entries(range?: IndexRange): Generator<[string, Json]> {
+    for (const key of this.keys(range)) yield this.#entry(key);
+  }
+
+  *keys(range: IndexRange = {}): Generator<string> {
+    const rows = rangeOfRows(range, (message) => this.#rangeError(message));
+    // A loop that moves its entries ahead in the index would otherwise meet them again, and might never end.
+    const yielded = new Set<string>();
+    for (const row of this.#rowsIn(rows)) {
+      const key = keyInRow(row);
+      if (yielded.has(key)) continue;
+      yielded.add(key);
+      yield key;
+      if (yielded.size === rows.limit) return;
+    }
+  }
+
+  page(range: IndexRange = {}): CollectionPage<Json> {
+    const errorOf = (message: string): Error => this.#rangeError(message);
+    const rows = rangeOfRows(range, errorOf);
+    return pageOf(this.#rowsIn(rows), (row) => this.#entry(keyInRow(row)), rows, errorOf);
+  }
+
+  #entry(key: string): [string, Json] {
+    return [key, this.#collection.get(key) as Json];
+  }
+
+  #rowsIn(range: Range): Iterable<string> {
+    const table = this.#table;
+    // Values that the command has changed in place may have other keys by now.
+    this.#values.open?.save(table.prefix);
+    const layout = present(table.layout, "a layout for a collection with indexes");
+    const index = present(
+      layout.indexes.find(({ name }) => name === this.#name),
+      "a record of each index",
+    );
+    if (index.isComplete) return keysIn(table.rows(index.id), range);
+    const subject = `the index ${this.#name} of ${table.name}`;
+    const [failure] = layout.cursor === null ? table.failures(1) : [];
+    if (failure === undefined) {
+      const done = `${layout.total - layout.remaining} of ${layout.total} entries are done`;
+      throw new IndexBuildingError(`${subject} is being built, and ${done}: try again later`);
+    }
+    throw new ConversionError(
+      `${subject} is incomplete until all failed entries are repaired: ${failure.error}`,
+    );
+  }
+
+  #rangeError(message: string): Error {
+    return new Error(`a range of the index ${this.#name} of ${this.#table.name}: ${message}`);
+  }
+}
+
+freezeClass(StoredIndex);
