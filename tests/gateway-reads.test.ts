@@ -1,8 +1,19 @@
+import { join } from "node:path";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { present } from "@destiny/core/kernel/invariant";
+import { START } from "@destiny/core/replica/reads/order-position";
+import { encodeGet, encodePut } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { openLog } from "@destiny/node/observability/logger";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { StandaloneGateway } from "@destiny/node/process/standalone-gateway";
+import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
+import { verifyReceipt } from "destiny";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
+const PUT = encodeOperation(OperationKind.Command, encodePut("other", Uint8Array.of(1)));
+const GET = encodeOperation(OperationKind.Query, encodeGet("other"));
 let cluster: TestCluster;
 
 beforeAll(async () => {
@@ -63,4 +74,67 @@ test("without a quorum, a local read is answered, and a linearizable read waits"
   cluster.resume(0);
   cluster.resume(1);
   expect(await linearizable).toBe("two");
+});
+
+async function openStandalone(
+  description: ClusterDescription,
+  seed = cluster.seedAt(0),
+): Promise<StandaloneGateway> {
+  const gateway = await StandaloneGateway.open({
+    ...{ client: { cluster: description, seed }, listen: { host: "127.0.0.1", port: 0 }, origins: [] },
+    idempotency: { file: join(cluster.local.directory, "keys"), ageMillis: 60_000 },
+    ...{ deadlineMillis: 30_000, requestsMax: 1_024, logger: openLog({ level: "silent" }).logger },
+  });
+  onTestFinished(() => gateway.close());
+  return gateway;
+}
+
+test("destiny gateway serves the store, and hundreds of its puts or gets share one request", async () => {
+  const { port, context } = await openStandalone(cluster.local.description);
+  const url = `http://127.0.0.1:${port}`;
+  const { execute, reads } = context.backend;
+  const many = (call: () => Promise<{ seq: number }>) => Promise.all(Array.from({ length: 300 }, call));
+  for (const call of [() => execute(PUT, 30_000, false, 1_024), () => reads.read(GET, 30_000, null)])
+    expect(new Set((await many(call)).map(({ seq }) => seq)).size).toBe(1);
+
+  const watch = await fetch(`${url}/watch?key=other`);
+  for (const gateway of [
+    url,
+    urlOf(present(cluster.local.genesis.replicas[0]?.http ?? undefined, "a gateway")),
+  ]) {
+    const receipt = await (
+      await fetch(`${gateway}/receipts/kv/other`, { method: "PUT", body: "new" })
+    ).json();
+    const proven = await verifyReceipt(receipt, cluster.local.directory);
+    expect(proven).toMatchObject({ name: "put", args: { key: "other", value: "new" } });
+  }
+  expect(await takeEvents(watch, 1)).toMatchObject([{ type: "put", key: "other", value: "new" }]);
+  expect(await (await fetch(`${url}/kv/other?consistency=local`)).text()).toBe("new");
+});
+
+test("destiny gateway believes no write, read, event or description on one replica's word", async () => {
+  const other = await TestCluster.make({ replicas: 3 });
+  onTestFinished(() => other.close());
+  // To this gateway, replica 0 is a lone liar: its proofs fit no key, and no second replica confirms its answers.
+  const { description } = cluster.local;
+  const replicas = description.replicas.map((each) =>
+    each.id === 0 ? each : { ...each, fingerprint: `${each.id}`.repeat(64) },
+  );
+  const { replyScheme } = other.local.description;
+  const { backend } = (await openStandalone({ ...description, replicas, replyScheme }, cluster.seedAt(0, 1)))
+    .context;
+  const events = backend.events.read({ signal: AbortSignal.timeout(500), present: (event) => event });
+  const [next, ...answers] = await Promise.allSettled([
+    events[Symbol.asyncIterator]().next(),
+    backend.execute(PUT, 500),
+    backend.reads.read(GET, 500, START),
+  ]);
+  expect(next).toMatchObject({ value: { done: true } });
+  expect(answers).toMatchObject([
+    { reason: { name: "DeadlineError" } },
+    { reason: { name: "DeadlineError" } },
+  ]);
+  expect(() => backend.service()).toThrow("waits for the cluster");
+  const { misbehaviour } = backend.status() as { misbehaviour: object };
+  expect(misbehaviour, "replicas have answered").not.toEqual({});
 });

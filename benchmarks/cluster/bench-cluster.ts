@@ -22,6 +22,12 @@ export interface ClusterPlan {
   readonly nodeOptions?: readonly string[];
 }
 
+/** A running `destiny gateway`. */
+interface StandaloneGateway {
+  readonly url: string;
+  readonly pid: number;
+}
+
 const HOST = "127.0.0.1";
 /** A replica's four ports, and one for its signer. */
 const PORTS_EACH = 5;
@@ -37,6 +43,7 @@ export class BenchCluster {
   readonly #ids: readonly number[];
   readonly #servers: ChildProcess[] = [];
   #replicaFolders: readonly string[] = [];
+  #standaloneGateway: Promise<StandaloneGateway> | undefined;
 
   private constructor({ checkout = join(import.meta.dirname, "../.."), replicas }: ClusterPlan) {
     this.#program = resolve(checkout, "packages/cli/dist/main.js");
@@ -65,6 +72,12 @@ export class BenchCluster {
     return urlOf((settings as { listen: { http: HostPort } }).listen.http);
   }
 
+  /** `destiny gateway`, which starts at the first call. */
+  standaloneGateway(): Promise<StandaloneGateway> {
+    this.#standaloneGateway ??= this.#startGateway();
+    return this.#standaloneGateway;
+  }
+
   /** The status of replica 0. */
   async status(): Promise<StatusReport> {
     return (await (await fetch(`${this.gateway}/status`)).json()) as StatusReport;
@@ -86,6 +99,16 @@ export class BenchCluster {
       this.#replicaFolders.map((folder) => this.#serve(`start --config ${folder}`, nodeOptions)),
     );
     this.serverPids = this.#servers.flatMap(({ pid }) => (pid === undefined ? [] : familyOf(pid)));
+  }
+
+  async #startGateway(): Promise<StandaloneGateway> {
+    const [free] = await planAddresses({ hosts: [HOST], http: "off" });
+    const address = `${HOST}:${free?.reached.mesh.port}`;
+    await this.#run("key new gateway.key");
+    const pid = await this.#serve(
+      `gateway --dir cluster --key gateway.key --coordinator 0 --listen ${address}`,
+    );
+    return { url: `http://${address}`, pid };
   }
 
   /** Founds the cluster from cards as docs/security.md describes, and starts the signers. */

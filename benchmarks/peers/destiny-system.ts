@@ -17,11 +17,15 @@ import { answersWithin, type Figures, LEAD_IN_MILLIS, measure, type System } fro
 
 const CONNECTIONS = 4;
 
-/** Starts a cluster of Destiny, which takes every load. */
+/** Starts a cluster of Destiny, which takes every load. Another checkout may lack `destiny gateway`, so it takes no such load. */
 export async function startDestiny(plan: ClusterPlan): Promise<System> {
   const cluster = await BenchCluster.start(plan);
   await writeHttpKey(cluster);
-  return { takes: () => true, turn: (load, seconds) => turn(cluster, load, seconds), stop: cluster.stop };
+  return {
+    takes: ({ isVerified }) => !isVerified || plan.checkout === undefined,
+    turn: (load, seconds) => turn(cluster, load, seconds),
+    stop: cluster.stop,
+  };
 }
 
 async function turn(cluster: BenchCluster, load: Load, seconds: number): Promise<Figures> {
@@ -38,8 +42,10 @@ async function httpTurn(
   seconds: number,
 ): Promise<Figures> {
   const { method, path } = HTTP_CALLS[call];
+  const gateway = load.isVerified && (await cluster.standaloneGateway());
+  const servers = gateway ? [...cluster.serverPids, gateway.pid] : cluster.serverPids;
   const calls = {
-    url: cluster.gateway + path,
+    url: (gateway?.url ?? cluster.gateway) + path,
     body: isRead(load) ? undefined : randomBytes(VALUE_BYTES),
     options: ["--h1", "-c", `${load.clients}`, "-H", `:method: ${method}`],
     answerBytes: isRead(load) ? VALUE_BYTES : 0,
@@ -47,7 +53,7 @@ async function httpTurn(
   // Calls that were under way at the end of the last turn execute before this put does, so their slots are not counted.
   await writeHttpKey(cluster);
   const { executed } = await cluster.status();
-  const figures = await measure(load, cluster.serverPids, () => runH2load(cluster.folder, calls, seconds));
+  const figures = await measure(load, servers, () => runH2load(cluster.folder, calls, seconds));
   return { ...figures, slots: (await cluster.status()).executed - executed };
 }
 

@@ -6,6 +6,8 @@ export interface Load {
   readonly title: string;
   /** How the clients reach Destiny: each with a key of its own, through four `connect()` clients, or by a call of the gateway. */
   readonly way: "keys" | "connections" | HttpCall;
+  /** Whether the HTTP calls go to `destiny gateway` instead of a replica's gateway. */
+  readonly isVerified?: true;
   /** The requests that are under way. */
   readonly clients: number;
   /** The commands in each request. */
@@ -21,6 +23,22 @@ export const LOADS: readonly Load[] = [
   { name: "connect-4x16", title: "4 `connect()`, 16 calls each", way: "connections", clients: 64, bundle: 1 },
   { name: "put-64", title: "HTTP PUT, 64 connections", way: "put", clients: 64, bundle: 1 },
   { name: "get-64", title: "HTTP GET, 64 connections", way: "get", clients: 64, bundle: 1 },
+  {
+    name: "gateway-put-64",
+    title: "`destiny gateway` PUT, 64 connections",
+    way: "put",
+    isVerified: true,
+    clients: 64,
+    bundle: 1,
+  },
+  {
+    name: "gateway-get-64",
+    title: "`destiny gateway` GET, 64 connections",
+    way: "get",
+    isVerified: true,
+    clients: 64,
+    bundle: 1,
+  },
   { name: "get-1", title: "HTTP GET, 1 connection", way: "get", clients: 1, bundle: 1 },
   { name: "local-get-1", title: "local GET, 1 connection", way: "local-get", clients: 1, bundle: 1 },
   { name: "16x200", title: "16 clients, bundles of 200", way: "keys", clients: 16, bundle: 200 },

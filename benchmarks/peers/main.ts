@@ -17,7 +17,7 @@ import { SkeletonSystem } from "./skeleton-system.ts";
 import type { System } from "./turn.ts";
 
 const ABOUT = `
-Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about eleven minutes.
+Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about twelve minutes.
   default   three replicas as destiny init makes them: TLS, a synced log, signed commands, proven replies
   external  the same with three external signers, over TLS
   dqpbft    four replicas of dqpbft, with proven replies
@@ -101,7 +101,8 @@ async function startSystems(loads: readonly Load[], options: Options, record: Pe
     record.firstTurns[name] = await system.turn(LONE, record.seconds);
     await system.turn(LONE, warmup / 2);
     // A load that fails here fails again in its turn, where it is reported.
-    for (const load of loads) await system.turn(load, warmup / 2 / loads.length).catch(() => undefined);
+    for (const load of loads.filter((each) => system.takes(each)))
+      await system.turn(load, warmup / 2 / loads.length).catch(() => undefined);
   }
   if (chosen.includes("skeleton")) systems.set("skeleton", new SkeletonSystem(warmup));
   return systems;

@@ -15,6 +15,7 @@ const MANUAL = [
     Concepts: "/concepts",
     "Writing a service": "/services",
     Clients: "/clients",
+    "The gateway": "/gateway",
     "The key-value store": "/key-value",
   }),
   group("Operate", {

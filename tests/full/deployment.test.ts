@@ -45,6 +45,7 @@ withTools("systemd-analyze")("systemd accepts the units, and rates their confine
   const folder = scratch();
   const units = [
     "destiny@.service",
+    "destiny-gateway@.service",
     "destiny-signer.service",
     "destiny-export.service",
     "destiny-export.timer",

@@ -31,6 +31,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   upgrade: async () => (await import("./commands/upgrade.ts")).upgradeCommand(),
   approve: async () => (await import("./commands/approve.ts")).approveCommand(),
   change: async () => (await import("./commands/change.ts")).changeCommand(),
+  gateway: async () => (await import("./commands/gateway.ts")).gatewayCommand(),
   put: async () => (await import("./commands/put.ts")).putCommand(),
   get: async () => (await import("./commands/get.ts")).getCommand(),
   del: async () => (await import("./commands/del.ts")).delCommand(),

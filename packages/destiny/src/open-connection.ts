@@ -11,8 +11,10 @@ import { DestinyError, toDestinyError } from "./errors.ts";
 
 const SEED_BYTES = 32;
 const TIMEOUT_MILLIS = 30_000;
-/** Node takes `gateways` too, so that one program runs in both environments. */
-export const CONNECT_OPTIONS: OptionNames<CommonOptions | { key: unknown; gateways: unknown }> = {
+/** Node takes `gateways` and `token` too, so that one program runs in both environments. */
+export const CONNECT_OPTIONS: OptionNames<
+  CommonOptions | { key: unknown; gateways: unknown; token: unknown }
+> = {
   coordinator: true,
   timeoutMillis: true,
   connectTimeoutMillis: true,
@@ -20,6 +22,7 @@ export const CONNECT_OPTIONS: OptionNames<CommonOptions | { key: unknown; gatewa
   onWarning: true,
   key: true,
   gateways: true,
+  token: true,
 };
 
 /** What an environment adds: how it reaches the replicas, and the key. */

@@ -30,6 +30,7 @@ export const COMMAND_GROUPS = {
   ],
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock"],
   "Use a service of your own:": ["call", "events"],
+  "Use it from any language:": ["gateway"],
   "Look at it:": ["status", "inspect", "verify", "follow", "audit"],
   "Measure and test:": ["bench", "load", "check", "sim", "view"],
   "Evaluate the protocols as the paper does:": ["experiment", "claims"],

@@ -2,10 +2,16 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import type { PageSource } from "./epoch-follower.ts";
 import { PAGE_BYTES_MAX, readEpochPage } from "./epoch-page.ts";
 
+/** The headers of a request to a gateway, which may demand a bearer token. */
+export function gatewayHeaders(token: string | undefined): Record<string, string> {
+  return token === undefined ? {} : { Authorization: `Bearer ${token}` };
+}
+
 /** Returns the function that fetches pages of handovers from `GET /epochs` of a gateway. */
-export function pagesOfGateway(gateway: string): PageSource {
+export function pagesOfGateway(gateway: string, token?: string): PageSource {
   return async (after, signal) => {
-    const response = await fetch(`${gateway.replace(/\/+$/, "")}/epochs?after=${after}`, { signal });
+    const url = `${gateway.replace(/\/+$/, "")}/epochs?after=${after}`;
+    const response = await fetch(url, { signal, headers: gatewayHeaders(token) });
     const text = await readText(response);
     if (!response.ok) throw new Error(`${gateway} answers with status ${response.status}`);
     return readEpochPage(text);

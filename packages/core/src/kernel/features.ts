@@ -55,6 +55,8 @@ const FIRST_LEVEL = {
   predecessors: 4,
   /** Replicas ask each other how far they have executed, so a gateway's read needs no slot. Earlier versions cannot decode the question. */
   polls: 4,
+  /** Replicas certify the calls and schemas of their service for `destiny gateway`. Earlier versions refuse the question. */
+  certifiedDescriptions: 4,
   /** If commit certificates list Ed25519 signatures, the primary's share is also the certificate of its Prepare. */
   shareCertificates: 4,
   /** The store takes the requests of etcd's API, and keeps a history of changes from the first such request on. */

@@ -25,21 +25,23 @@ export interface ConnectOptions extends CommonOptions {
    * client makes one of its own, for clusters that admit anyone.
    */
   readonly key?: Uint8Array;
+  /** The bearer token, for gateways that demand one. */
+  readonly token?: string;
 }
 
 /** Connects to a cluster through its gateways. Rejects with a `DestinyError` if it cannot be reached in time. */
 export async function connect(source: ClusterSource, options: ConnectOptions): Promise<Connection> {
   checkConnectOptions(options, CONNECT_OPTIONS);
-  const { gateways, key, ...common } = options;
+  const { gateways, key, token, ...common } = options;
   const cluster = await describeCluster(source);
   const epochs = new EpochFollower(cluster);
-  if (!(await provesReplies(epochs, gateways))) {
+  if (!(await provesReplies(epochs, options))) {
     throw new DestinyError(
       "NO_PROOF",
       "this cluster answers without certificates, so that a page would have to trust its gateway: connect from Node, or create a cluster without --replies plain",
     );
   }
-  const links = new GatewayLinks(addressesOf(gateways), epochs);
+  const links = new GatewayLinks(addressesOf(gateways), epochs, token);
   return openConnection({ cluster, links, seed: key }, common);
 }
 
@@ -64,10 +66,10 @@ export async function verifyReceipt(
 }
 
 /** Whether replies have certificates. A cluster with plain replies may have got certificates in a later epoch. */
-async function provesReplies(epochs: EpochFollower, gateways: ConnectOptions["gateways"]): Promise<boolean> {
+async function provesReplies(epochs: EpochFollower, { gateways, token }: ConnectOptions): Promise<boolean> {
   const proves = (): boolean => epochs.cluster.replyScheme.kind !== "plain";
   for (const url of proves() ? [] : addressesOf(gateways))
-    if (!proves()) await epochs.look(url, pagesOfGateway(url));
+    if (!proves()) await epochs.look(url, pagesOfGateway(url, token));
   return proves();
 }
 

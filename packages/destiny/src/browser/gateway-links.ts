@@ -9,7 +9,7 @@ import { decodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { decodeReadReply } from "@destiny/core/wire/client-reads";
 import { decodeBroken, type Relayed } from "@destiny/core/wire/relayed";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
-import { GatewayRelay } from "./gateway-relay.ts";
+import { GatewayRelay, type RelayEvents } from "./gateway-relay.ts";
 
 const RETRY_MIN_MILLIS = 50;
 const RETRY_MAX_MILLIS = 5000;
@@ -41,9 +41,11 @@ interface Gateway {
 export class GatewayLinks {
   readonly epochs: EpochFollower | undefined;
   readonly #gateways: readonly Gateway[];
+  readonly #token: string | undefined;
   readonly #paths = new Map<ReplicaId, Path>();
 
-  constructor(gateways: readonly string[], epochs?: EpochFollower) {
+  constructor(gateways: readonly string[], epochs?: EpochFollower, token?: string) {
+    this.#token = token;
     this.epochs = epochs;
     this.#gateways = gateways.map((url) => ({ url, relay: undefined, failures: 0, welcomes: new Map() }));
   }
@@ -66,7 +68,7 @@ export class GatewayLinks {
   }
 
   pageSources(): readonly PageSource[] {
-    return this.#gateways.map(({ url }) => pagesOfGateway(url));
+    return this.#gateways.map(({ url }) => pagesOfGateway(url, this.#token));
   }
 
   /** The first gateway from this index on among those that have failed least often since they last worked. */
@@ -83,14 +85,15 @@ export class GatewayLinks {
     path.dialledAt = performance.now();
     const coordinator = gateway.welcomes.get(replica);
     if (coordinator !== undefined) return this.#up(replica, path, coordinator);
-    gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, {
+    const events: RelayEvents = {
       receive: (relayed) => this.#receive(gateway, relayed),
       epoch: (epoch) => {
         if (epoch > (this.epochs?.epoch ?? 0))
-          void this.epochs?.look(gateway.url, pagesOfGateway(gateway.url));
+          void this.epochs?.look(gateway.url, pagesOfGateway(gateway.url, this.#token));
       },
       ended: (reason) => this.#ended(gateway, reason),
-    });
+    };
+    gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, this.#token);
     gateway.relay.send(replica, new Uint8Array(0));
   }
 

@@ -1,3 +1,4 @@
+import { gatewayHeaders } from "@destiny/client/epochs/gateway-pages";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { REPLY_BYTES_MAX } from "@destiny/core/wire/client-protocol";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
@@ -33,6 +34,7 @@ export interface RelayEvents {
  */
 export class GatewayRelay {
   readonly #url: string;
+  readonly #headers: Record<string, string>;
   readonly #events: RelayEvents;
   readonly #abort = new AbortController();
   readonly #waiting: Uint8Array[] = [];
@@ -41,7 +43,8 @@ export class GatewayRelay {
   #name: string | undefined;
   #posting = false;
 
-  constructor(gateway: string, hello: Uint8Array, events: RelayEvents) {
+  constructor(gateway: string, hello: Uint8Array, events: RelayEvents, token?: string) {
+    this.#headers = gatewayHeaders(token);
     this.#url = `${gateway.replace(/\/+$/, "")}/relay`;
     this.#events = events;
     this.#silence = new SilenceWatch(
@@ -143,14 +146,17 @@ export class GatewayRelay {
 
   async #request(url: string, body: Uint8Array): Promise<Response> {
     const { signal } = this.#abort;
-    const response = await fetch(url, { method: "POST", body: Uint8Array.from(body), signal }).catch(
-      (cause) => {
-        throw new Error(
-          `${url} cannot be used: is the gateway running, and does "origins" in its replica.json list this page's origin?`,
-          { cause },
-        );
-      },
-    );
+    const response = await fetch(url, {
+      method: "POST",
+      body: Uint8Array.from(body),
+      headers: this.#headers,
+      signal,
+    }).catch((cause) => {
+      throw new Error(
+        `${url} cannot be used: is the gateway running, and does "origins" in its replica.json list this page's origin?`,
+        { cause },
+      );
+    });
     if (response.ok) return response;
     throw new Error(`${url} answers with status ${response.status}: ${await response.text()}`);
   }

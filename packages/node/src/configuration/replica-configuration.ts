@@ -51,6 +51,8 @@ export interface ReplicaConfiguration {
   readonly origins: readonly string[];
   /** As {@link ReplicaSettings.hostNames}. */
   readonly hostNames: readonly string[];
+  /** As {@link ReplicaSettings.tokenFile}, absolute. */
+  readonly tokenFile?: string | undefined;
   readonly dataDirectory: string;
   /** Present if the description marks this replica's signer as external. `signerDirectory` is then unused. */
   readonly externalSigner?: ExternalSigner | undefined;
@@ -124,6 +126,7 @@ export function configurationIn(
     listen: listenAfterMoves(settings.listen, entries),
     origins: settings.origins,
     hostNames: settings.hostNames ?? [],
+    tokenFile: settings.tokenFile && resolve(directory, settings.tokenFile),
     dataDirectory: resolve(directory, settings.data),
     externalSigner: self.signer.external && externalSignerIn(directory, keys, settings.signerAddress),
     signerDirectory: resolve(directory, settings.signer),

@@ -43,7 +43,7 @@ export interface ListenAddresses {
   readonly mesh: HostPort;
   /** The listener for the client library. */
   readonly client: HostPort;
-  /** The gateway, or `null` for none. Anyone who can connect to this address can submit commands. */
+  /** The gateway, or `null` for none. Without `tokenFile`, anyone who can connect to this address can submit commands. */
   readonly http: HostPort | null;
   /** The status listener, which gives read-only access to the replica's status, or `null` for none. */
   readonly status: HostPort | null;
@@ -66,6 +66,8 @@ export interface ReplicaSettings {
   readonly origins: readonly string[];
   /** Further names under which the HTTP listeners are reached, such as that of a proxy. */
   readonly hostNames?: readonly string[] | undefined;
+  /** File with the bearer token that the gateway demands of requests for data. */
+  readonly tokenFile?: string | undefined;
   /** Folder of the store. */
   readonly data: string;
   /** Folder of the trusted signer. */
@@ -153,6 +155,7 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   }),
   origins: z.array(originShape).max(ORIGINS_MAX).default([]),
   hostNames: z.array(hostNameShape).max(HOST_NAMES_MAX).optional(),
+  tokenFile: pathShape.optional(),
   data: pathShape,
   signer: pathShape,
   signerAddress: hostPort.optional(),

@@ -107,6 +107,7 @@ function encodeCall(name: string, argument: unknown): Uint8Array {
 
 function describeCalls({ kind, name, functions }: ServiceFacts): string {
   if (kind === "store") return "This cluster runs the key-value store, which has no calls: use /kv/KEY.";
-  if (kind === "bytes") return "Only a service that defineService made can be called by name.";
+  if (kind === "bytes")
+    return "Only a service that defineService made can be called by name. destiny gateway may need its --program.";
   return `${name} has no such command or query. There are: ${functions.map((each) => each.name).join(", ")}.`;
 }

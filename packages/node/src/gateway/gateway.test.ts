@@ -13,13 +13,14 @@ import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 import { afterEach, expect, test, vi } from "vitest";
 import type { StatusReport } from "../observability/status-report.ts";
 import { factsOnDemand } from "../process/facts-on-demand.ts";
-import type { GatewayBackend, GatewayReply } from "./backend/backend.ts";
+import type { GatewayReply, ReplicaBackend } from "./backend/backend.ts";
 import { ClientRelays } from "./backend/client-relays.ts";
 import { EventStreams } from "./backend/event-streams.ts";
 import { GatewayReads } from "./backend/gateway-reads.ts";
 import { type GatewayLimits, type GatewayOptions, HttpGateway } from "./http-gateway.ts";
 import type { SlotReport } from "./live/live-report.ts";
-import { route, statusRoute } from "./routes.ts";
+import { route } from "./routes.ts";
+import { statusRoute } from "./status-routes.ts";
 
 const CLUSTER: ClusterDescription = {
   cluster: "a".repeat(32),
@@ -37,7 +38,7 @@ afterEach(async () => {
 });
 
 /** The service itself, without replication. */
-class LocalBackend implements GatewayBackend {
+class LocalBackend implements ReplicaBackend {
   readonly store = new KeyValue();
   readonly relays = new ClientRelays(CLUSTER);
   readonly streams = new EventStreams({ unexpected: () => undefined });
@@ -64,6 +65,14 @@ class LocalBackend implements GatewayBackend {
 
   get events(): never {
     throw new Error("a cluster of this feature level has no events");
+  }
+
+  executeForReceipt(): never {
+    throw new Error("a cluster of this feature level has no receipts");
+  }
+
+  get idempotency(): never {
+    throw new Error("no request of these tests has an idempotency key");
   }
 
   /** No checkpoint is stable. */
@@ -100,7 +109,7 @@ interface Bed {
 }
 
 async function open(
-  backend: GatewayBackend = new LocalBackend(),
+  backend: ReplicaBackend = new LocalBackend(),
   limits: Partial<GatewayLimits> = {},
   overrides: Partial<GatewayOptions> = {},
 ): Promise<Bed> {
@@ -486,7 +495,7 @@ test("what no stable checkpoint proves yet is to be asked for later", async () =
 });
 
 test("writes say that their results are short, so that hundreds share a request", async () => {
-  const backend: GatewayBackend = new LocalBackend();
+  const backend: ReplicaBackend = new LocalBackend();
   const execute = vi.spyOn(backend, "execute");
   const { url } = await open(backend);
   await fetch(`${url}/kv/a`, { method: "PUT", body: "one" });

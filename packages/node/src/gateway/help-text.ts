@@ -1,15 +1,18 @@
+import type { GatewayBackend } from "./backend/backend.ts";
 import type { ServiceFacts } from "./backend/service-facts.ts";
 
 const KEY_ROUTES_HELP = `  PUT    /kv/KEY    sets the value to the body, any bytes up to 262080     201 new, 204 replaced
   GET    /kv/KEY    the value, as of all commands answered before          200, or 404 if there is none
   DELETE /kv/KEY    removes it                                             204, or 404 if there was none
-  GET    /proof/KEY the value after the last checkpoint, proven            200, or 503 if there is none yet
 `;
-const STATUS_ROUTES_HELP = `  GET    /status    how this replica is, as JSON
+const PROOF_ROUTE_HELP = `  GET    /proof/KEY the value after the last checkpoint, proven            200, or 503 if there is none yet
+`;
+const STATUS_ROUTES_HELP = `  GET    /status    how this process is, as JSON
   GET    /metrics   for Prometheus
   GET    /livez     whether the process runs                               200
-  GET    /readyz    whether the replica can serve                          200, or 503 with the reasons
-  POST   /relay     for pages that verify answers themselves: import "destiny/browser"
+  GET    /readyz    whether the process can serve                          200, or 503 with the reasons
+`;
+const RELAY_ROUTE_HELP = `  POST   /relay     for pages that verify answers themselves: import "destiny/browser"
 `;
 const FURTHER_STORE_ROUTES_HELP = `  GET    /kv/KEY?revisions                   the value with its revisions, as JSON
   GET    /kv?prefix=&from=&to=&limit=&after= one page of a range; also &keysOnly and &reverse
@@ -24,18 +27,32 @@ const FURTHER_STORE_ROUTES_HELP = `  GET    /kv/KEY?revisions                   
 
 `;
 const ERRORS_HELP = `Answers carry Destiny-Seq, the command's place in the common order. An error is JSON: {"error":{"code":...,"message":...}}.
-504 with the code "unknown-outcome" means that the command may have executed: look before you repeat it.
-A read with ?consistency=local needs no quorum and may be stale; with &token=, a write's Destiny-Token, it sees that write.
+504 with the code "unknown-outcome" means that the command may have executed: only with an Idempotency-Key is a repeat safe.
 `;
+const REPLICA_HELP = `A read with ?consistency=local needs no quorum and may be stale; with &token=, a write's Destiny-Token, it sees that write.
+You trust this one replica: it answers reads from its own state. destiny gateway and the client library verify answers.`;
+const STANDALONE_HELP =
+  "This gateway verifies every answer of the cluster, and all its reads are linearizable.";
+
+type Traits = Pick<GatewayBackend, "isStandalone" | "token">;
 
 /** The response text of `GET /`. */
-export function helpText(service: ServiceFacts): string {
+export function helpText(service: ServiceFacts, { isStandalone, token }: Traits): string {
   const what = service.kind === "store" ? "a replicated key-value store" : formatServiceName(service);
-  return `Destiny: ${what}. This is one replica's gateway. GET /openapi.json describes its routes for data.
+  const others = isStandalone ? STATUS_ROUTES_HELP : STATUS_ROUTES_HELP + RELAY_ROUTE_HELP;
+  const routes =
+    service.kind === "store"
+      ? storeRoutesHelp(service, isStandalone ? others : PROOF_ROUTE_HELP + others)
+      : serviceRoutesHelp(service, others);
+  const access =
+    token === undefined
+      ? "The gateway asks nobody who they are: whoever reaches this port may do all that the gateway may."
+      : "The routes for data need the header Authorization: Bearer TOKEN.";
+  return `Destiny: ${what}. This is ${isStandalone ? "destiny" : "one replica's"} gateway. GET /openapi.json describes its routes for data.
 
-${service.kind === "store" ? storeRoutesHelp(service) : serviceRoutesHelp(service)}
-You trust this one replica: it answers reads from its own state. The client library verifies answers itself.
-The gateway asks nobody who they are: whoever reaches this port may do all that the gateway may.
+${routes}
+${isStandalone ? STANDALONE_HELP : REPLICA_HELP}
+${access}
 The caller of every command sent here is the gateway's own key, not yours: ${service.caller}
 `;
 }
@@ -44,24 +61,28 @@ function formatServiceName({ name, version }: ServiceFacts): string {
   return version === "" ? "a replicated service" : `the replicated service ${name}, version ${version}`;
 }
 
-function storeRoutesHelp({ hasApplications }: ServiceFacts): string {
-  return `${KEY_ROUTES_HELP}${STATUS_ROUTES_HELP}
+function receiptsHelp(paths: string): string {
+  return `With /receipts before ${paths}, the answer is a receipt for destiny verify.\n`;
+}
+
+function storeRoutesHelp({ hasApplications }: ServiceFacts, otherRoutes: string): string {
+  return `${KEY_ROUTES_HELP}${otherRoutes}
 ${hasApplications ? FURTHER_STORE_ROUTES_HELP : ""}KEY is percent-encoded UTF-8 of up to 1024 bytes; it may contain slashes.
-${ERRORS_HELP}
+${hasApplications ? receiptsHelp("/kv/KEY, /kv or /txn") : ""}${ERRORS_HELP}
   curl -X PUT --data-binary hello http://ADDRESS/kv/greeting
   curl http://ADDRESS/kv/greeting
 `;
 }
 
-function serviceRoutesHelp({ functions, hasApplications }: ServiceFacts): string {
+function serviceRoutesHelp({ functions, hasApplications }: ServiceFacts, otherRoutes: string): string {
   const paths = functions.map(({ name }) => `/call/${encodeURIComponent(name)}`);
   const width = Math.max(0, ...paths.map(({ length }) => length));
   const calls = functions.map(({ kind }, index) => `  POST   ${paths[index]?.padEnd(width)}  a ${kind}\n`);
   const events = "  GET    /events    server-sent events, from the oldest; ?after=CURSOR or ?after=now\n";
   const usage = `The body of a call is its argument as JSON, or empty. The answer is the result as JSON, or 422 with the
 service's own error. State the version of the service that you expect in the header Destiny-Version.
-`;
+${hasApplications ? receiptsHelp("/call/NAME") : ""}`;
   return `${calls.join("")}  GET    /call      the name, the version and the calls, with their schemas
-${hasApplications ? events : ""}${STATUS_ROUTES_HELP}
+${hasApplications ? events : ""}${otherRoutes}
 ${calls.length > 0 ? usage : ""}${ERRORS_HELP}${calls.length > 0 ? `\n  curl -d 'JSON' http://ADDRESS${paths[0]}\n` : ""}`;
 }

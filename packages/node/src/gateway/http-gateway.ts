@@ -9,7 +9,8 @@ import { type Duplex, finished } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostPort } from "../genesis/genesis.ts";
 import { listen } from "../network/listen.ts";
-import { type Answer, jsonText } from "./http/answer.ts";
+import { type Answer, errorAnswer } from "./http/answer.ts";
+import type { BearerToken } from "./http/bearer-token.ts";
 import { refuseConditions } from "./http/conditions.ts";
 import { ConnectionLimit } from "./http/connection-limit.ts";
 import { CrossOrigin } from "./http/cross-origin.ts";
@@ -32,8 +33,10 @@ export interface GatewayLimits {
 export interface GatewayOptions extends HostOptions {
   /** Port 0 takes any free one. */
   readonly listen: HostPort;
-  /** The name of the `replica.json` setting that `listen` came from, for error messages. */
-  readonly setting: "listen.http" | "listen.status";
+  /** The setting of `replica.json` or the flag that `listen` came from, for error messages. */
+  readonly setting: "listen.http" | "listen.status" | "--listen";
+  /** The token that requests for data must have. */
+  readonly token?: BearerToken | undefined;
   /** Answers a request. May throw or reject with an {@link HttpError} or an error of the client library. */
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
   /**
@@ -47,6 +50,8 @@ export interface GatewayOptions extends HostOptions {
   readonly unexpected: (error: unknown) => void;
 }
 
+/** The longest time from the first byte of an HTTP request to its last. */
+export const REQUEST_TIMEOUT_MILLIS = 30_000;
 const HEADERS_TIMEOUT_MILLIS = 10_000;
 /**
  * Longer than the idle timeouts of proxies (nginx 60 s, Go 90 s, Caddy 120 s), so that the proxy closes
@@ -60,8 +65,8 @@ const SUPPORTED_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "P
 
 /**
  * The HTTP server of the gateway and of the status listener. A request passes the host check, the
- * cross-origin check, the refusal of conditional headers and a load limit, and then goes to `options.answer`.
- * An error in any of these steps becomes a JSON error response.
+ * cross-origin check, the check of its token, the refusal of conditional headers and a load limit, and then goes
+ * to `options.answer`. An error in any of these steps becomes a JSON error response.
  */
 export class HttpGateway {
   readonly #options: GatewayOptions;
@@ -140,9 +145,10 @@ export class HttpGateway {
       this.#port = await listen(this.#server, address);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
+      const place = setting === "--listen" ? setting : `"${setting}" in replica.json`;
       throw new ConfigurationError(
         `the HTTP server cannot listen on ${address.host}:${address.port} (${code ?? message}): ` +
-          `change "${setting}" in replica.json, or stop the process that has the port`,
+          `change ${place}, or stop the process that has the port`,
       );
     }
     this.#server.on("error", this.#options.unexpected);
@@ -205,7 +211,10 @@ export class HttpGateway {
   /** Throws an {@link HttpError} for a request that is refused. Returns the function that ends the request's count against the load limit. */
   #admit(request: IncomingMessage): () => void {
     const isData = touchesData(request);
-    if (isData) this.#crossOrigin.check(request);
+    if (isData) {
+      this.#crossOrigin.check(request);
+      this.#options.token?.check(request.headers.authorization);
+    }
     refuseConditions(request, this.#options.takesEntityTags?.(request));
     return (isData ? this.#dataLoad : this.#otherLoad).admit(request, request.socket.remoteAddress);
   }
@@ -240,8 +249,7 @@ export class HttpGateway {
   #errorResponse(error: unknown): Answer {
     const known = httpErrorOf(error);
     if (known === undefined) this.#options.unexpected(error);
-    const { status, body, headers } = known ?? new HttpError(500, "internal", "The gateway failed.");
-    return { status, headers: { ...headers, "Content-Type": "application/json" }, body: jsonText(body) };
+    return errorAnswer(known ?? new HttpError(500, "internal", "The gateway failed."));
   }
 
   #onClientError(error: NodeJS.ErrnoException, socket: Duplex): void {

@@ -123,7 +123,8 @@ test("the OpenAPI document has the schemas of the calls, and its references lead
   await open();
   const { info, paths, components } = Object((await bed.ask("GET /openapi.json")).body);
   expect(info).toMatchObject({ title: "counter", version: "7" });
-  expect(Object.keys(paths)).toEqual(["/call/add", "/call/plant%2Ftree", "/call/sum", "/events"]);
+  const calls = ["/call/add", "/call/plant%2Ftree", "/call/sum"];
+  expect(Object.keys(paths)).toEqual([...calls, "/events", ...calls.map((path) => `/receipts${path}`)]);
   expect(components.schemas["add.argument"]).toMatchObject({ properties: { amount: { type: "integer" } } });
   const tree = paths["/call/plant%2Ftree"].post.requestBody.content["application/json"].schema;
   expect(components.schemas[tree.$ref.split("/").at(-1)].properties.children.items).toEqual(tree);
@@ -271,7 +272,7 @@ test("a refusal has its code and data, and the OpenAPI document describes refusa
   expect([status, JSON.parse(body)]).toEqual([422, { error }]);
   const { paths, components } = Object((await bed.ask("GET /openapi.json")).body);
   const header = { name: "Destiny-Version", in: "header", required: true, schema: { default: NEWEST } };
-  expect(paths["/call/add"].post.parameters).toMatchObject([header]);
+  expect(paths["/call/add"].post.parameters).toMatchObject([header, { name: "Idempotency-Key" }]);
   expect(JSON.stringify(components.schemas.CallFailed)).toContain("#/components/schemas/TOO_MUCH.data");
   expect(components.schemas["TOO_MUCH.data"].required).toEqual(["limit"]);
 });

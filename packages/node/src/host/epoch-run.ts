@@ -34,6 +34,7 @@ import type { KnownEpochs } from "./epochs/known-epochs.ts";
 import { ExportServer } from "./export/export-server.ts";
 import type { LocalClients } from "./local-clients.ts";
 import type { Role } from "./running-replica.ts";
+import { withDescription } from "./setup/description-source.ts";
 import type { Disk } from "./setup/disk.ts";
 import { executionOptionsOf, hashOf, type KeysAndVerifier, openVerifier } from "./setup/from-genesis.ts";
 import type { HostOptions } from "./setup/host-options.ts";
@@ -285,7 +286,10 @@ export class EpochRun {
         localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
-      ...withHistory(checked, configuration, { store, identity: known.identity }),
+      ...withDescription(
+        withHistory(checked, configuration, { store, identity: known.identity }),
+        configuration.genesis,
+      ),
     };
     return (outbox) => new Replica({ ...options, outbox, runId: randomInt(2 ** 48 - 1) });
   }

@@ -56,6 +56,16 @@ export function createMetrics(options: MetricsOptions): Metrics {
   };
 }
 
+/** The metrics of `destiny gateway`. */
+export type GatewayMetrics = Pick<Metrics, "httpAnswered" | "text">;
+
+/** Makes the metrics of `destiny gateway`: those of its HTTP responses and of its process. */
+export function createGatewayMetrics(): GatewayMetrics {
+  const registry = new Registry();
+  addProcessMetrics(registry);
+  return { ...httpRecorder(registry), text: () => registry.metrics() };
+}
+
 /** Registers a counter that is a plain number until it is scraped. */
 function registerCounter(registry: Registry, name: string, help: string): { total: number } {
   const count = { total: 0 };

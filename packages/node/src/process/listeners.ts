@@ -1,12 +1,9 @@
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { StatusBackend } from "../gateway/backend/backend.ts";
-import { type GatewayOptions, HttpGateway } from "../gateway/http-gateway.ts";
-import { statusRoute } from "../gateway/routes.ts";
+import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
+import { statusRoute } from "../gateway/status-routes.ts";
 import type { GenesisReplica } from "../genesis/genesis.ts";
 import { type Log, partLog } from "../observability/logger.ts";
-
-/** The longest time from the first byte of an HTTP request to its last. */
-const REQUEST_TIMEOUT_MILLIS = 30_000;
 
 /** What a machine's HTTP listeners need of its configuration. */
 export interface ListenerSettings extends Pick<ReplicaConfiguration, "listen" | "limits" | "hostNames"> {

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
@@ -8,14 +9,19 @@ import type { OpenLocalLink } from "@destiny/client/links/local-links";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { present } from "@destiny/core/kernel/invariant";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
-import { fromHex } from "@destiny/core/wire/hex";
-import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts";
+import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { FILES } from "../configuration/replica-files.ts";
+import type { ReplicaBackend, ReplicaContext } from "../gateway/backend/backend.ts";
 import { ClientRelays } from "../gateway/backend/client-relays.ts";
 import { EventStreams } from "../gateway/backend/event-streams.ts";
 import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
 import { GatewayReads } from "../gateway/backend/gateway-reads.ts";
 import { provableKey } from "../gateway/backend/proof-access.ts";
+import { receiptIssuer } from "../gateway/backend/receipts.ts";
+import { replyOf } from "../gateway/backend/verified-reads.ts";
+import { BearerToken } from "../gateway/http/bearer-token.ts";
 import { HttpGateway } from "../gateway/http-gateway.ts";
+import { IdempotencyKeys } from "../gateway/idempotency/idempotency-keys.ts";
 import type { LiveView } from "../gateway/live/live-view.ts";
 import { wallClock } from "../gateway/live/wall-clock.ts";
 import { route } from "../gateway/routes.ts";
@@ -49,7 +55,7 @@ interface Submitter {
   readonly key: string;
   readonly client: Client;
   readonly follower: EpochFollower;
-  readonly context: RouteContext;
+  readonly context: ReplicaContext;
 }
 
 /**
@@ -59,13 +65,19 @@ interface Submitter {
  */
 export class OwnGateway {
   readonly #parts: GatewayParts;
+  readonly #token: BearerToken | undefined;
   readonly #listener = new MovingListener("http");
   /** The client of the present gateway key, and for a while those of former keys. */
   readonly #clients = new Set<Client>();
   #submitter: Submitter | undefined;
+  /** Outlasts a change of the gateway's key. */
+  #idempotency: IdempotencyKeys | undefined;
 
+  /** Throws `ConfigurationError` if the token file is invalid. */
   constructor(parts: GatewayParts) {
+    const { tokenFile } = parts.replica.configuration;
     this.#parts = parts;
+    this.#token = tokenFile === undefined ? undefined : BearerToken.read(tokenFile);
   }
 
   /**
@@ -86,11 +98,12 @@ export class OwnGateway {
   async close(): Promise<void> {
     await this.#listener.close();
     await Promise.all([...this.#clients].map((client) => client.close()));
+    await this.#idempotency?.close();
   }
 
   async #connect(): Promise<void> {
     const { replica, log, openSocket } = this.#parts;
-    const { epochs, secrets, limits, self, id } = replica.configuration;
+    const { epochs, secrets, limits, self, id, directory } = replica.configuration;
     const logger = partLog(log.logger, "gateway");
     const cluster = describeEpochs(epochs);
     const locate = (address: ReplicaAddress): ReplicaAddress => localAddressOf(address, replica);
@@ -110,7 +123,17 @@ export class OwnGateway {
     // Close the former key's client only after the deadline of a request, because its commands may still be
     // answered.
     if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
-    const backend = createBackend(this.#parts, client, new ClientRelays(cluster, pool));
+    this.#idempotency ??= new IdempotencyKeys({
+      file: join(directory, FILES.idempotency),
+      cluster: toHex(cluster.cluster),
+      warn: (message) => logger.warn(message),
+    });
+    const given = {
+      relays: new ClientRelays(cluster, pool),
+      idempotency: this.#idempotency,
+      token: this.#token,
+    };
+    const backend = createBackend(this.#parts, client, given);
     const context = { backend, deadlineMillis: limits.httpDeadlineMillis };
     this.#submitter = { key: self.gatewayKey, client, context, follower: pool.epochs };
   }
@@ -118,7 +141,7 @@ export class OwnGateway {
   #listen(): Promise<HttpGateway> {
     const { replica, metrics, log } = this.#parts;
     const { configuration } = replica;
-    const context = (): RouteContext => present(this.#submitter, "a gateway has a client").context;
+    const context = (): ReplicaContext => present(this.#submitter, "a gateway has a client").context;
     return HttpGateway.open({
       ...httpOptionsOf(configuration),
       listen: present(configuration.listen.http ?? undefined, "the gateway's address"),
@@ -126,13 +149,18 @@ export class OwnGateway {
       answer: (request) => route(request, context()),
       takesEntityTags: (request) => takesEntityTags(request, context()),
       origins: configuration.origins,
+      token: this.#token,
       answered: (method, status, seconds) => metrics.httpAnswered(method, status, seconds),
       unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
     });
   }
 }
 
-function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays): GatewayBackend {
+function createBackend(
+  parts: GatewayParts,
+  client: Client,
+  given: Pick<ReplicaBackend, "relays" | "idempotency" | "token">,
+): ReplicaBackend {
   const { replica, services, live, own, log } = parts;
   const { limits, genesis } = replica.configuration;
   const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
@@ -144,23 +172,23 @@ function createBackend(parts: GatewayParts, client: Client, relays: ClientRelays
     source: () => replica.queries,
     execute: (operation, millis, resultBytesMax) => backend.execute(operation, millis, false, resultBytesMax),
   });
-  const backend: GatewayBackend = {
+  const backend: ReplicaBackend = {
+    ...given,
     reads,
     execute: async (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) => {
       const received = wallClock();
-      const { reply, position } = await bundler.execute(operation, {
+      const executed = await bundler.execute(operation, {
         deadlineMillis,
         resultBytesMax,
         sequencing: { isUrgent },
       });
-      const { seq, entry } = reply;
-      const answer = { outcome: present(reply.outcomes[position], "an outcome"), seq, entry };
+      const answer = replyOf(executed);
       // The live page shows one command of each request.
-      if (position === 0) live.answered(answer, received);
+      if (executed.position === 0) live.answered(answer, received);
       return answer;
     },
     prove: (key) => replica.prove(provableKey(replica.configuration, key)),
-    relays,
+    executeForReceipt: receiptIssuer(client, bundler),
     epochs: replica.epochs,
     service: factsInForce(services, genesis, client.id),
     events: gatewayEvents(client, client.cluster.cluster),

@@ -103,8 +103,8 @@ async function serveWith(
       observerOf: (now) =>
         observerOf(now.listen.http === null ? undefined : live.follow(createBatchTrace(now)), executing),
     });
-    const gateway = new OwnGateway({ replica, services, metrics, live, own, log, openSocket });
     parts.onStop(() => replica.stop());
+    const gateway = new OwnGateway({ replica, services, metrics, live, own, log, openSocket });
     parts.onStop(() => gateway.close());
     parts.onStop(() => live.stop());
     own.setReplica(replica);

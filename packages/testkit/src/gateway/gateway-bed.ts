@@ -6,10 +6,13 @@ import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import type { Outcome } from "@destiny/core/wire/reply";
-import type { GatewayBackend } from "@destiny/node/gateway/backend/backend";
+import type { ReplicaBackend } from "@destiny/node/gateway/backend/backend";
 import { EventStreams, type StreamOptions } from "@destiny/node/gateway/backend/event-streams";
 import { GatewayReads } from "@destiny/node/gateway/backend/gateway-reads";
+import type { BearerToken } from "@destiny/node/gateway/http/bearer-token";
+import { HttpError } from "@destiny/node/gateway/http/http-error";
 import { HttpGateway } from "@destiny/node/gateway/http-gateway";
+import { IdempotencyKeys, type IdempotencyOptions } from "@destiny/node/gateway/idempotency/idempotency-keys";
 import { route } from "@destiny/node/gateway/routes";
 import { takesEntityTags } from "@destiny/node/gateway/store/store-routes";
 import { factsOnDemand } from "@destiny/node/process/facts-on-demand";
@@ -25,6 +28,9 @@ export interface LocalService {
 export interface BedOptions extends Partial<StreamOptions> {
   readonly featureLevel?: number;
   readonly deadlineMillis?: number;
+  readonly token?: BearerToken;
+  /** Needed for requests with idempotency keys. */
+  readonly idempotency?: IdempotencyOptions;
 }
 
 /** A gateway with all routes on a free port, in front of a service without replication. */
@@ -38,6 +44,8 @@ export class GatewayBed {
   readonly unexpected: unknown[] = [];
   /** The replica whose state answers queries. Without one, every linearizable query is executed like a command. */
   source: QuerySource | null = null;
+  /** Runs before each operation, which it can delay or fail. */
+  beforeExecution: (() => Promise<void>) | undefined;
   readonly #local: LocalService;
   readonly #executed = new EventEmitter().setMaxListeners(0);
   #gateway: HttpGateway | undefined;
@@ -60,6 +68,7 @@ export class GatewayBed {
       answer: (request) => route(request, context),
       takesEntityTags: (request) => takesEntityTags(request, context),
       origins: [],
+      token: options.token,
       limits: { connectionsMax: 64, commandsMax: 16, requestTimeoutMillis: 5_000 },
       answered: () => undefined,
       unexpected: (error) => void this.unexpected.push(error),
@@ -90,14 +99,25 @@ export class GatewayBed {
     await this.#gateway?.close();
   }
 
-  #backend({ featureLevel = 3, deadlineMillis: _, ...streams }: BedOptions): GatewayBackend {
+  #backend({
+    featureLevel = 3,
+    deadlineMillis: _,
+    token,
+    idempotency,
+    ...streams
+  }: BedOptions): ReplicaBackend {
     const local = this.#local;
-    const parts: Pick<GatewayBackend, "execute" | "reads" | "service" | "events" | "streams"> = {
+    const parts: Pick<
+      ReplicaBackend,
+      "execute" | "executeForReceipt" | "reads" | "service" | "events" | "streams"
+    > = {
       execute: async (operation) => {
+        await this.beforeExecution?.();
         const outcome = local.execute(operation, GatewayBed.KEY);
         this.#executed.emit("executed");
         return { outcome, seq: 1, entry: 0 };
       },
+      executeForReceipt: () => Promise.reject(new HttpError(501, "unsupported", "There are no replicas.")),
       reads: new GatewayReads({
         ...{ caller: GatewayBed.KEY, cluster: "c".repeat(32), deadlineMillis: 30_000, waitingMax: 2 },
         source: () => this.source,
@@ -111,7 +131,11 @@ export class GatewayBed {
       },
       streams: new EventStreams({ unexpected: (error) => void this.unexpected.push(error), ...streams }),
     };
-    return parts as GatewayBackend;
+    return {
+      ...parts,
+      token,
+      idempotency: idempotency && new IdempotencyKeys(idempotency),
+    } as ReplicaBackend;
   }
 
   async *#read<T>({

@@ -1,14 +1,16 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
+import type { Receipt } from "@destiny/client/proofs/receipt";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Outcome } from "@destiny/core/wire/reply";
-import type { StatusReport } from "../../observability/status-report.ts";
+import type { BearerToken } from "../http/bearer-token.ts";
+import type { IdempotencyKeys, KeyedCommands } from "../idempotency/idempotency-keys.ts";
 import type { SlotReport } from "../live/live-report.ts";
 import type { ClientRelays } from "./client-relays.ts";
 import type { EventStreams } from "./event-streams.ts";
 import type { GatewayEvents } from "./gateway-events.ts";
-import type { GatewayReads } from "./gateway-reads.ts";
 import type { ServiceFacts } from "./service-facts.ts";
+import type { WriteTokens } from "./write-tokens.ts";
 
 /** The outcome of one operation, and its position in the global order. */
 export interface GatewayReply {
@@ -18,17 +20,36 @@ export interface GatewayReply {
   readonly entry: number;
 }
 
-/** The information about a replica that the status listener serves without authentication. */
+/** The reply to a call for a receipt. */
+export interface ReceiptReply extends GatewayReply {
+  readonly receipt: Receipt;
+}
+
+/** The information about a process that is served without authentication. */
 export interface StatusBackend {
-  /** Why the replica cannot serve at the moment; empty if it can. */
-  unreadiness(): readonly string[];
-  /** Null while the replica starts. */
-  status(): StatusReport | null;
+  /** Why the process cannot serve at the moment; empty if it can. */
+  unreadiness(): readonly string[] | Promise<readonly string[]>;
+  /** The body of `GET /status`. Null while a replica starts. */
+  status(): object | null;
   /** The metrics in the text format of Prometheus. */
   metrics(): Promise<string>;
 }
 
-/** The replica's operations that the gateway exposes over HTTP. */
+/** How a gateway answers queries. */
+export interface Reads {
+  readonly tokens: WriteTokens;
+  /** `localAfter` is null for a linearizable read. Rejects with an `HttpError`, or like `GatewayBackend.execute`. */
+  read(
+    operation: Uint8Array,
+    deadlineMillis: number,
+    localAfter: OrderPosition | null,
+    address?: string,
+  ): Promise<GatewayReply>;
+  /** Lets a write serve as the barrier of the waiting reads. Takes and returns the reply to a write that was just submitted. */
+  alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply>;
+}
+
+/** What the routes for data need. A replica's gateway and `destiny gateway` both have it. */
 export interface GatewayBackend extends StatusBackend {
   /**
    * Submits one operation (`encodeOperation`) under the gateway's own key, and resolves with its outcome.
@@ -41,18 +62,29 @@ export interface GatewayBackend extends StatusBackend {
     isUrgent?: boolean,
     resultBytesMax?: number,
   ): Promise<GatewayReply>;
-  /** Answers queries from the replica's state. */
-  readonly reads: GatewayReads;
+  /** As `execute`, with a receipt. Rejects with an `HttpError`, and executes nothing, if the cluster gives none. */
+  executeForReceipt(operation: Uint8Array, deadlineMillis: number): Promise<ReceiptReply>;
+  readonly reads: Reads;
+  /** Throws an `HttpError` while `destiny gateway` has not reached the cluster. */
+  service(): ServiceFacts;
+  readonly events: GatewayEvents;
+  /** The responses that stream events. */
+  readonly streams: EventStreams;
+  readonly idempotency: IdempotencyKeys;
+  /** The token that callers must send, if the gateway demands one. */
+  readonly token?: BearerToken | undefined;
+  /** True for `destiny gateway`, which has no replica and verifies every answer. */
+  readonly isStandalone?: boolean;
+}
+
+/** What a replica's gateway offers beyond the routes for data. */
+export interface ReplicaBackend extends GatewayBackend {
   /** Proves a key's value at the newest stable checkpoint; null if this replica cannot. */
   prove(key: Uint8Array): ProvenEntry | null;
   /** Relays for clients that verify replies themselves. */
   readonly relays: ClientRelays;
   /** What `GET /epochs` serves. */
   readonly epochs?: EpochSource | undefined;
-  service(): ServiceFacts;
-  readonly events: GatewayEvents;
-  /** The responses that stream events. */
-  readonly streams: EventStreams;
   /** For the live page: a `LiveReport` as JSON. */
   live(): string;
   /** For the live page: the report on one slot of the global order. */
@@ -69,6 +101,15 @@ export interface RouteContext {
   readonly localAfter?: OrderPosition;
   /** Present for a local read: the caller's address. */
   readonly address?: string | undefined;
+  /** Present for a request with an idempotency key. */
+  readonly keyed?: KeyedCommands;
+  /** Present for a request for a receipt. Takes the reply to each operation. */
+  readonly onReceipt?: (reply: ReceiptReply) => void;
   readonly backend: GatewayBackend;
   readonly deadlineMillis: number;
+}
+
+/** The dependencies of the route handlers of a replica's gateway. */
+export interface ReplicaContext extends RouteContext {
+  readonly backend: ReplicaBackend;
 }

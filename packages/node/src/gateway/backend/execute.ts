@@ -11,7 +11,7 @@ interface Executed {
 
 /**
  * Submits a command or answers a query under the gateway's key, and returns the outcome. Rejects like
- * `GatewayBackend.execute` and `GatewayReads.read`.
+ * `GatewayBackend.execute` and `Reads.read`.
  */
 export function executeOutcome(
   kind: OperationKind,
@@ -36,18 +36,27 @@ export function execute(
   });
 }
 
-function submit(
-  kind: OperationKind,
-  body: Uint8Array,
-  { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter, address }: RouteContext,
-): Promise<GatewayReply> {
+function submit(kind: OperationKind, body: Uint8Array, context: RouteContext): Promise<GatewayReply> {
+  const { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter, address, keyed, onReceipt } =
+    context;
+  if (keyed !== undefined && kind === OperationKind.Command) {
+    const { keyed: _, ...rest } = context;
+    return keyed.begin().then(() => submit(kind, body, { ...rest, deadlineMillis: keyed.deadlineMillis }));
+  }
   const operation = encodeOperation(kind, body);
+  if (onReceipt !== undefined) {
+    return backend.executeForReceipt(operation, deadlineMillis).then((reply) => {
+      onReceipt(reply);
+      return reply;
+    });
+  }
   return kind === OperationKind.Query
     ? backend.reads.read(operation, deadlineMillis, localAfter ?? null, address)
     : backend.reads.alsoAsBarrier(backend.execute(operation, deadlineMillis, isUrgent, resultBytesMax));
 }
 
-function headersOf(reply: GatewayReply, { backend }: RouteContext): Executed["headers"] {
+/** The headers that say where an operation is in the order. */
+export function headersOf(reply: GatewayReply, { backend }: RouteContext): Executed["headers"] {
   return {
     "Destiny-Seq": String(reply.seq),
     "Destiny-Entry": String(reply.entry),

@@ -12,6 +12,7 @@ import {
 import { sourceOf } from "@destiny/system/network/source";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import { HttpError } from "../http/http-error.ts";
+import type { Reads } from "./backend.ts";
 import { WriteTokens } from "./write-tokens.ts";
 
 /** A barrier waits for at most this many turns of the event loop that each bring further reads. */
@@ -32,7 +33,7 @@ export interface GatewayReadsOptions extends Pick<StateReadsOptions, "caller" | 
 }
 
 /** Runs the core's {@link StateReads} on timers and promises, and turns its refusals into HTTP errors. */
-export class GatewayReads {
+export class GatewayReads implements Reads {
   readonly tokens: WriteTokens;
   readonly #options: GatewayReadsOptions;
   readonly #reads: StateReads;
@@ -72,7 +73,6 @@ export class GatewayReads {
     });
   }
 
-  /** Lets a write serve as the barrier of the waiting reads. Takes and returns the reply to a write that was just submitted. */
   alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply> {
     const done = this.#reads.barriers.onWrite();
     if (done !== null) report(reply, done);

@@ -12,12 +12,19 @@ export interface Answer {
 
 /** The header of a body that is JSON. */
 export const JSON_TYPE: Answer["headers"] = { "Content-Type": "application/json" };
+/** The header of a body that is text. */
+export const TEXT_TYPE: Answer["headers"] = { "Content-Type": "text/plain; charset=utf-8" };
 /** The header of a body that may be any bytes. */
 export const BYTES_TYPE: Answer["headers"] = { "Content-Type": "application/octet-stream" };
 
 /** A response whose body is a value as JSON. */
 export function json(value: unknown, headers: Answer["headers"] = {}, status = 200): Answer {
   return { status, headers: { ...headers, ...JSON_TYPE }, body: jsonText(value) };
+}
+
+/** The response for an error. */
+export function errorAnswer({ status, body, headers }: HttpError): Answer {
+  return json(body, headers, status);
 }
 
 /** Encodes a JSON body with a trailing newline, for display in a terminal. */

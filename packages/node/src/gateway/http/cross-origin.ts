@@ -29,7 +29,7 @@ export class CrossOrigin {
       ...depends,
       "Access-Control-Allow-Origin": origin,
       "Access-Control-Expose-Headers":
-        "Destiny-Seq, Destiny-Entry, Destiny-Token, Destiny-Relay, Destiny-Caller, Destiny-Version, ETag",
+        "Destiny-Seq, Destiny-Entry, Destiny-Token, Destiny-Relay, Destiny-Caller, Destiny-Version, ETag, Idempotent-Replayed",
     };
   }
 
@@ -38,7 +38,8 @@ export class CrossOrigin {
     this.check(request);
     return {
       "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, DELETE",
-      "Access-Control-Allow-Headers": "Content-Type, Destiny-Version, If-Match, If-None-Match, Last-Event-ID",
+      "Access-Control-Allow-Headers":
+        "Content-Type, Destiny-Version, If-Match, If-None-Match, Last-Event-ID, Authorization, Idempotency-Key",
       "Access-Control-Max-Age": PREFLIGHT_MAX_AGE,
     };
   }
@@ -62,7 +63,7 @@ export class CrossOrigin {
     throw new HttpError(
       403,
       "origin",
-      `${pages} may not use this gateway: its operator can list sites as "origins" in replica.json.`,
+      `${pages} may not use this gateway: its operator can list sites as "origins" in replica.json, or by --origin of destiny gateway.`,
     );
   }
 

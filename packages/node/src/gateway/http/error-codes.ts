@@ -1,4 +1,4 @@
-/** The codes of a replica's HTTP errors. The reference in the manual shows these comments. */
+/** The codes of a gateway's HTTP errors. The reference in the manual shows these comments. */
 export type GatewayErrorCode =
   /** The request is not HTTP/1.1. */
   | "bad-request"
@@ -41,6 +41,19 @@ export type GatewayErrorCode =
    * a read is no error, and gets the full value.
    */
   | "unsupported-condition"
+  /** `Idempotency-Key` is empty, too long, not ASCII, or given twice. */
+  | "bad-idempotency-key"
+  /** The `Idempotency-Key` was used for another request. This request has not executed. */
+  | "idempotency-key-reused"
+  /**
+   * The first request with this `Idempotency-Key` may have executed, and the gateway has stopped or given up
+   * before it got the outcome. Read the state.
+   */
+  | "outcome-lost"
+  /** The gateway cannot read or write its file of idempotency keys, and has executed nothing. Its log has the cause. */
+  | "no-storage"
+  /** The gateway demands a token, and the header `Authorization: Bearer TOKEN` is missing or wrong. */
+  | "unauthorized"
   /** A browser asks for a page of another site. List the site in `origins` in `replica.json`. */
   | "origin"
   /** The genesis lists the clients, and this gateway is not among them. */
@@ -96,9 +109,9 @@ export type GatewayErrorCode =
   | "header-too-large"
   /** The service failed on this command, at every replica alike. Correct the command or the service. */
   | "service-failed"
-  /** Another process uses the gateway's key. Check that the replica does not run twice. */
+  /** Another process uses the gateway's key. Check that the replica or `destiny gateway` does not run twice. */
   | "superseded"
-  /** The gateway failed unexpectedly. The replica's log has the error. */
+  /** The gateway failed unexpectedly. Its log has the error. */
   | "internal"
   /** The cluster refuses the command for a reason that the message gives. */
   | "refused"
@@ -106,9 +119,9 @@ export type GatewayErrorCode =
    * A limit is reached, which the message names. The command had no effect: come back after `Retry-After`.
    */
   | "busy"
-  /** The replica is starting. Come back after `Retry-After`. */
+  /** The replica is starting, or `destiny gateway` has not reached the cluster yet. Come back after `Retry-After`. */
   | "starting"
-  /** The replica is stopping. The command may have executed, or may yet. */
+  /** The gateway is stopping. The command may have executed, or may yet. */
   | "stopping"
   /** The replica has no stable checkpoint from which to prove a value. Ask later, or ask another replica. */
   | "no-checkpoint"

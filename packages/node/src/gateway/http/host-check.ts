@@ -53,7 +53,7 @@ export class HostCheck {
     throw new HttpError(
       421,
       "host",
-      `This replica does not know the name "${name.slice(0, 256)}". Use its IP address, or add the name to "hostNames" in replica.json, as a proxy needs it.`,
+      `This gateway does not know the name "${name.slice(0, 256)}". Use its IP address, or add the name to "hostNames" in replica.json or to --host-name of destiny gateway, as a proxy needs it.`,
     );
   }
 }

@@ -73,7 +73,7 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
     return new HttpError(
       503,
       "stopping",
-      "The replica is stopping. The command may have executed, or may yet.",
+      "The gateway is stopping. The command may have executed, or may yet.",
     );
   if (error instanceof SupersededError) return new HttpError(500, "superseded", error.message);
   if (error instanceof RefusedError) return httpErrorOfRefusal(error);

@@ -28,7 +28,9 @@ export class LoadLimit {
   /** Counts a request until the returned function is called. Throws a 503 that names the limit. */
   admit(request: Request, address: string | undefined): () => void {
     if (!this.#requests.hasRoom(address)) {
-      throw busyError(`${this.#requestsMax} requests under way (limits.httpCommandsMax in replica.json)`);
+      throw busyError(
+        `${this.#requestsMax} requests under way (limits.httpCommandsMax in replica.json, or --requests-max of destiny gateway)`,
+      );
     }
     const bytes = countedBytes(request);
     if (bytes === 0) return this.#requests.take(address);

@@ -1,6 +1,16 @@
 import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 
+/** The bodies that {@link keepBody} has read. */
+const keptBodies = new WeakMap<IncomingMessage, Uint8Array>();
+
+/** As {@link readBody}, which can read the same body afterwards. */
+export async function keepBody(request: IncomingMessage, bytesMax: number): Promise<Uint8Array> {
+  const body = await readBody(request, bytesMax, "A body");
+  keptBodies.set(request, body);
+  return body;
+}
+
 /**
  * The body of a request, up to a size. Rejects with an {@link HttpError} above it, and if the request breaks
  * off.
@@ -12,6 +22,11 @@ export function readBody(request: IncomingMessage, bytesMax: number, what = "A v
   }
   // Refuse a declared length above the limit before reading the body.
   if (Number(request.headers["content-length"] ?? 0) > bytesMax) throw tooLargeError(what, bytesMax);
+  const kept = keptBodies.get(request);
+  if (kept !== undefined) {
+    if (kept.length > bytesMax) throw tooLargeError(what, bytesMax);
+    return Promise.resolve(kept);
+  }
   return new Promise((resolve, reject) => {
     const chunks: Uint8Array[] = [];
     let bytes = 0;

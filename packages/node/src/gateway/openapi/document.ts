@@ -1,26 +1,67 @@
+import type { GatewayBackend } from "../backend/backend.ts";
 import type { ServiceFacts } from "../backend/service-facts.ts";
-import { objectOf, type Part, STRING_SCHEMA } from "./parts.ts";
+import { errorResponse, mapOperations, objectOf, type Part, parameter, STRING_SCHEMA } from "./parts.ts";
+import { withReceiptPaths } from "./receipt-paths.ts";
 import { servicePaths } from "./service-paths.ts";
 import { storePaths } from "./store-paths.ts";
 
+const IDEMPOTENCY_KEY = parameter(
+  "header",
+  "Idempotency-Key",
+  { ...STRING_SCHEMA, minLength: 1, maxLength: 255 },
+  "A unique text, such as a UUID. A repeat with the same key does not execute a command again, and gets the first answer with the header Idempotent-Replayed.",
+);
+const KEY_RESPONSES = {
+  409: errorResponse(
+    "The first request with this Idempotency-Key may have executed, and its outcome is lost.",
+  ),
+  422: errorResponse("The Idempotency-Key was used for another request, or a limit would be exceeded."),
+};
+const TOKEN_RESPONSES = { 401: errorResponse("The bearer token is missing or wrong.") };
+
 /** The routes by which a gateway offers its service, as OpenAPI 3.1. */
-export function openApiDocument(service: ServiceFacts): Part {
-  const { paths, schemas } = service.kind === "store" ? storePaths(service) : servicePaths(service);
-  const description =
-    "The HTTP gateway of one Destiny replica. The gateway asks nobody who they are. " +
-    `The caller of every command sent here is the gateway's own key, ${service.caller}.`;
+export function openApiDocument(
+  service: ServiceFacts,
+  { isStandalone, token }: Pick<GatewayBackend, "isStandalone" | "token">,
+): Part {
+  const own = service.kind === "store" ? storePaths(service) : servicePaths(service);
+  const { paths, schemas } = service.hasApplications ? withReceiptPaths(own) : own;
+  const description = [
+    isStandalone
+      ? "A Destiny gateway that verifies every answer of the cluster. All its reads are linearizable."
+      : "The HTTP gateway of one Destiny replica.",
+    token === undefined ? "The gateway asks nobody who they are." : "The gateway demands a bearer token.",
+    `The caller of every command sent here is the gateway's own key, ${service.caller}.`,
+  ].join(" ");
+  const items = Object.entries(paths).map(([path, item]) => [
+    path,
+    mapOperations(item as Part, (operation, method) =>
+      withHeaders(operation, method !== "get" && !path.startsWith("/locks/"), token !== undefined),
+    ),
+  ]);
   return {
     openapi: "3.1.0",
     info: { title: service.name, version: service.version, description },
     // The server's URL is relative to the document, because a proxy may serve the gateway under a prefix.
     servers: [{ url: "." }],
-    security: [],
-    paths,
+    security: token === undefined ? [] : [{ bearer: [] }],
+    paths: Object.fromEntries(items),
     components: {
+      ...(token !== undefined && { securitySchemes: { bearer: { type: "http", scheme: "bearer" } } }),
       schemas: {
         ...schemas,
         Error: objectOf({ error: objectOf({ code: STRING_SCHEMA, message: STRING_SCHEMA }) }),
       },
     },
+  };
+}
+
+/** Adds `Idempotency-Key` and the errors of that header and of the token to an operation. */
+function withHeaders(operation: Part, takesKey: boolean, needsToken: boolean): Part {
+  const { parameters = [], responses } = operation as { parameters?: readonly Part[]; responses: Part };
+  return {
+    ...operation,
+    ...(takesKey && { parameters: [...parameters, IDEMPOTENCY_KEY] }),
+    responses: { ...(takesKey && KEY_RESPONSES), ...(needsToken && TOKEN_RESPONSES), ...responses },
   };
 }

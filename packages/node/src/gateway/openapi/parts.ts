@@ -97,3 +97,12 @@ export function streamOperation(
   );
   return operation(operationId, summary, responses, { parameters: [...parameters, resume] });
 }
+
+/** A path's item with each of its operations replaced. */
+export function mapOperations(item: Part, replace: (operation: Part, method: string) => Part): Part {
+  const members = Object.entries(item).map(([name, member]) => [
+    name,
+    name === "parameters" ? member : replace(member as Part, name),
+  ]);
+  return Object.fromEntries(members);
+}

@@ -206,7 +206,7 @@ test("an older cluster refuses conditions and the new routes, and describes only
 test("the gateway has every route that its OpenAPI document describes", async () => {
   await open();
   const paths: Record<string, object> = Object((await bed.ask("GET /openapi.json")).body).paths;
-  expect(Object.keys(paths)).toHaveLength(7);
+  expect(Object.keys(paths)).toHaveLength(10);
   for (const [path, item] of Object.entries(paths)) {
     for (const method of Object.keys(item).filter((name) => name !== "parameters")) {
       const query = path === "/watch" ? "?after=x" : "";

@@ -1,0 +1,154 @@
+import { resolve } from "node:path";
+import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { readClientKey } from "@destiny/node/configuration/key-files";
+import { newestOf } from "@destiny/node/configuration/program";
+import { BearerToken } from "@destiny/node/gateway/http/bearer-token";
+import { IDEMPOTENCY_LIMITS } from "@destiny/node/gateway/idempotency/idempotency-keys";
+import type { HostPort } from "@destiny/node/genesis/genesis";
+import { openLog } from "@destiny/node/observability/logger";
+import type { KnownService } from "@destiny/node/process/ask-facts";
+import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
+import { StandaloneGateway, type StandaloneOptions } from "@destiny/node/process/standalone-gateway";
+import { formatAddress } from "@destiny/signer/connection/address";
+import { Command, InvalidArgumentError, Option } from "commander";
+import {
+  type ClientOptions,
+  descriptionPath,
+  findCluster,
+  withClusterOptions,
+} from "../cluster/find-cluster.ts";
+import { keepClientFile } from "../cluster/keep-client-file.ts";
+import { checkExposure, parseListenAddress } from "../gateway/listen-address.ts";
+import { UsageError } from "../output/failure.ts";
+import { aborted, interruption } from "../output/interruption.ts";
+import { printLine } from "../output/print.ts";
+import { decimal, originOption, whole } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny gateway --connect client.json --key org.key
+  destiny gateway --connect client.json --key org.key --listen 0.0.0.0:7080 --token-file token
+
+Whoever may use the gateway acts with its key, and only one process at a time may use a key. The gateway waits while the cluster
+is down, and updates client.json when the members change. GET / lists the routes, and GET /openapi.json describes them.`;
+
+const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };
+
+interface GatewayOptions extends ClientOptions {
+  readonly key: string;
+  readonly listen: HostPort;
+  readonly tokenFile?: string;
+  readonly withoutToken?: true;
+  readonly program?: string;
+  readonly idempotencyFile?: string;
+  readonly idempotencyAge: number;
+  readonly requestsMax: number;
+  readonly origin?: readonly string[];
+  readonly hostName?: readonly string[];
+}
+
+/** `destiny gateway`: serves the cluster over HTTP, under the user's key. */
+export function gatewayCommand(): Command {
+  const command = new Command("gateway").description(
+    "serve the cluster over HTTP beside an application: sign with your key, and verify every answer",
+  );
+  withClusterOptions(command).requiredOption(
+    "--key <file>",
+    "the key with which the gateway signs every call",
+  );
+  for (const option of [...accessOptions(), ...workOptions()]) command.addOption(option);
+  return command.addHelpText("after", EXAMPLES).action(gateway);
+}
+
+/** The options that say who may use the gateway. */
+function accessOptions(): Option[] {
+  return [
+    new Option("--listen <host:port>", "where to serve HTTP; port 0 takes any free port")
+      .argParser(parseListenAddress)
+      .default(DEFAULT_LISTEN, formatAddress(DEFAULT_LISTEN)),
+    new Option("--token-file <file>", "file with the bearer token that requests for data must have"),
+    new Option("--without-token", "serve other machines without a token").conflicts("tokenFile"),
+    originOption(),
+    new Option(
+      "--host-name <name>",
+      "further name under which the gateway is reached, such as that of a proxy; may be repeated",
+    ).argParser(addHostName),
+  ];
+}
+
+function workOptions(): Option[] {
+  return [
+    new Option(
+      "--program <file>",
+      "module of the service, for a cluster below feature level 4 or with plain replies; other clusters describe their service",
+    ),
+    new Option(
+      "--idempotency-file <file>",
+      "where idempotency keys and their answers are kept (default: the key's path with .idempotency added)",
+    ),
+    new Option("--idempotency-age <seconds>", "how long an idempotency key is kept")
+      .argParser(whole(1, 604_800))
+      .default(IDEMPOTENCY_LIMITS.ageMillis / 1_000),
+    new Option("--deadline <seconds>", "how long a request waits for the cluster")
+      .argParser(decimal(0.1, 300))
+      .default(10),
+    new Option("--requests-max <n>", "requests under way for one address, and as many streams")
+      .argParser(whole(1, 16_384))
+      .default(1_024),
+    new Option(
+      "--coordinator <replica>",
+      "the replica that proposes the gateway's commands while it works (default: the nearest)",
+    ).argParser(whole(0, REPLICAS_MAX - 1)),
+  ];
+}
+
+function addHostName(text: string, others: readonly string[] = []): readonly string[] {
+  if (/^[\w.-]{1,253}$/.test(text)) return [...others, text];
+  throw new InvalidArgumentError("Give a host name without scheme or port, such as destiny.example.org.");
+}
+
+async function gateway(options: GatewayOptions): Promise<void> {
+  checkExposure("--listen", options.listen, options);
+  restartWithRuntimeOptions();
+  const settings = await settingsOf(options);
+  const stopping = interruption();
+  const log = openLog({ level: "info" });
+  const running = await StandaloneGateway.open({ ...settings, logger: log.logger });
+  try {
+    printLine(`the gateway listens on http://${formatAddress({ ...options.listen, port: running.port })}`);
+    await aborted(stopping);
+  } finally {
+    await running.close();
+    await log.flush();
+  }
+}
+
+/** Reads the files that the options name. */
+async function settingsOf(options: GatewayOptions): Promise<Omit<StandaloneOptions, "logger">> {
+  const { key, listen, tokenFile, program, coordinator, requestsMax } = options;
+  const cluster = findCluster(options);
+  if (coordinator !== undefined && coordinator >= cluster.faults.n) {
+    throw new UsageError(
+      `there is no replica ${coordinator}: give --coordinator a number from 0 to ${cluster.faults.n - 1}`,
+    );
+  }
+  const onEpoch = keepClientFile(descriptionPath(options));
+  return {
+    client: { cluster, seed: readClientKey(key), onEpoch, ...(coordinator !== undefined && { coordinator }) },
+    ...{ listen, requestsMax, origins: options.origin ?? [], hostNames: options.hostName ?? [] },
+    token: tokenFile === undefined ? undefined : BearerToken.read(tokenFile),
+    program: program === undefined ? undefined : await loadProgram(program),
+    idempotency: {
+      file: resolve(options.idempotencyFile ?? `${key}.idempotency`),
+      ageMillis: options.idempotencyAge * 1_000,
+    },
+    deadlineMillis: Math.ceil(options.deadline * 1_000),
+  };
+}
+
+/** The newest version of a program's service. The gateway runs none of its commands. */
+async function loadProgram(file: string): Promise<KnownService> {
+  const { interceptReplicaProgram } = await import("@destiny/node/process/replica-program");
+  const { loadService } = await import("@destiny/node/service/loading/load-service");
+  return newestOf(await Promise.race([interceptReplicaProgram(), loadService(file)]));
+}

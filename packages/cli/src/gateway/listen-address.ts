@@ -1,0 +1,31 @@
+import { isLoopback } from "@destiny/node/configuration/addresses";
+import type { HostPort } from "@destiny/node/genesis/genesis";
+import { ANY_HOST } from "@destiny/node/network/listen";
+import { EVERY_HOST, formatAddress, parseListen } from "@destiny/signer/connection/address";
+import { InvalidArgumentError } from "commander";
+import { UsageError } from "../output/failure.ts";
+
+const ADVICE = "Give HOST:PORT or [IPV6]:PORT with a port up to 65535, such as 127.0.0.1:7080.";
+
+/** Parses the value of a flag that names an address to listen on. Port 0 takes any free port. */
+export function parseListenAddress(text: string): HostPort {
+  if (!/:\d+\s*$/.test(text)) throw new InvalidArgumentError(ADVICE);
+  try {
+    const { host, port } = parseListen(text);
+    return { host: host === EVERY_HOST ? ANY_HOST : host, port };
+  } catch {
+    throw new InvalidArgumentError(ADVICE);
+  }
+}
+
+/** Throws {@link UsageError} if other machines could use the gateway's key at this address, and the user has not chosen that. */
+export function checkExposure(
+  flag: string,
+  address: HostPort,
+  { tokenFile, withoutToken }: { readonly tokenFile?: string; readonly withoutToken?: true },
+): void {
+  if (isLoopback(address.host) || tokenFile !== undefined || withoutToken) return;
+  throw new UsageError(
+    `${flag} ${formatAddress(address)} would let other machines act with this key: give --token-file FILE, or --without-token if something else guards the port`,
+  );
+}

@@ -1,0 +1,29 @@
+import type { Bundler } from "@destiny/client/calls/bundler";
+import type { Client } from "@destiny/client/calls/client";
+import { toReceipt } from "@destiny/client/proofs/receipt";
+import { present } from "@destiny/core/kernel/invariant";
+import { toHex } from "@destiny/core/wire/hex";
+import { HttpError } from "../http/http-error.ts";
+import type { GatewayBackend } from "./backend.ts";
+
+/** `GatewayBackend.executeForReceipt` for a gateway that submits through this client and its bundler. */
+export function receiptIssuer(client: Client, bundler: Bundler): GatewayBackend["executeForReceipt"] {
+  return async (operation, deadlineMillis) => {
+    if (client.cluster.replyScheme.kind === "plain") {
+      const message = "This cluster was created with --replies plain, so it issues no receipts.";
+      throw new HttpError(501, "unsupported", `${message} Nothing has executed.`);
+    }
+    const receipt = { isWanted: true, refusal: undefined, isSent: false };
+    const { reply } = await bundler.execute(operation, { deadlineMillis, receipt });
+    const outcome = present(reply.outcomes[0], "an outcome");
+    // An outcome without a stamp means that the replicas had no agreed time, and have not run the operation.
+    if (outcome.stamp === undefined) {
+      const reason = (!outcome.ok && outcome.text) || "the replicas have not stamped the call";
+      const message = `There is no receipt, and nothing has executed: ${reason}.`;
+      throw new HttpError(503, "busy", message, { "Retry-After": "1" });
+    }
+    const proven = await client.withLineage(reply);
+    const { seq, entry } = reply;
+    return { outcome, seq, entry, receipt: toReceipt(toHex(client.cluster.cluster), operation, proven) };
+  };
+}

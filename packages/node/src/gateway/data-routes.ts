@@ -1,0 +1,93 @@
+import type { IncomingMessage } from "node:http";
+import { present } from "@destiny/core/kernel/invariant";
+import type { GatewayBackend, ReceiptReply, RouteContext } from "./backend/backend.ts";
+import { headersOf, requireApplications } from "./backend/execute.ts";
+import { callRoute } from "./call-routes.ts";
+import { eventsRoute } from "./event-routes.ts";
+import { helpText } from "./help-text.ts";
+import { type Answer, answerIfRead, json, TEXT_TYPE } from "./http/answer.ts";
+import { HttpError } from "./http/http-error.ts";
+import { keyOf, pathOf, refuseQuery } from "./http/target.ts";
+import { openApiDocument } from "./openapi/document.ts";
+import { hasReceipts, RECEIPTS_PATH } from "./openapi/receipt-paths.ts";
+import { STATUS_HANDLERS } from "./status-routes.ts";
+import { isStorePath, storeRoute } from "./store/store-routes.ts";
+
+const CALL_PREFIX = "/call/";
+const EVENTS_PATH = "/events";
+
+/** Whether the path is one at which every gateway reads or writes the service's data. */
+export function isDataPath(path: string): boolean {
+  return isStorePath(path) || path === EVENTS_PATH || path.startsWith(`${RECEIPTS_PATH}/`);
+}
+
+/**
+ * Answers the routes that a replica's gateway and `destiny gateway` share. Throws or rejects with an
+ * {@link HttpError} or what the backend rejects with.
+ */
+export function dataRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  const path = pathOf(request);
+  if (request.headers["idempotency-key"] === undefined || isRepeatable(request, path))
+    return routePath(request, path, context);
+  return context.backend.idempotency.answer(request, context.deadlineMillis, (keyed) =>
+    routePath(request, path, { ...context, keyed }),
+  );
+}
+
+/** Whether a repeat does no harm and needs a new answer. A repeated request for a lock goes on waiting. */
+function isRepeatable({ method }: IncomingMessage, path: string): boolean {
+  return method === "GET" || method === "HEAD" || path.startsWith("/locks/");
+}
+
+function routePath(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
+  return isStorePath(path) ? storeRoute(request, path, context) : otherRoute(request, path, context);
+}
+
+async function otherRoute(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
+  const { backend } = context;
+  if (path === EVENTS_PATH && backend.service().kind !== "store") return eventsRoute(request, context);
+  if (path.startsWith(CALL_PREFIX)) return callRoute(request, keyOf(path, CALL_PREFIX), context);
+  if (path.startsWith(`${RECEIPTS_PATH}/`))
+    return receiptRoute(request, path.slice(RECEIPTS_PATH.length), context);
+  refuseQuery(request);
+  const answer = STATUS_HANDLERS.get(path);
+  return answerIfRead(
+    request,
+    answer === undefined ? descriptionRoute(path, backend) : await answer(backend),
+  );
+}
+
+/** `/receipts/PATH`: does what `PATH` does, and answers with the receipt, also if the service refuses the call. */
+async function receiptRoute(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
+  if (!hasReceipts(path)) {
+    const paths = "/receipts/call/NAME, /receipts/kv/KEY, /receipts/kv and /receipts/txn";
+    throw new HttpError(404, "no-such-path", `Receipts are at ${paths}.`);
+  }
+  requireApplications(context, "Receipts");
+  // A request takes several operations while the store builds its index. The last operation has the outcome.
+  const replies: ReceiptReply[] = [];
+  try {
+    await routePath(request, path, { ...context, onReceipt: (reply) => void replies.push(reply) });
+  } catch (error) {
+    const isOutcome = error instanceof HttpError && error.status !== 503 && error.status !== 504;
+    if (replies.length === 0 || !isOutcome) throw error;
+  }
+  const reply = present(replies.at(-1), "the reply of a route that has succeeded");
+  return json(reply.receipt, headersOf(reply, context));
+}
+
+/** Answers the routes that describe the gateway and its service. */
+function descriptionRoute(path: string, backend: GatewayBackend): Answer {
+  const service = backend.service();
+  if (path === "/")
+    return { status: 200, headers: { ...TEXT_TYPE, Vary: "Accept" }, body: helpText(service, backend) };
+  if (path === "/call") return json(service);
+  if (path === "/openapi.json") return json(openApiDocument(service, backend));
+  const own =
+    service.kind === "store" ? "/kv/KEY, /kv, /txn, /watch, /leases, /locks/NAME" : "/call/NAME, /events";
+  throw new HttpError(
+    404,
+    "no-such-path",
+    `There are /, ${own}, /receipts/PATH, /openapi.json, /status, /metrics, /livez and /readyz.`,
+  );
+}

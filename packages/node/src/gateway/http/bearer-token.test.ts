@@ -1,0 +1,50 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
+import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { BearerToken } from "./bearer-token.ts";
+
+const TOKEN = "0123456789abcdef+/=";
+const folder = mkdtempSync(join(tmpdir(), "destiny-token-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function read(content: string | Uint8Array): BearerToken {
+  writeFileSync(join(folder, "token"), content);
+  return BearerToken.read(join(folder, "token"));
+}
+
+test("a token file may be saved in any usual way", () => {
+  const wide = Buffer.from(`\ufeff${TOKEN}\r\n`, "utf16le");
+  for (const content of [TOKEN, `${TOKEN}\n`, `\ufeff ${TOKEN}\r\n\r\n`, `Bearer ${TOKEN}`, wide])
+    expect(read(content).matches(TOKEN)).toBe(true);
+});
+
+test.each([
+  ["", "has 0 characters"],
+  ["secret", "has 6 characters"],
+  ["s".repeat(1_025), "has 1025 characters"],
+  [`${TOKEN}\n${TOKEN}`, "one line of ASCII"],
+])("a file that has no token is refused (%#)", (content, message) => {
+  expect(() => read(content)).toThrow(message);
+});
+
+test("every route for data needs the token, and the description says so without it", async () => {
+  const bed = await GatewayBed.open(new StoreInMemory(), { token: new BearerToken(TOKEN) });
+  onTestFinished(() => bed.close());
+  const reads = ["/kv/a", "/kv", "/watch", "/events", "/leases/1", "/proof/a", "/epochs", "/receipts/kv/a"];
+  const writes = ["/txn", "/call/a", "/leases", "/locks/a", "/relay", "/relay/1", "/receipts/txn"];
+  for (const line of [...reads.map((path) => `GET ${path}`), ...writes.map((path) => `POST ${path}`)])
+    expect(await bed.ask(line), line).toMatchObject({ status: 401, code: "unauthorized" });
+  for (const wrong of [TOKEN, `Basic ${TOKEN}`, `Bearer ${TOKEN}x`, `Bearer ${TOKEN.slice(1)}`, "Bearer"]) {
+    const { status, headers } = await bed.send("PUT /kv/a", "one", { Authorization: wrong });
+    expect([status, headers.get("WWW-Authenticate")]).toEqual([401, "Bearer"]);
+  }
+  expect((await bed.ask("PUT /kv/a", "one", { Authorization: `bearer  ${TOKEN}` })).status).toBe(201);
+  expect((await bed.ask("GET /livez")).status).toBe(200);
+  expect((await bed.ask("GET /openapi.json")).body).toMatchObject({
+    security: [{ bearer: [] }],
+    paths: { "/receipts/kv/{key}": { put: { responses: { 401: {}, 409: {} } } } },
+  });
+});

@@ -1,0 +1,37 @@
+import { createHash } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { HttpError } from "../http/http-error.ts";
+import { keepBody } from "../http/read-body.ts";
+
+const KEY_LENGTH_MAX = 255;
+/** The headers that change what a request does. */
+const MEANINGFUL_HEADER = /^(if-|destiny-)/;
+
+/** A request that has the header `Idempotency-Key`. */
+export interface KeyedRequest {
+  readonly key: string;
+  /** Covers the method, the target, the headers that change the request's meaning, and the body. */
+  readonly digest: string;
+  readonly bodyBytes: number;
+}
+
+/** Reads a request's key and body. The route can read the body again. Rejects with an {@link HttpError}. */
+export async function readKeyedRequest(request: IncomingMessage): Promise<KeyedRequest> {
+  const [given = "", ...others] = request.headersDistinct["idempotency-key"] ?? [];
+  // The IETF's draft puts the key in double quotes, and most clients do not.
+  const key = given.replace(/^"(.*)"$/, "$1");
+  if (others.length > 0 || key.length > KEY_LENGTH_MAX || !/^[\x20-\x7e]+$/.test(key)) {
+    const message = `Give one Idempotency-Key of 1 to ${KEY_LENGTH_MAX} ASCII characters, such as a UUID.`;
+    throw new HttpError(400, "bad-idempotency-key", message);
+  }
+  const body = await keepBody(request, LIMITS.operationBytesMax);
+  const { method, url, headers } = request;
+  const names = Object.keys(headers).filter((name) => MEANINGFUL_HEADER.test(name));
+  const head = JSON.stringify([method, url, names.sort().map((name) => [name, headers[name]])]);
+  return {
+    key,
+    digest: createHash("sha256").update(head).update(body).digest("base64"),
+    bodyBytes: body.length,
+  };
+}

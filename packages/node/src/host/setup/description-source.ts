@@ -1,0 +1,60 @@
+import { hasFeature } from "@destiny/core/kernel/features";
+import { type ReadSource, ReadTopic } from "@destiny/core/replica/reads/read-source";
+import type { ReplicaOptions } from "@destiny/core/replica/replica";
+import type { Service, ServiceId } from "@destiny/core/service/service";
+import type { ServiceDescription } from "@destiny/core/service/service-description";
+import { ANSWER_BYTES_MAX } from "@destiny/core/wire/read-messages";
+import { sameBytes } from "@destiny/core/wire/reply";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
+import { Writer } from "@destiny/core/wire/writer";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+
+/** The answer of a {@link descriptionSource}, which is sent as JSON. */
+export interface DescribedService {
+  readonly id?: ServiceId | undefined;
+  /** Present for a service that `defineService` made. */
+  readonly description?: ServiceDescription | undefined;
+}
+
+/** The request and the question "which service runs in this epoch?". The epoch keeps an old answer from passing as a new one. */
+export function descriptionQuestion(epoch: number): Uint8Array {
+  return new Writer(4).u32(epoch).finish();
+}
+
+/** Adds to the options of one epoch's replica the source that describes the service. */
+export function withDescription<Options extends Pick<ReplicaOptions, "service" | "readSources">>(
+  options: Options,
+  genesis: Genesis,
+): Options {
+  if (!hasFeature(parametersOf(genesis), "certifiedDescriptions")) return options;
+  const source = descriptionSource(options.service, genesis.epoch ?? 0);
+  return { ...options, readSources: [...(options.readSources ?? []), source] };
+}
+
+/** Lets every admitted client read the name, the version, the calls and the schemas of one epoch's service. */
+function descriptionSource(service: Pick<Service, "id" | "describe">, epoch: number): ReadSource {
+  const own = descriptionQuestion(epoch);
+  let answer: Uint8Array | "unknown" | undefined;
+  return {
+    topic: ReadTopic.Description,
+    allows: () => true,
+    resolve: (request) => (sameBytes(request, own) ? own : null),
+    answer: (question) => {
+      if (!sameBytes(question, own)) return "unknown";
+      answer ??= encodeAnswer(service);
+      return answer;
+    },
+  };
+}
+
+function encodeAnswer(service: Pick<Service, "id" | "describe">): Uint8Array | "unknown" {
+  try {
+    const id = service.id && { name: service.id.name, version: service.id.version };
+    const described: DescribedService = { id, description: service.describe?.() };
+    const bytes = encodeUtf8(JSON.stringify(described));
+    return bytes.length <= ANSWER_BYTES_MAX ? bytes : "unknown";
+  } catch {
+    // A user's schema has thrown. A client's question must not stop the replica.
+    return "unknown";
+  }
+}

@@ -1,0 +1,47 @@
+import type { Client } from "@destiny/client/calls/client";
+import { hasFeature } from "@destiny/core/kernel/features";
+import { ReadTopic } from "@destiny/core/replica/reads/read-source";
+import { encodeGet, KEY_VALUE } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import type { Service } from "@destiny/core/service/service";
+import { OutcomeCode, sameBytes } from "@destiny/core/wire/reply";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import type { ServiceFacts } from "../gateway/backend/service-facts.ts";
+import { type DescribedService, descriptionQuestion } from "../host/setup/description-source.ts";
+import { factsOnDemand } from "./facts-on-demand.ts";
+
+/** A service, as far as a gateway must know it. */
+export type KnownService = Pick<Service, "id" | "describe">;
+
+/**
+ * Finds out which service the cluster runs in the client's epoch, from verified answers. `program` is used only if
+ * the cluster cannot describe its service. Rejects with an error of the client library, or with the signal's reason.
+ */
+export async function askFacts(
+  client: Client,
+  program: KnownService | undefined,
+  signal: AbortSignal,
+): Promise<ServiceFacts> {
+  const { cluster } = client;
+  if (hasFeature(cluster, "certifiedDescriptions") && cluster.replyScheme.kind !== "plain")
+    return factsOnDemand(await readDescription(client, signal), client.id, cluster)();
+  // Only the store understands a get, and only from feature level 3 on is a call for a receipt understood.
+  const get = encodeOperation(OperationKind.Query, encodeGet("key"));
+  const isStore = await isUnderstood(client, get, signal);
+  const hasReceipts = await isUnderstood(client, encodeOperation(OperationKind.Receipt, get), signal);
+  const featureLevel = cluster.featureLevel ?? (hasReceipts ? 3 : 2);
+  return factsOnDemand(isStore ? { id: KEY_VALUE } : (program ?? {}), client.id, { featureLevel })();
+}
+
+async function readDescription({ cluster, reader }: Client, signal: AbortSignal): Promise<KnownService> {
+  const question = descriptionQuestion(cluster.epoch ?? 0);
+  const accepts = (answered: Uint8Array): boolean => sameBytes(answered, question);
+  const { answer } = await reader.read(ReadTopic.Description, question, { signal, accepts });
+  const { id, description } = JSON.parse(decodeUtf8(answer)) as DescribedService;
+  return { ...(id && { id }), ...(description && { describe: () => description }) };
+}
+
+async function isUnderstood(client: Client, operation: Uint8Array, signal: AbortSignal): Promise<boolean> {
+  const [outcome] = (await client.submit(operation, { signal })).outcomes;
+  return outcome?.ok !== false || outcome.code !== OutcomeCode.Malformed || outcome.stamp !== undefined;
+}

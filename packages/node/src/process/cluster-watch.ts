@@ -1,0 +1,120 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Client } from "@destiny/client/calls/client";
+import { RefusedError } from "@destiny/client/client-errors";
+import { OperationKind } from "@destiny/core/service/operation";
+import type { Logger } from "pino";
+import type { ServiceFacts } from "../gateway/backend/service-facts.ts";
+import { HttpError } from "../gateway/http/http-error.ts";
+import { askFacts, type KnownService } from "./ask-facts.ts";
+
+const BARRIER = Uint8Array.of(OperationKind.Barrier);
+/** The deadline of a probe, and the longest time for which requests wait for the facts of a new epoch. */
+const PROBE_MILLIS = 2_000;
+/** The result of a probe is reused for this long, so callers of `/readyz` cost the cluster a slot a second at most. */
+const REUSE_MILLIS = 1_000;
+const FACTS_MILLIS = 10_000;
+
+/** What `destiny gateway` knows of its cluster: the service of the present epoch, and whether the cluster answers. */
+export class ClusterWatch {
+  /** Defined for the first moments of an epoch, until its facts are known. Requests wait for this promise. */
+  learning: Promise<void> | undefined;
+  readonly #client: Client;
+  readonly #program: KnownService | undefined;
+  readonly #logger: Logger;
+  #facts: ServiceFacts | undefined;
+  #epoch = new AbortController();
+  #probe: Promise<Error | undefined> | undefined;
+  /** The last error of a probe, or of a question for the facts. */
+  #trouble: Error | undefined;
+
+  constructor(client: Client, program: KnownService | undefined, logger: Logger) {
+    this.#client = client;
+    this.#program = program;
+    this.#logger = logger;
+  }
+
+  /** The newest facts; undefined until the cluster has answered for the first time. */
+  get facts(): ServiceFacts | undefined {
+    return this.#facts;
+  }
+
+  /** As {@link facts}, and throws an {@link HttpError} if there are none. */
+  readonly service = (): ServiceFacts => {
+    if (this.#facts !== undefined) return this.#facts;
+    if (this.#trouble instanceof RefusedError) throw this.#trouble;
+    const message = `The gateway waits for the cluster, and has executed nothing: ${this.#trouble?.message ?? "no answer yet"}.`;
+    throw new HttpError(503, "starting", message, { "Retry-After": "1" });
+  };
+
+  /** Asks for the facts of the client's epoch until the cluster answers. */
+  enterEpoch(): void {
+    this.#epoch.abort();
+    this.#epoch = new AbortController();
+    const patience = sleep(PROBE_MILLIS, undefined, { ref: false });
+    const learning = Promise.race([this.#learn(this.#epoch.signal), patience]).then(() => {
+      if (this.learning === learning) this.learning = undefined;
+    });
+    this.learning = learning;
+  }
+
+  /** Why the gateway cannot serve; empty if the cluster has just ordered an operation of the gateway's key. */
+  async unreadiness(): Promise<readonly string[]> {
+    const error = await this.#probeCluster();
+    if (error !== undefined) return [error.message];
+    return this.#facts === undefined ? ["the replicas have not described their service yet"] : [];
+  }
+
+  close(): void {
+    this.#epoch.abort();
+  }
+
+  async #learn(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const found = (await this.#probeCluster()) ?? (await this.#askFacts(signal));
+      if (signal.aborted) return;
+      if (!(found instanceof Error)) return this.#adopt(found);
+      if (found.message !== this.#trouble?.message)
+        this.#logger.warn({ why: found.message }, "waiting for the cluster");
+      this.#trouble = found;
+      await sleep(REUSE_MILLIS, undefined, { ref: false });
+    }
+  }
+
+  async #askFacts(signal: AbortSignal): Promise<ServiceFacts | Error> {
+    const late = new AbortController();
+    const reason = "too few replicas describe the service alike: check that they run the same program";
+    const timer = setTimeout(() => late.abort(new Error(reason)), FACTS_MILLIS);
+    try {
+      return await askFacts(this.#client, this.#program, AbortSignal.any([signal, late.signal]));
+    } catch (error) {
+      return error as Error;
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  #adopt(facts: ServiceFacts): void {
+    this.#facts = facts;
+    this.#trouble = undefined;
+    const { name: service, version } = facts;
+    this.#logger.info({ epoch: this.#client.cluster.epoch ?? 0, service, version }, "serving");
+    const given = this.#program?.id?.name ?? service;
+    if (given !== service)
+      this.#logger.warn({ given, service }, "--program has another service, and is not used");
+  }
+
+  #probeCluster(): Promise<Error | undefined> {
+    this.#probe ??= this.#client
+      .submit(BARRIER, { deadlineMillis: PROBE_MILLIS })
+      .then(
+        () => undefined,
+        (error: Error) => error,
+      )
+      .finally(() => {
+        setTimeout(() => {
+          this.#probe = undefined;
+        }, REUSE_MILLIS).unref();
+      });
+    return this.#probe;
+  }
+}

@@ -1,0 +1,165 @@
+import { Bundler } from "@destiny/client/calls/bundler";
+import type { Client } from "@destiny/client/calls/client";
+import type { ConnectOptions } from "@destiny/client/calls/connect-options";
+import { openClient } from "@destiny/client/calls/open-client";
+import { toHex } from "@destiny/core/wire/hex";
+import type { Logger } from "pino";
+import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts";
+import { EventStreams } from "../gateway/backend/event-streams.ts";
+import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
+import { receiptIssuer } from "../gateway/backend/receipts.ts";
+import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
+import { dataRoute } from "../gateway/data-routes.ts";
+import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
+import { IdempotencyKeys } from "../gateway/idempotency/idempotency-keys.ts";
+import { takesEntityTags } from "../gateway/store/store-routes.ts";
+import { createGatewayMetrics, type GatewayMetrics } from "../observability/metrics.ts";
+import type { KnownService } from "./ask-facts.ts";
+import { ClusterWatch } from "./cluster-watch.ts";
+
+/** The limit of connections, as a multiple of the limit of requests: a pool of connections is mostly idle. */
+const CONNECTIONS_PER_REQUEST = 4;
+
+/** What `destiny gateway` is told. */
+export interface StandaloneOptions
+  extends Pick<GatewayOptions, "listen" | "token" | "origins" | "hostNames"> {
+  /** The cluster, the key, the coordinator, and what to do with a new `client.json`. */
+  readonly client: ConnectOptions;
+  /** The service, for a cluster that cannot describe it. */
+  readonly program?: KnownService | undefined;
+  readonly idempotency: { readonly file: string; readonly ageMillis: number };
+  /** How long a request waits for the cluster. */
+  readonly deadlineMillis: number;
+  /** The most requests of one address that are handled at once, and the most streams. */
+  readonly requestsMax: number;
+  readonly logger: Logger;
+}
+
+/**
+ * A gateway in a process of its own (docs/gateway.md). It is an ordinary client of the cluster, so it verifies every
+ * answer, retries, changes coordinators and follows epochs.
+ */
+export class StandaloneGateway {
+  /** What the routes use. Another protocol's server can use it too. */
+  readonly context: RouteContext;
+  readonly #client: Client;
+  readonly #watch: ClusterWatch;
+  readonly #metrics: GatewayMetrics = createGatewayMetrics();
+  #http: HttpGateway | undefined;
+
+  private constructor(client: Client, options: StandaloneOptions) {
+    this.#client = client;
+    this.#watch = new ClusterWatch(client, options.program, options.logger);
+    this.context = { backend: this.#createBackend(options), deadlineMillis: options.deadlineMillis };
+  }
+
+  /** Listens, whether or not the cluster answers. Rejects with `ConfigurationError`. */
+  static async open(options: StandaloneOptions): Promise<StandaloneGateway> {
+    let gateway: StandaloneGateway | undefined;
+    const client = await openClient({
+      ...options.client,
+      awaitReplicas: false,
+      log: (line) => options.logger.warn(line),
+      onEpoch: (json) => {
+        if (gateway !== undefined) gateway.#watch.enterEpoch();
+        return options.client.onEpoch?.(json);
+      },
+    });
+    gateway = new StandaloneGateway(client, options);
+    try {
+      await gateway.#start(options);
+      return gateway;
+    } catch (error) {
+      await gateway.close();
+      throw error;
+    }
+  }
+
+  /** The port of the HTTP server. */
+  get port(): number {
+    return this.#http?.port ?? 0;
+  }
+
+  /** Lets the requests under way finish for a moment, and then ends all connections. */
+  async close(): Promise<void> {
+    await this.#http?.close();
+    this.#watch.close();
+    await this.#client.close();
+    await this.context.backend.idempotency.close();
+  }
+
+  async #start({
+    listen,
+    token,
+    origins,
+    hostNames = [],
+    requestsMax,
+    logger,
+  }: StandaloneOptions): Promise<void> {
+    const [watch, { context }] = [this.#watch, this];
+    watch.enterEpoch();
+    await Promise.all([watch.learning, context.backend.idempotency.open()]);
+    this.#http = await HttpGateway.open({
+      ...{ listen, setting: "--listen", token, origins, hostNames },
+      answer: (request) =>
+        watch.learning?.then(() => dataRoute(request, context)) ?? dataRoute(request, context),
+      takesEntityTags: (request) => takesEntityTags(request, context),
+      limits: {
+        connectionsMax: CONNECTIONS_PER_REQUEST * requestsMax,
+        commandsMax: requestsMax,
+        requestTimeoutMillis: REQUEST_TIMEOUT_MILLIS,
+      },
+      answered: this.#metrics.httpAnswered,
+      unexpected: (err) => logger.error({ err }, "unexpected"),
+    });
+  }
+
+  #createBackend({
+    token,
+    idempotency,
+    deadlineMillis,
+    requestsMax,
+    logger,
+  }: StandaloneOptions): GatewayBackend {
+    const client = this.#client;
+    const { cluster } = client.cluster;
+    const queueing = { waitMillisMax: deadlineMillis / 4 };
+    const bundler = new Bundler(client, queueing);
+    const warn = (message: string): void => logger.warn(message);
+    return {
+      isStandalone: true,
+      token,
+      execute: (operation, millis, isUrgent = false, resultBytesMax = undefined) =>
+        bundler
+          .execute(operation, { deadlineMillis: millis, resultBytesMax, sequencing: { isUrgent } })
+          .then(replyOf),
+      executeForReceipt: receiptIssuer(client, bundler),
+      reads: new VerifiedReads(client, cluster, queueing),
+      service: this.#watch.service,
+      events: gatewayEvents(client, cluster),
+      streams: new EventStreams({
+        streamsMax: requestsMax,
+        unexpected: (err) => logger.error({ err }, "unexpected"),
+      }),
+      idempotency: new IdempotencyKeys({ ...idempotency, cluster: toHex(cluster), warn }),
+      status: () => this.#status(),
+      unreadiness: () => this.#watch.unreadiness(),
+      metrics: this.#metrics.text,
+    };
+  }
+
+  #status(): object {
+    const { id, cluster, coordinator, misbehaviour } = this.#client;
+    const { facts } = this.#watch;
+    return {
+      role: "gateway",
+      caller: toHex(id),
+      cluster: toHex(cluster.cluster),
+      epoch: cluster.epoch ?? 0,
+      replicas: cluster.replicas.length,
+      coordinator,
+      service: facts === undefined ? null : { name: facts.name, version: facts.version },
+      misbehaviour: Object.fromEntries(misbehaviour),
+    };
+  }
+}

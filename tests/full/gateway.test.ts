@@ -1,0 +1,101 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { verifyReceipt } from "destiny";
+import { expect, onTestFinished, test } from "vitest";
+import { destiny } from "../support/command.ts";
+import { startGateway, untilReady } from "../support/gateway-process.ts";
+import { NOTES_FILE } from "../support/notes-service.ts";
+import { TestCluster, type TestPlan } from "../support/test-cluster.ts";
+import { until } from "../support/until.ts";
+
+// `destiny gateway` in front of older clusters, through a change of epoch and through an outage.
+
+const timeout = 300_000;
+const NOTES = { module: NOTES_FILE, service: { name: "notes", version: "3" } };
+const NOTE = JSON.stringify({ text: "one", stars: 1 });
+
+async function started(plan: TestPlan) {
+  const cluster = await TestCluster.start({ replicas: 3, ...plan });
+  onTestFinished(() => cluster.close());
+  const { directory } = cluster.local;
+  const flags = ["--dir", directory, "--key", join(directory, "client.key")];
+  const open = async (...more: string[]) => {
+    const gateway = await startGateway(...flags, ...more);
+    onTestFinished(() => void gateway.command.child.kill("SIGKILL"));
+    await untilReady(gateway);
+    const ask = async (line: string, body?: string, headers = {}): Promise<[number, string]> => {
+      const [method = "", path] = line.split(" ");
+      const response = await fetch(gateway.url + path, { method, body: body ?? null, headers });
+      return [response.status, await response.text()];
+    };
+    return { ...gateway, ask };
+  };
+  return { cluster, directory, flags, open };
+}
+
+test("at feature level 3 the gateway needs the program, and follows the cluster to level 4", {
+  timeout,
+}, async () => {
+  const { directory, open } = await started({ ...NOTES, parameters: { featureLevel: 3 } });
+  const first = JSON.parse(readFileSync(join(directory, "client.json"), "utf8"));
+  const told = await open("--program", NOTES_FILE);
+  expect((await told.ask("POST /call/add", NOTE))[0]).toBe(200);
+  await told.command.interrupt();
+
+  const copy = join(directory, "copy.json");
+  writeFileSync(copy, JSON.stringify(first));
+  const { ask } = await open("--connect", copy);
+  expect(await ask("POST /call/all")).toEqual([404, expect.stringContaining("--program")]);
+  expect(await destiny("upgrade", "--dir", directory)).toMatchObject({ code: 0 });
+  await until("the gateway knows the calls", async () => (await ask("POST /call/all"))[1] === '["one"]\n');
+  expect(JSON.parse(readFileSync(copy, "utf8"))).toMatchObject({ epoch: 1 });
+  const [, receipt] = await ask("POST /receipts/call/all");
+  expect(await verifyReceipt(JSON.parse(receipt), first)).toMatchObject({ outcome: { value: ["one"] } });
+});
+
+test.each<[string, TestPlan, number]>([
+  ["feature level 2", { parameters: { featureLevel: 2 } }, 501],
+  ["plain replies", { protocol: "dqpbft", replicas: 4, parameters: { replies: "plain" } }, 200],
+])(
+  "with %s the gateway serves the store, and refuses receipts",
+  { timeout },
+  async (_, plan, rangeStatus) => {
+    const { ask } = await (await started(plan)).open();
+    expect(await ask("PUT /receipts/kv/a", "one")).toEqual([501, expect.stringContaining("unsupported")]);
+    expect(await ask("PUT /kv/a", "two")).toEqual([201, ""]);
+    expect(await ask("GET /kv/a")).toEqual([200, "two"]);
+    expect((await ask("GET /kv?prefix=a"))[0]).toBe(rangeStatus);
+  },
+);
+
+test("a repeat gets the outcome of a command that was sent during an outage", { timeout }, async () => {
+  const { cluster, open } = await started(NOTES);
+  const { ask } = await open("--deadline", "1");
+  const add = () => ask("POST /call/add", NOTE, { "Idempotency-Key": "k" });
+  for (const id of [0, 1, 2]) cluster.suspend(id);
+  for (const answer of [await add(), await add()])
+    expect(answer).toEqual([504, expect.stringContaining("keeps trying")]);
+  expect((await ask("GET /readyz"))[0]).toBe(503);
+  for (const id of [0, 1, 2]) cluster.resume(id);
+  await until("the repeat has an outcome", async () => (await add())[0] !== 504);
+  expect(await add()).toEqual([200, expect.stringContaining('"count":1')]);
+});
+
+test("a wrong flag or file ends the gateway with status 2 and the cause", { timeout }, async () => {
+  const { directory, flags, open } = await started({});
+  const file = join(directory, "genesis.json");
+  const taken = new URL((await open()).url).host;
+  const cases = [
+    ["--listen", "7080", "HOST:PORT"],
+    ["--listen", taken, "change --listen"],
+    ["--token-file", file, "one line of ASCII"],
+    ["--idempotency-file", file, "no file of idempotency keys"],
+    ["--idempotency-file", directory, "is a folder"],
+    ["--program", "missing.ts", "is missing"],
+    ["--coordinator", "3", "no replica 3"],
+  ] as const;
+  for (const [flag, value, cause] of cases) {
+    const ran = await destiny("gateway", ...flags, "--listen", "127.0.0.1:0", flag, value);
+    expect(ran).toMatchObject({ code: 2, stdout: "", stderr: expect.stringContaining(cause) });
+  }
+});

@@ -1,0 +1,134 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { present } from "@destiny/core/kernel/invariant";
+import { createClientKey } from "@destiny/node/configuration/key-files";
+import { urlOf } from "@destiny/node/operator/local/fetch-status";
+import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
+import { verifyReceipt } from "destiny";
+import { connect } from "destiny/browser";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { destiny } from "./support/command.ts";
+import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
+import notes, { NOTES_FILE } from "./support/notes-service.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+
+// `destiny gateway` in front of a service. gateway-reads.test.ts has it in front of the store.
+
+const TOKEN = "a-token-of-some-length";
+const AUTHORIZATION = { Authorization: `Bearer ${TOKEN}` };
+let cluster: TestCluster;
+let gateway: GatewayProcess;
+let caller: string;
+
+const pathOf = (name: string): string => join(cluster.local.directory, name);
+const flags = (): string[] => ["--connect", pathOf("client.json"), "--key", pathOf("org.key")];
+const start = () => startGateway(...flags(), "--token-file", pathOf("token"), "--coordinator", "2");
+const replicaUrl = (): string =>
+  urlOf(present(cluster.local.genesis.replicas[0]?.http ?? undefined, "an address"));
+
+beforeAll(async () => {
+  cluster = await TestCluster.make({
+    replicas: 3,
+    module: NOTES_FILE,
+    service: { name: "notes", version: "3" },
+  });
+  caller = createClientKey(pathOf("org.key"));
+  writeFileSync(pathOf("token"), `${TOKEN}\r\n`);
+  const settings = pathOf("replica-0/replica.json");
+  writeFileSync(
+    settings,
+    JSON.stringify({ ...JSON.parse(readFileSync(settings, "utf8")), tokenFile: "../token" }),
+  );
+  gateway = await start();
+});
+
+afterAll(async () => {
+  gateway?.command.child.kill("SIGKILL");
+  await cluster?.close();
+});
+
+async function post(url: string, body?: unknown, headers = {}): Promise<{ status: number; body: unknown }> {
+  const init = { method: "POST", body: JSON.stringify(body), headers: { ...AUTHORIZATION, ...headers } };
+  const response = await fetch(url, init);
+  return { status: response.status, body: await response.json() };
+}
+
+const add = (text: string, headers = {}) => post(`${gateway.url}/call/add`, { text, stars: 1 }, headers);
+const get = async (path: string): Promise<unknown> => (await fetch(gateway.url + path)).json();
+
+test("the gateway starts while the cluster is down, and then signs with its own key", async () => {
+  expect(await add("early")).toMatchObject({ status: 503, body: { error: { code: "starting" } } });
+  expect((await fetch(`${gateway.url}/livez`)).status).toBe(200);
+  expect(await (await fetch(`${gateway.url}/readyz`)).text()).toContain("no replica is reachable");
+  await cluster.local.start();
+  await untilReady(gateway);
+  expect(await add("first")).toEqual({ status: 200, body: { count: 1, by: caller } });
+  expect(await post(`${gateway.url}/call/all?consistency=local`)).toEqual({ status: 200, body: ["first"] });
+  const events = await takeEvents(await fetch(`${gateway.url}/events`, { headers: AUTHORIZATION }), 1);
+  expect(events).toMatchObject([{ type: "added", data: { text: "first" } }]);
+});
+
+test("the gateway describes the service without its program, and shows its own status", async () => {
+  expect(await get("/openapi.json")).toMatchObject({
+    info: { title: "notes", version: "3" },
+    paths: { "/call/add": {}, "/receipts/call/add": {} },
+    components: { schemas: { "add.argument": { required: ["text", "stars"] } } },
+  });
+  expect(await get("/status")).toMatchObject({
+    role: "gateway",
+    caller,
+    epoch: 0,
+    service: { name: "notes" },
+  });
+  expect(await (await fetch(`${gateway.url}/metrics`)).text()).toContain(
+    'destiny_http_seconds_count{method="POST"',
+  );
+});
+
+test("both kinds of gateway demand the token, and give receipts also for refused calls", async () => {
+  for (const url of [gateway.url, replicaUrl()]) {
+    expect((await post(`${url}/call/all`, undefined, { Authorization: "Bearer other" })).status).toBe(401);
+    const args = { text: url, stars: 2 };
+    const call = (key: string) => post(`${url}/receipts/call/add`, args, { "Idempotency-Key": key });
+    const [accepted, refused] = [await call("one"), await call("two")];
+    expect(await call("one")).toEqual(accepted);
+    const verify = ({ body }: typeof accepted) => verifyReceipt(body, cluster.local.directory);
+    expect(await verify(accepted)).toMatchObject({ name: "add", args, outcome: { ok: true } });
+    expect((await verify(refused)).outcome).toMatchObject({ ok: false, message: `${url} is there already` });
+    expect(await post(`${url}/receipts/call/nothing`)).toMatchObject({
+      body: { error: { code: "no-such-call" } },
+    });
+  }
+});
+
+test("a page uses a relay with the token", async () => {
+  const description = JSON.parse(readFileSync(pathOf("client.json"), "utf8"));
+  const db = await connect(description, { gateways: replicaUrl(), token: TOKEN });
+  expect(
+    await notes(db)
+      .all()
+      .finally(() => db.close()),
+  ).toContain("first");
+});
+
+test("an answer to an idempotency key survives a kill of the gateway, and calls go on when the coordinator dies", async () => {
+  const first = await add("once", { "Idempotency-Key": "three" });
+  gateway.command.child.kill("SIGKILL");
+  await gateway.command.end();
+  gateway = await start();
+  await untilReady(gateway);
+  expect([first.status, await add("once", { "Idempotency-Key": "three" })]).toEqual([200, first]);
+  await cluster.local.kill(((await get("/status")) as { coordinator: number }).coordinator);
+  expect((await add("after the failure")).status).toBe(200);
+});
+
+test("a stop ends the open streams, and the process ends with status 0", async () => {
+  const stream = await fetch(`${gateway.url}/events`, { headers: AUTHORIZATION });
+  expect((await gateway.command.interrupt()).code).toBe(0);
+  expect(await stream.text()).toContain("first");
+});
+
+test("the gateway serves other machines only with a token, or if it is told to", async () => {
+  const { code, stderr } = await destiny("gateway", ...flags(), "--listen", "0.0.0.0:0");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("--token-file FILE, or --without-token")]);
+});
