@@ -28,6 +28,8 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   remove: async () => (await import("./commands/members.ts")).removeCommand(),
   move: async () => (await import("./commands/members.ts")).moveCommand(),
   admins: async () => (await import("./commands/admins.ts")).adminsCommand(),
+  clients: async () => (await import("./commands/clients.ts")).clientsCommand(),
+  access: async () => (await import("./commands/access.ts")).accessCommand(),
   upgrade: async () => (await import("./commands/upgrade.ts")).upgradeCommand(),
   approve: async () => (await import("./commands/approve.ts")).approveCommand(),
   change: async () => (await import("./commands/change.ts")).changeCommand(),

@@ -57,10 +57,20 @@ export class ConnectError extends Error {
   override readonly name = "ConnectError";
 }
 
-/** f + 1 replicas have refused the connection, because the genesis does not list the client's key. */
+/** f + 1 replicas have refused the connection, because the cluster does not admit the client's key. */
 export class UnlistedError extends ConnectError {
   constructor() {
     super(describeRefusal(RefusalCode.NotAdmitted));
+  }
+}
+
+/** f + 1 replicas refuse the client's key while a request has no reply. The request may have executed before the key was removed. */
+export class RemovedError extends DeadlineError {
+  constructor() {
+    super(
+      `${describeRefusal(RefusalCode.NotAdmitted)}. A request that was under way may have executed`,
+      true,
+    );
   }
 }
 
@@ -85,7 +95,10 @@ const READ_REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
     ReadRefusal.Unsupported,
     "this cluster serves no such reads: they need a cluster with proven replies that version 0.3.0 or later has created",
   ],
-  [ReadRefusal.Forbidden, "this client's key may not read this"],
+  [
+    ReadRefusal.Forbidden,
+    "this client's key may not read this: the cluster does not admit the key, or grants it no right to this data",
+  ],
   [ReadRefusal.Malformed, "the replicas cannot decode the request to read"],
 ]);
 
@@ -119,7 +132,10 @@ export function describeRefusal(code: number): string {
 
 const REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [RefusalCode.BadSignature, "the request's signature is bad"],
-  [RefusalCode.NotAdmitted, "this client may not submit: its key is not in the genesis"],
+  [
+    RefusalCode.NotAdmitted,
+    "this client may not submit: its key is not in the genesis and was never added, or it was removed",
+  ],
   [RefusalCode.NotCoordinator, "another replica coordinates this client"],
   [RefusalCode.TimestampUsed, "a request with this timestamp has executed"],
   [RefusalCode.Superseded, "a later request of this client has executed"],

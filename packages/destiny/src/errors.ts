@@ -9,6 +9,7 @@ import {
   OverloadedError,
   ReadRefusedError,
   RefusedError,
+  RemovedError,
   SupersededError,
   UnlistedError,
 } from "@destiny/client/client-errors";
@@ -34,7 +35,7 @@ export type ErrorCode =
   | "UNREACHABLE"
   /** No verified reply came in time. {@link DestinyError.mayHaveExecuted} says whether to look before trying again. */
   | "TIMEOUT"
-  /** The cluster takes commands only from the clients that its genesis names. */
+  /** The cluster does not admit this key: the key is not on the list of clients, or was removed. */
   | "NOT_ADMITTED"
   /** The cluster refuses the request for another reason, which the message gives. */
   | "REFUSED"
@@ -147,6 +148,7 @@ export function withMayHaveExecuted(error: unknown): unknown {
 type Described = readonly [code: ErrorCode, advice: string, mayHaveExecuted?: boolean];
 
 function describe(error: unknown): Described | undefined {
+  if (error instanceof RemovedError) return ["NOT_ADMITTED", "", true];
   if (error instanceof DeadlineError) {
     return error.sent
       ? ["TIMEOUT", ". The command may have executed, or may yet: read before you repeat it", true]
@@ -166,13 +168,13 @@ function describeFailed({ code }: OperationFailedError): Described {
     : ["SERVICE_FAILED", "", code !== OutcomeCode.ServiceFailed];
 }
 
-/** `Malformed`, `NotAdmitted` and `TooManyClients` hold for ever. After any other refusal the request might still execute. */
+/** `Malformed`, `NotAdmitted` and `TooManyClients` hold for the whole epoch. After any other refusal the request might still execute. */
 function describeRefused({ code }: Pick<RefusedError, "code">): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
   if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", code !== RefusalCode.TooManyClients];
   return [
     "NOT_ADMITTED",
-    '. Connect with a key that it names: { key: "client.key" } is the one that `destiny init` wrote beside client.json',
+    '. Connect with a key that `destiny clients list` shows: { key: "client.key" } is the one that `destiny init` wrote beside client.json',
   ];
 }
 

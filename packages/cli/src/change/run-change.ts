@@ -1,10 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
-import { readClientKey } from "@destiny/node/configuration/key-files";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { carryOut, checkNextMembers } from "@destiny/node/operator/changes/carry-out";
 import { settle } from "@destiny/node/operator/changes/change-cluster";
 import { nameReplicas } from "@destiny/node/operator/changes/change-error";
-import { firstAdministrator, seedsAtHand } from "@destiny/node/operator/changes/cluster-folder";
+import {
+  firstAdministrator,
+  readSubmitterKey,
+  seedsAtHand,
+} from "@destiny/node/operator/changes/cluster-folder";
 import { describeDifference } from "@destiny/node/operator/changes/difference";
 import { draftNext } from "@destiny/node/operator/changes/draft";
 import { type Intent, isInForce } from "@destiny/node/operator/changes/intent";
@@ -87,7 +90,7 @@ export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> 
   if (!isAccepted && (missingApprovals(proposal, survey.current) > 0 || options.out !== undefined))
     return leaveForApproval(run, proposal);
 
-  const clientSeed = options.clientKey === undefined ? undefined : readClientKey(options.clientKey);
+  const clientSeed = options.clientKey === undefined ? undefined : readSubmitterKey(options.clientKey);
   const watching = { onProgress: output.onProgress, signal: interruption(), clientSeed };
   const epochs = await carryOut(survey, proposal, watching).catch((error) => explain(error, options));
   if (proposal.next === null) {

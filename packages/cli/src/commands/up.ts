@@ -185,7 +185,7 @@ function checkExisting(directory: string, options: UpOptions): void {
   checkFoundedAlike(genesis, options, directory);
   if (options.access !== undefined && !hasAccessRules(directory, genesis, readAccessFile(options.access))) {
     throw new UsageError(
-      `the cluster in ${directory} was not made with the rules of ${options.access}, and rules cannot be changed: leave --access out, or take a new --dir`,
+      `the cluster in ${directory} does not have the rules of ${options.access}: leave --access out, and change the rules with destiny access`,
     );
   }
   const { replicas: all, protocol: runs, parameters } = genesis;

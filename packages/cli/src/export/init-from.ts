@@ -42,6 +42,11 @@ export async function initFrom(
       "warning: the exported cluster had external signers, and the new one has none. To have them again, found it with destiny assemble --from.",
     );
   warnOfRepeatedRevisions(made.genesis);
+  if ((cluster?.epoch ?? 0) > made.from.epoch)
+    note(
+      `warning: the export has the clients and access rules of epoch ${made.from.epoch}, and the cluster has changed since. ` +
+        "Remove again any key that was removed after the export: see destiny clients list.",
+    );
   const { from, ...initial } = made;
   const { featureLevel } = parametersOf(made.genesis);
   return { ...initial, restored: { ...factsOfExport(from), checked: cluster !== undefined, featureLevel } };

@@ -126,8 +126,9 @@ function administratorLines(genesis: Genesis): string[] {
 }
 
 function clientLines(genesis: Genesis): string[] {
-  if (genesis.admission.type === "anyone") return ["anyone"];
-  return nameClients(genesis, genesis.admission.clients);
+  const { admission } = genesis;
+  if (admission.type === "list") return nameClients(genesis, admission.clients);
+  return admission.removed ? ["anyone except", ...nameClients(genesis, admission.removed)] : ["anyone"];
 }
 
 function accessLines(genesis: Genesis): string[] {

@@ -17,13 +17,15 @@ export const COMMAND_GROUPS = {
   ],
   "Found a cluster without a dealer:": ["assemble", "accept"],
   "Back it up:": ["export"],
-  "Change its members and versions:": [
+  "Change its members, clients and versions:": [
     "replace",
     "rotate",
     "add",
     "remove",
     "move",
     "admins",
+    "clients",
+    "access",
     "upgrade",
     "approve",
     "change",

@@ -4,12 +4,13 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
-import { ConnectError, describeRefusal, UnlistedError } from "../client-errors.ts";
+import { ConnectError, RefusedError, RemovedError, UnlistedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
+import { UNLISTED_REASON } from "../links/connection-limits.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
 import type { LocalLink, OpenLocalLink } from "../links/local-links.ts";
 import type { LinkEvents } from "../links/replica-link.ts";
@@ -59,7 +60,7 @@ interface ClientParts {
  * Session}; this class supplies the links, timers and proof verification.
  */
 export class Client {
-  /** The client's public key, which identifies the client in requests, in replies and in the genesis. */
+  /** The client's public key, which identifies the client in requests, in replies and in the cluster's list. */
   readonly id: Digest;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
@@ -79,6 +80,8 @@ export class Client {
   readonly #misbehaviour = new Map<ReplicaId, number>();
   /** For each replica whose link is down, the reason. */
   readonly #linkErrors = new Map<ReplicaId, string>();
+  /** The replicas that refuse this client's key, while they are at least f + 1. */
+  #refusedBy: ReplicaId[] | null = null;
   /** The handovers from the genesis, which {@link withLineage} fetches once in each epoch. */
   #lineage: Promise<Lineage | undefined> | undefined;
   #reader: CertifiedReader | undefined;
@@ -155,6 +158,7 @@ export class Client {
       checkOptionNames(options, SUBMIT_OPTION_NAMES);
       const deadline = now() + checkMillis("deadlineMillis", deadlineMillis) * 1000;
       signal?.throwIfAborted();
+      if (this.#refusedBy !== null) throw new RefusedError(RefusalCode.NotAdmitted, this.#refusedBy);
       this.#ticketCount += 1;
       const ticket = this.#ticketCount;
       const abort = (): void => this.#session.cancel(ticket, signal?.reason, now());
@@ -227,6 +231,7 @@ export class Client {
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
     this.#linkErrors.clear();
+    this.#refusedBy = null;
     this.#misbehaviour.clear();
   }
 
@@ -288,6 +293,7 @@ export class Client {
     return {
       up: (replica, coordinator) => {
         this.#linkErrors.delete(replica);
+        this.#checkKeyRefused();
         this.#session.linkUp(replica, coordinator, now());
         this.#checkReached();
       },
@@ -310,14 +316,15 @@ export class Client {
     if (up >= needed) this.#onReached?.();
   }
 
-  /**
-   * Rejects {@link Client.reached} when f + 1 replicas have refused the client's key. Refusals are recognised
-   * by their text, because a gateway's relay passes on only the text.
-   */
+  /** Rejects {@link Client.reached} and all submissions when f + 1 replicas refuse the client's key. */
   #checkKeyRefused(): void {
-    const unlisted = describeRefusal(RefusalCode.NotAdmitted);
-    const refusals = [...this.#linkErrors.values()].filter((reason) => reason === unlisted);
-    if (refusals.length >= this.#cluster.faults.oneCorrect) this.#onReached?.(new UnlistedError());
+    const refusing = [...this.#linkErrors].flatMap(([id, reason]) => (reason === UNLISTED_REASON ? id : []));
+    this.#refusedBy = refusing.length >= this.#cluster.faults.oneCorrect ? refusing : null;
+    if (this.#refusedBy === null) return;
+    this.#onReached?.(new UnlistedError());
+    this.#session.rejectAll((isSent) =>
+      isSent ? new RemovedError() : new RefusedError(RefusalCode.NotAdmitted, refusing),
+    );
   }
 
   #describeUnreachable(): string {

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { connect as connectTls } from "node:tls";
 import { subjectOf } from "@destiny/core/wire/read-messages";
+import { RefusalCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { readStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -19,6 +20,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Client } from "../calls/client.ts";
 import type { ConnectOptions } from "../calls/connect-options.ts";
 import { openClient } from "../calls/open-client.ts";
+import { RemovedError } from "../client-errors.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
 import { verifyReply } from "../verify-reply.ts";
@@ -77,6 +79,37 @@ test("clients that share links carry their requests into the next epoch without 
   for (const reply of await replies) expect(await verifyReply(reply, first)).toBe(true);
   expect(new Set(joiner.requests.map(({ digest }) => digest))).toEqual(sent);
   expect(onEpoch.mock.calls).toMatchObject([[{ epoch: 1, slotsBefore: 100, configuration: 0 }]]);
+});
+
+test("a client whose key is removed fails its requests at once, and is served again after the key is added", async () => {
+  const { leaver, a, b, joiner, next, end, open } = await scene();
+  await leaver.serve(0);
+  const client = await open({ deadlineMillis: 600_000 });
+  const [sent, queued] = [1, 2].map(() => client.submit(OPERATION).catch((error: unknown) => error));
+  await eventually(() => expect(leaver.requests).toHaveLength(1));
+  await end(leaver, joiner, b);
+  [joiner.admits, b.admits] = [false, false];
+  await Promise.all([joiner.serve(0), b.serve(1)]);
+  expect(await sent).toBeInstanceOf(RemovedError);
+  const refused = { name: "RefusedError", code: RefusalCode.NotAdmitted };
+  expect(await queued).toMatchObject(refused);
+  await expect(client.submit(OPERATION)).rejects.toMatchObject(refused);
+
+  const third = describeEpoch(2, second, [joiner.at(0), b.at(1), a.at(2)]);
+  joiner.handovers = [...b.handovers, scriptedHandover({ next: third, slot: 200, certifiers: second })];
+  joiner.admits = true;
+  await joiner.serve(0, answerBy(second, 201));
+  await eventually(() => expect(client.cluster.epoch).toBe((next.epoch ?? 0) + 1));
+  expect((await client.submit(OPERATION)).seq).toBe(201);
+});
+
+test("one replica that refuses a client's key fails no request", async () => {
+  const { leaver, a, open } = await scene();
+  leaver.admits = false;
+  await Promise.all([leaver.serve(0), a.serve(1, answerBy(FIRST_KEYS, 7))]);
+  const client = await open({ retryMillis: 20 });
+  await eventually(() => expect(leaver.faults.length).toBeGreaterThan(1));
+  expect((await client.submit(OPERATION)).seq).toBe(7);
 });
 
 test("a connected client gets the handover with the notice of the end, and need not ask for it", async () => {

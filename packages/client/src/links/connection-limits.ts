@@ -21,8 +21,15 @@ export function refusalAtLimit(client: Digest, limit: ConnectionLimit, value: nu
   return { type: "refusal", client, code: RefusalCode.Busy, timestamp: value, coordinator: limit };
 }
 
+/**
+ * The reason of a link whose replica does not admit the client. Clients recognise the refusal by this text, also those of earlier
+ * versions, because a gateway's relay passes on only the text.
+ */
+export const UNLISTED_REASON = "this client may not submit: its key is not in the genesis";
+
 /** Says why a replica refused a hello. */
 export function describeRefusedHello({ code, timestamp: value, coordinator: limit }: Refusal): string {
+  if (code === RefusalCode.NotAdmitted) return UNLISTED_REASON;
   if (code !== RefusalCode.Busy) return describeRefusal(code);
   switch (limit) {
     case ConnectionLimit.Connections:

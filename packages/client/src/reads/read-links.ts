@@ -3,11 +3,10 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeReadMessage, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { toDigest } from "@destiny/core/wire/reader";
-import { RefusalCode } from "@destiny/core/wire/reply";
 import { type Preamble, readRequestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
-import { describeRefusal } from "../client-errors.ts";
+import { UNLISTED_REASON } from "../links/connection-limits.ts";
 import type { Link, LinkSource } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/replica-link.ts";
 
@@ -129,11 +128,7 @@ export class ReadLinks {
   }
 }
 
-/**
- * Converts the reason why a link is down to the outcome of a read. A key that the genesis does not list is
- * recognised by the text of the refusal, because a gateway's relay passes on only the text.
- */
+/** Converts the reason why a link is down to the outcome of a read. */
 function refusalFor(trouble: string): ReadRefusal {
-  const isUnlisted = trouble === describeRefusal(RefusalCode.NotAdmitted);
-  return isUnlisted ? ReadRefusal.Forbidden : ReadRefusal.Unavailable;
+  return trouble === UNLISTED_REASON ? ReadRefusal.Forbidden : ReadRefusal.Unavailable;
 }

@@ -118,7 +118,12 @@ export class Session {
   /** Rejects all pending submissions with {@link ClosedError}. */
   close(): void {
     this.#closed = true;
-    this.#submissions.rejectAll(() => new ClosedError("the client was closed"));
+    this.rejectAll(() => new ClosedError("the client was closed"));
+  }
+
+  /** Rejects all pending submissions. */
+  rejectAll(error: (isSent: boolean) => Error): void {
+    this.#submissions.rejectAll(error);
   }
 
   /** Called when a replica has proved its identity and has named this client's coordinator. */

@@ -177,8 +177,9 @@ export class Submissions {
     if (predecessor?.isAbandoned === true) this.#remove(predecessor);
   }
 
-  rejectAll(error: () => Error): void {
-    for (const submission of this.all()) this.settle(submission, { ok: false, error: error() });
+  rejectAll(error: (isSent: boolean) => Error): void {
+    for (const submission of this.all())
+      this.settle(submission, { ok: false, error: error(submission.message !== null) });
   }
 
   /** Rejects submissions whose deadline has passed. `links` and `coordinator` go into the error message. */

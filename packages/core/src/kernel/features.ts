@@ -67,6 +67,11 @@ const FIRST_LEVEL = {
   failureDetails: 4,
   /** Collections have indexes and pages, and their entries are converted one by one. Ranges take `after` and `limit`. */
   largeCollections: 4,
+  /**
+   * A change of clients or access rules needs any n − f members to be ready, and ends the leases and deferred requests of removed keys. A
+   * cluster that admits anyone can exclude keys, and access rules can be turned on and off.
+   */
+  clientChanges: 4,
 } as const;
 
 /** A behaviour on which all replicas of a cluster must agree. */

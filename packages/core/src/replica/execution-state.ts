@@ -30,7 +30,7 @@ type OptionalOption =
 
 export interface ExecutionStateOptions
   extends Pick<ExecutorOptions, RequiredOption | OptionalOption>,
-    Pick<EpochStateOptions, "epoch"> {
+    Pick<EpochStateOptions, "epoch" | "clientChangeOf"> {
   /** As in {@link EpochStateOptions}. The function also gets the scheduled commands, which the next version must be able to run. */
   readonly convert?: ((change: Change, scheduled?: PendingCommands) => boolean) | undefined;
   readonly faults: FaultModel;

@@ -26,10 +26,19 @@ import {
 
 export type { ExecutedRequest };
 
-/** The policy for which clients may submit requests, as set in the genesis. */
+/** The policy for which clients may submit requests, as the epoch's description sets it. */
 export type ClientPolicy =
-  | { readonly type: "anyone"; readonly clientsMax: number }
+  | {
+      readonly type: "anyone";
+      readonly clientsMax: number;
+      readonly removed?: ReadonlySet<Digest> | undefined;
+    }
   | { readonly type: "list"; readonly clients: ReadonlySet<Digest> };
+
+/** Whether the policy admits a key. Where anyone may submit, the client table may still lack room. */
+export function isAdmitted(policy: ClientPolicy, client: Digest): boolean {
+  return policy.type === "list" ? policy.clients.has(client) : policy.removed?.has(client) !== true;
+}
 
 /**
  * How clients are answered. `proven`: one replica replies, with a proof that enough others agree
@@ -107,9 +116,9 @@ export class Executor {
     return this.#commands;
   }
 
-  /** Whether anyone may submit, as long as the client table has room. */
-  get anyone(): boolean {
-    return this.#options.clientPolicy.type === "anyone";
+  /** Whether the client may submit, as long as the client table has room. */
+  admits(client: Digest): boolean {
+    return isAdmitted(this.#options.clientPolicy, client);
   }
 
   /**
@@ -200,6 +209,7 @@ export class Executor {
   maySubmit(client: Digest): boolean {
     const { clientPolicy, clients } = this.#options;
     if (clientPolicy.type === "list") return clientPolicy.clients.has(client);
+    if (clientPolicy.removed?.has(client) === true) return false;
     return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
   }
 
@@ -221,7 +231,7 @@ export class Executor {
       lastInBatch?.set(request.client, request.timestamp);
       this.#run(request, entry);
     }
-    if (!this.#hasEnded) this.#runner.endEntry(entry);
+    this.#runner.endEntry(entry);
     return entry.executed;
   }
 

@@ -72,7 +72,7 @@ class Stage {
         isAdmission: () => this.isAdmission,
         wouldAdmit: () => this.awaitsReady,
         isTooFarAhead: () => false,
-        anyone: true,
+        admits: () => true,
       } as unknown as Executor,
       epoch: {
         isReady: (each: Request) => readyOf(each) !== null,

@@ -401,7 +401,7 @@ export class RequestHandler {
   #policyRefusal(client: Digest): RefusalCode | null {
     const { executor } = this.#options;
     if (executor.maySubmit(client)) return null;
-    return executor.anyone ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
+    return executor.admits(client) ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
   }
 
   #answerAgain(request: Request): void {

@@ -55,13 +55,19 @@ export class KeyValue implements Service {
 
   /**
    * Sets the access rules: whatever they do not grant is denied. Every replica must call this with the same
-   * rules before the first command.
+   * rules before the first command of an epoch. Returns the function that undoes the call.
    */
-  restrict(rules: readonly AccessRule[]): void {
+  restrict(rules: readonly AccessRule[]): () => void {
+    const [access, mayReadEvents] = [this.#access, this.mayReadEvents];
     this.#access = new AccessRules(rules);
     // A filter by prefix is checked like a key: if a granted prefix covers that key, it covers all keys that
     // begin with it.
     this.mayReadEvents = (client, { key }) => this.rightsOf(client).allows("read", key);
+    return () => {
+      this.#access = access;
+      if (mayReadEvents === undefined) delete this.mayReadEvents;
+      else this.mayReadEvents = mayReadEvents;
+    };
   }
 
   /** The client's rights to read and write keys. */

@@ -76,7 +76,7 @@ export interface PlainReply {
 /** The reasons for which a replica refuses a request. */
 export const RefusalCode = {
   BadSignature: 1,
-  /** The genesis does not let this client submit. */
+  /** The cluster does not admit this client. */
   NotAdmitted: 2,
   /** Another replica coordinates this client; see `coordinator`. */
   NotCoordinator: 3,

@@ -90,6 +90,7 @@ export class KeptLease {
       if (!this.signal.aborted) this.#renewed(askedAt);
     } catch (error) {
       if (hasCode(error, "LEASE_NOT_FOUND")) this.lose("the lease has ended", error);
+      else if (hasCode(error, "NOT_ADMITTED")) this.lose("the cluster no longer admits its key", error);
       else if (hasCode(error, "CLOSED")) this.lose("the connection was closed", error);
       else if (!this.signal.aborted) this.#renewal = setTimeout(() => void this.#renew(), RETRY_MILLIS);
     }

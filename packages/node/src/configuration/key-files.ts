@@ -63,6 +63,12 @@ export function readClientKey(path: string): Uint8Array {
   return fromHex(readJsonFile(path, clientKeyShape, REMEDY).seed);
 }
 
+/** The id of a client key in a file that others may be able to read, such as a copy of a leaked key. */
+export function readExposedClientId(path: string): string {
+  const remedy = "name a client's key file, or its id";
+  return publicKeyOf(fromHex(readJsonFile(path, clientKeyShape, remedy).seed));
+}
+
 /** Writes a new client key to a file that does not exist yet, and returns the key's id. */
 export function createClientKey(path: string): string {
   writeClientKey(path, toHex(randomBytes(32)));

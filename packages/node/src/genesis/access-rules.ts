@@ -8,6 +8,7 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
+import { admissionTestOf } from "./admission.ts";
 import { type Genesis, type GenesisAccessRule, parametersOf } from "./genesis.ts";
 
 /** The word that stands for all clients in an access rule. */
@@ -42,34 +43,40 @@ export function checkAccessRules(genesis: Genesis): void {
   if (service.name !== KEY_VALUE.name) throw notKeyValueStoreError();
   if (!hasFeature(parametersOf(genesis), "applications"))
     throw new ConfigurationError("access rules need a cluster of feature level 3: make a new cluster");
-  const admitted = admission.type === "list" ? new Set(admission.clients) : null;
+  const admits = admissionTestOf(admission);
   for (const client of new Set(access.flatMap(({ clients }) => clients))) {
     if (client === ANYONE) continue;
     if (!isSoundPoint(fromHex(client)))
       throw new ConfigurationError(
         `the access rules name ${client}, which is no Ed25519 public key: check its digits`,
       );
-    if (admitted?.has(client) === false)
+    if (!admits(client))
       throw new ConfigurationError(
         `the access rules name ${client}, who may not submit: add that key to the clients`,
       );
   }
 }
 
+/** A program may have one store for all epochs, which must not keep the rules of an earlier epoch. */
+const undoByStore = new WeakMap<Service, () => void>();
+
 /**
  * Gives the key-value store the access rules of a genesis, if it has any. Replicas, audits and exports must
  * call this before they execute commands.
  */
 export function applyAccessRules(service: Service, { access }: Genesis): void {
+  undoByStore.get(service)?.();
+  undoByStore.delete(service);
   if (access === undefined) return;
   if (!(service instanceof KeyValue)) throw notKeyValueStoreError();
   const keysOf = (clients: readonly string[]) => clients.map((key) => toDigest(fromHex(key)));
-  service.restrict(
+  const undo = service.restrict(
     access.map(({ clients, ...granted }) => ({
       clients: clients.includes(ANYONE) ? ANYONE : keysOf(clients),
       ...granted,
     })),
   );
+  undoByStore.set(service, undo);
 }
 
 /** Whether a client, by its key in hex, may read every key of the store. */
@@ -79,7 +86,16 @@ export function mayReadAll({ access }: Genesis, client: string): boolean {
   return access === undefined || access.some(grantsAll);
 }
 
-function notKeyValueStoreError(): ConfigurationError {
+/** Returns a function that gives the prefixes under which a client may write. Without rules, that is the prefix of all keys. */
+export function writablePrefixesOf({ access }: Genesis): (client: string) => readonly string[] {
+  if (access === undefined) return () => [""];
+  const rules = access.map(({ clients, write }) => ({ clients: new Set(clients), write }));
+  return (client) =>
+    rules.flatMap(({ clients, write }) => (clients.has(client) || clients.has(ANYONE) ? write : []));
+}
+
+/** The refusal of access rules for a service of the user. */
+export function notKeyValueStoreError(): ConfigurationError {
   return new ConfigurationError(
     "access rules hold only for the built-in key-value store: leave out --program, or check context.caller in your service",
   );

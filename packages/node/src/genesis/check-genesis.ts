@@ -11,6 +11,7 @@ import { type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys"
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { fingerprintOfPem } from "../identity/fingerprint.ts";
 import { checkAccessRules } from "./access-rules.ts";
+import { checkRemovedClients } from "./admission.ts";
 import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 import { checkProtocolFile, ownProtocolOf } from "./own-protocol.ts";
@@ -35,6 +36,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkScheme("schemes.commits", genesis.schemes.commits, faults.n, faults.quorum);
   checkScheme("schemes.replies", genesis.schemes.replies, faults.n, faults.oneCorrect);
   checkClientPolicy(genesis);
+  checkRemovedClients(genesis);
   checkAdministrators(genesis);
   checkExternalSigners(genesis);
   checkFounding(genesis);

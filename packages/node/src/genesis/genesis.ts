@@ -58,7 +58,8 @@ export interface GenesisReplica {
 
 /** Who may submit commands. */
 export type GenesisClientPolicy =
-  | { readonly type: "anyone" }
+  /** All keys except those that the administrators have removed. */
+  | { readonly type: "anyone"; readonly removed?: readonly string[] | undefined }
   /** Only these Ed25519 public keys; the gateways' have to be among them. */
   | { readonly type: "list"; readonly clients: readonly string[] };
 

@@ -181,7 +181,10 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
   replicas: z.array(genesisReplicaShape).max(REPLICAS_MAX, `can be ${REPLICAS_MAX} at most`),
   schemes: z.strictObject({ commits: schemeShape, replies: schemeShape, fast: schemeShape.optional() }),
   admission: z.discriminatedUnion("type", [
-    z.strictObject({ type: z.literal("anyone") }),
+    z.strictObject({
+      type: z.literal("anyone"),
+      removed: z.array(ed25519KeyShape).min(1).max(CLIENTS_MAX).optional(),
+    }),
     z.strictObject({ type: z.literal("list"), clients: z.array(ed25519KeyShape).max(CLIENTS_MAX) }),
   ]),
   access: accessShape(

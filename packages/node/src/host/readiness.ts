@@ -14,6 +14,7 @@ import {
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
+import { isClientChange } from "../genesis/admission.ts";
 import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
 import type { Listener } from "../transport/mesh/listener.ts";
@@ -148,7 +149,9 @@ export class Readiness {
     await this.#checkKeys(next, own);
     await this.#listenAtNextAddresses(own);
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
-    const others = next.replicas.filter((each) => each !== own.self && required.includes(each.hostKey));
+    // A change of clients keeps all links as they are, and must not wait for a member that is down.
+    const awaited = isClientChange(epoch, next) ? [] : required;
+    const others = next.replicas.filter((each) => each !== own.self && awaited.includes(each.hostKey));
     const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
     const unreached = reasons.find((reason) => reason !== null);
     if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING_REASON;

@@ -16,7 +16,7 @@ import {
   STORE_PROGRAM,
   versionsOf,
 } from "../configuration/program.ts";
-import { applyAccessRules } from "../genesis/access-rules.ts";
+import { applyAccessRules, notKeyValueStoreError } from "../genesis/access-rules.ts";
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
@@ -151,6 +151,8 @@ export class ServiceVersions {
     if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
     const otherCode = this.#flawOfCode(next, before);
     if (otherCode !== null) return otherCode;
+    if (next.access !== undefined && !(this.#createService(place) instanceof KeyValue))
+      return notKeyValueStoreError().message;
     const running = (this.#runningEpoch?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#runningEpoch : null;
     if (running !== null && next.service === undefined && running.genesis.service !== undefined)
       return "the next epoch names no service, although the cluster has one";

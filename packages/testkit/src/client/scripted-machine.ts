@@ -11,6 +11,8 @@ import { IDENTITY, PREAMBLE, REPORT } from "./scripted-epochs.ts";
 /** A machine's real port for clients, on loopback, with a script in place of the replica. */
 export class ScriptedMachine {
   handovers: readonly Uint8Array[] = [];
+  /** Whether the machine welcomes clients. */
+  admits = true;
   readonly faults: ClientFault[] = [];
   /** How often the machine was asked for handovers. */
   questions = 0;
@@ -51,7 +53,7 @@ export class ScriptedMachine {
     this.#server = await ClientServer.open(
       {
         ...{ ...options, replica, cluster: PREAMBLE.cluster, onSubmit, onAssign: () => undefined },
-        ...{ coordinatorOf: () => 0, admits: () => true },
+        ...{ coordinatorOf: () => 0, admits: () => this.admits },
         noticeFor: (client) => ({ client, latest: 0, assigns: false, crowded: false }),
         reads: {
           isSigned: async () => true,

@@ -1,7 +1,11 @@
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
-import { createExecutionState, type ExecutionState } from "@destiny/core/replica/execution-state";
+import {
+  createExecutionState,
+  type ExecutionState,
+  type ExecutionStateOptions,
+} from "@destiny/core/replica/execution-state";
 import { TreeForm } from "@destiny/core/replica/tree-form";
 import type { Service } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
@@ -34,6 +38,7 @@ interface StageOptions {
   /** The stage whose state this one continues, and the epoch that begins. Without an epoch, the state is loaded as after a restart. */
   readonly after?: Stage;
   readonly epoch?: Pick<Epoch, "number" | "slotsBefore" | "restoredAt">;
+  readonly overrides?: Partial<ExecutionStateOptions>;
 }
 
 /** The execution state of a cluster of three, without replicas. The hosts are named `host 0` to `host 2`. */
@@ -58,6 +63,7 @@ export class Stage {
       isPartitioned: () => false,
       push: () => undefined,
       onScheduledFailure: (_, outcome) => void this.failures.push(outcome.ok ? "" : (outcome.text ?? "")),
+      ...options.overrides,
     });
     this.#nodes = after === undefined ? new HotNodes(digestOf, new MemoryNodes()) : after.#nodes;
     this.#form = new TreeForm(this.#nodes, this.state);

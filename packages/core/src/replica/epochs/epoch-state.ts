@@ -16,6 +16,7 @@ import type { Request } from "../../wire/request.ts";
 import { encodeRoster, GENESIS_ROSTER, readRoster } from "../../wire/roster.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
+import type { ClientChange } from "./client-change.ts";
 
 /**
  * The status of a member whose `Ready` the pending change requires. A member whose signer was readmitted can
@@ -43,6 +44,8 @@ export interface EpochStateOptions {
    * it has left the data unchanged, and the change is cancelled.
    */
   readonly convert?: ((change: Change) => boolean) | undefined;
+  /** Returns null unless the change alters only the clients or the access rules. */
+  readonly clientChangeOf?: ((change: Change) => ClientChange | null) | undefined;
 }
 
 /**
@@ -90,6 +93,11 @@ export class EpochState implements PagedState {
   /** Whether the epoch has ended. Requests that are ordered after the end do not execute. */
   get hasEnded(): boolean {
     return this.#finalSlot !== null;
+  }
+
+  /** What the pending change does to the clients; null if there is none, or if it alters more than clients and access rules. */
+  get clientChange(): ClientChange | null {
+    return (this.#pending && this.#options.clientChangeOf?.(this.#pending.change)) ?? null;
   }
 
   get isOpening(): boolean {
@@ -155,10 +163,10 @@ export class EpochState implements PagedState {
     return this.#isOpening && ready.epoch === this.number && hostKeys.includes(request.client);
   }
 
-  /** Executes an authentic `Ready`. The last required one ends the epoch. */
+  /** Executes an authentic `Ready`. The last one that is needed ends the epoch. */
   executeReady(request: Request, slot: SequenceNumber): void {
     const pending = this.#setReadiness(this.#awaitedIndexOf(request), Readiness.Ready);
-    if (pending?.readiness.every((each) => each === Readiness.Ready) !== true) return;
+    if (pending === null || !areEnoughReady(pending, this.clientChange)) return;
 
     this.#hasUncheckpointedChange = true;
     if (this.#options.convert?.(pending.change) === false) this.#setPending(null);
@@ -236,6 +244,15 @@ export class EpochState implements PagedState {
     this.#pending = pending;
     this.#isDirty = true;
   }
+}
+
+/** A change of clients does not wait for particular members, so that no faulty member can keep a leaked key in force. */
+function areEnoughReady({ change, readiness }: PendingChange, clients: ClientChange | null): boolean {
+  const ready = readiness.filter((each) => each === Readiness.Ready).length;
+  if (clients === null || ready === readiness.length) return ready === readiness.length;
+  const hasNewSigner = (key: Digest): boolean =>
+    readiness[change.required.indexOf(key)] === Readiness.Readmitted;
+  return ready >= clients.readyNeeded && !clients.externalSigners.some(hasNewSigner);
 }
 
 function readPending(input: Reader): PendingChange {

@@ -4,7 +4,7 @@ import type { Parameters } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/client-reads.ts";
 import type { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
 import { unlessMalformed } from "../../wire/reader.ts";
-import type { ClientPolicy } from "../executor.ts";
+import { type ClientPolicy, isAdmitted } from "../executor.ts";
 import { READ_TIMER } from "../root-timers.ts";
 import { TICK_MICROS } from "./read-budget.ts";
 import { ReadCollector, type ReadCollectorOptions } from "./read-collector.ts";
@@ -48,8 +48,9 @@ export class CertifiedReads {
     const { clientPolicy } = this.#options;
     const source = this.#sources.get(read.topic);
     if (source === undefined) return read.reply(ReadRefusal.Unsupported);
-    const isAdmitted = clientPolicy.type === "anyone" || clientPolicy.clients.has(read.client);
-    const isAllowed = isAdmitted && unlessMalformed(() => source.allows(read.client, read.request));
+    const isAllowed =
+      isAdmitted(clientPolicy, read.client) &&
+      unlessMalformed(() => source.allows(read.client, read.request));
     if (isAllowed !== true)
       return read.reply(isAllowed === null ? ReadRefusal.Malformed : ReadRefusal.Forbidden);
 

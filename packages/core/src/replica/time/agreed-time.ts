@@ -3,6 +3,7 @@ import { hasFeature } from "../../kernel/features.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { CLOCK_TOLERANCE, type Parameters } from "../../parameters.ts";
+import { earlyCheckOf } from "../../service/key-value/early-check.ts";
 import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { type ClockReading, readingOf } from "../../wire/clock-reading.ts";
@@ -10,6 +11,7 @@ import { Reader } from "../../wire/reader.ts";
 import type { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
+import type { ClientChange } from "../epochs/client-change.ts";
 import { NO_TIME } from "../operations/running-invocation.ts";
 import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../operations/schedule-changes.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
@@ -260,6 +262,19 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   /** Removes and returns the first scheduled command. */
   takeDueCommand(): ReturnType<Schedule["take"]> {
     return present(this.#schedule, "the schedule must exist").take();
+  }
+
+  /**
+   * Has the store check at once the leases of the clients from which a change takes something. The scheduled commands of other
+   * services stay, because those services may depend on them.
+   */
+  checkLeases(change: ClientChange): void {
+    if (!this.#options.isForLeases) return;
+    const count = this.#schedule?.bringForward(this.serviceTime + 1, ({ caller, command }) => {
+      const loss = change.lossOf(caller);
+      return loss && earlyCheckOf(command, loss === "admission" ? "expireNow" : "expireIfForbidden");
+    });
+    this.#changeCount += count ?? 0;
   }
 
   /** To be called after the requests of each entry. Returns whether the entry has ended a round. */

@@ -2,10 +2,12 @@ import type { Digest } from "../../kernel/ids.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import { LIMITS } from "../../wire/limits.ts";
-import type { Outcome } from "../../wire/reply.ts";
+import { encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
 import type { Request } from "../../wire/request.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
+import type { ClientChange } from "../epochs/client-change.ts";
+import type { EpochState } from "../epochs/epoch-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
 import { NO_TIME, type TimeAnswer } from "../operations/running-invocation.ts";
 import type { ScheduledCommand } from "../operations/schedule-changes.ts";
@@ -16,6 +18,7 @@ import { TIME_LIMITS } from "./limits.ts";
 export interface RequestRunnerOptions extends OperationRunnerOptions {
   /** The state of the agreed time; absent if the cluster has no agreed time. */
   readonly time?: AgreedTime | undefined;
+  readonly epoch?: Pick<EpochState, "hasEnded" | "clientChange"> | undefined;
   /**
    * Called when a request was deferred or a clock reading was executed. The request gets no reply now, but
    * must not be proposed again.
@@ -43,6 +46,11 @@ export interface RunningEntry {
 }
 
 const TOO_MANY_WAITING_MESSAGE = "too many requests wait for the agreed time; try again later";
+const REMOVED_OUTCOME = encodeOutcome({
+  ok: false,
+  code: OutcomeCode.ServiceFailed,
+  text: "the client's key was removed while this operation waited for the agreed time",
+});
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
 /**
@@ -108,7 +116,8 @@ export class RequestRunner {
    * commands and then the deferred requests, so a request sees the effects of all commands that were due at its time.
    */
   endEntry(entry: RunningEntry): void {
-    const { time } = this.#options;
+    const { time, epoch } = this.#options;
+    if (epoch?.hasEnded === true) return this.#endEpoch(epoch.clientChange, entry);
     if (time?.endEntry() !== true) return;
     if (time.hasBackgroundWork) this.#options.service.state.background?.step();
     for (let count = 0; time.hasDueCommand; count += 1) {
@@ -116,6 +125,24 @@ export class RequestRunner {
       this.#runScheduled(time, entry.delivery);
     }
     this.#resumeAll(time, entry);
+  }
+
+  /**
+   * Ends the last entry of an epoch. The waiting operations of removed keys fail without running.
+   * Their requests still get a reply, so that the operations that have run cannot run again if the key is admitted again.
+   */
+  #endEpoch(change: ClientChange | null, entry: RunningEntry): void {
+    const { time } = this.#options;
+    if (change === null || time === undefined) return;
+    for (const deferred of time.deferred.all()) {
+      const { request } = deferred;
+      if (change.lossOf(request.client) !== "admission") continue;
+      const results = request.operations.map((_, index) => deferred.results[index] ?? REMOVED_OUTCOME);
+      time.onResumed();
+      time.deferred.remove(deferred);
+      end(entry, { request, results, wasDeferred: true });
+    }
+    time.checkLeases(change);
   }
 
   /**

@@ -139,6 +139,20 @@ export class Schedule implements PendingCommands {
     for (const [key, value] of changed) this.#entries.put(key, value);
   }
 
+  /** Replaces each command for which `replace` returns another, and makes that one due by `at`. Returns their number. */
+  bringForward(at: number, replace: (scheduled: ScheduledCommand) => Uint8Array | null): number {
+    let count = 0;
+    for (const place of this.#heap.toSorted((a, b) => a.number - b.number)) {
+      const scheduled = this.#read(place);
+      const command = replace(scheduled);
+      if (command === null) continue;
+      this.remove(place.number);
+      this.add({ at: Math.min(at, place.at), caller: scheduled.caller, command }, place.number);
+      count += 1;
+    }
+    return count;
+  }
+
   #account(caller: Digest, count: number, bytes: number): void {
     const held = this.#byCaller.get(caller) ?? NOTHING_HELD;
     if (held.count + count === 0) this.#byCaller.delete(caller);

@@ -10,7 +10,16 @@ import { KEY_BYTES_MAX, STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 export const OPERATORS = ["=", "!=", "<", ">"] as const;
 const TARGETS = ["value", "digest", "exists", "version", "createRevision", "modRevision", "lease"] as const;
 const STEPS = ["get", "range", "put", "delete", "deleteRange"] as const;
-const REQUESTS = ["transaction", "grant", "keepAlive", "revoke", "timeToLive", "expire"] as const;
+const REQUESTS = [
+  "transaction",
+  "grant",
+  "keepAlive",
+  "revoke",
+  "timeToLive",
+  "expire",
+  "expireNow",
+  "expireIfForbidden",
+] as const;
 /**
  * The tag (first byte) of the first type in `REQUESTS`. The plain put, get and delete have the tags 1 to 3.
  */
@@ -66,11 +75,26 @@ export interface TransactionRequest {
   readonly failure: readonly Step[];
 }
 
-/** An operation of the store beyond the plain put, get and delete. Only the store itself schedules `expire`. */
+/**
+ * A scheduled check of a lease, which no client may submit. `expire` ends a lease whose time is over. `expireIfForbidden` also ends
+ * a lease with a key that its owner may not write, and `expireNow` ends the lease in any case.
+ */
+export interface LeaseCheck {
+  readonly type: "expire" | "expireNow" | "expireIfForbidden";
+  readonly lease: number;
+}
+
+/** Whether only the store may schedule the request. */
+export function isLeaseCheck(request: StoreRequest): request is LeaseCheck {
+  return request.type === "expire" || request.type === "expireNow" || request.type === "expireIfForbidden";
+}
+
+/** An operation of the store beyond the plain put, get and delete. */
 export type StoreRequest =
   | TransactionRequest
   | { readonly type: "grant"; readonly ttlMillis: number }
-  | { readonly type: "keepAlive" | "revoke" | "timeToLive" | "expire"; readonly lease: number };
+  | { readonly type: "keepAlive" | "revoke" | "timeToLive"; readonly lease: number }
+  | LeaseCheck;
 
 /**
  * Whether an operation's first byte marks it as a {@link StoreRequest}, and not as a plain put, get or

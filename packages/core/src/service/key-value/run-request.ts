@@ -2,7 +2,7 @@ import type { Entries } from "../../state-tree/state-tree.ts";
 import type { Invocation } from "../invocation.ts";
 import { MalformedOperation } from "../service.ts";
 import { type Lease, leaseNotFound } from "./leases.ts";
-import { encodeRequest, onlyReads, type StoreRequest } from "./requests.ts";
+import { encodeRequest, isLeaseCheck, type LeaseCheck, onlyReads, type StoreRequest } from "./requests.ts";
 import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
 import { type RequestCaller, runTransaction } from "./run-transaction.ts";
 import { StoreDraft } from "./store-draft.ts";
@@ -19,7 +19,7 @@ export interface RequestContext extends RequestCaller {
 export function runRequest(entries: Entries, request: StoreRequest, context: RequestContext): Uint8Array {
   const { invocation, isQuery } = context;
   if (isQuery && !onlyReads(request)) throw new MalformedOperation("a question that would change the state");
-  if ((request.type === "expire") !== invocation.isScheduled) {
+  if (isLeaseCheck(request) !== invocation.isScheduled) {
     throw new MalformedOperation("an operation that only the store may schedule");
   }
   return atomically(entries, invocation, expectedChanges(request), (draft) =>
@@ -70,7 +70,9 @@ export function runOnDraft(draft: StoreDraft, request: StoreRequest, context: Re
     case "timeToLive":
       return timeToLive(draft, request.lease, context);
     case "expire":
-      return expire(draft, request.lease, context.invocation);
+    case "expireNow":
+    case "expireIfForbidden":
+      return expire(draft, request, context);
   }
 }
 
@@ -111,11 +113,17 @@ function timeToLive(draft: StoreDraft, id: number, { rights, invocation }: Reque
   return { ...resultOf(lease, invocation.now()), keys };
 }
 
-function expire(draft: StoreDraft, id: number, invocation: Invocation): StoreResult {
+function expire(
+  draft: StoreDraft,
+  { type, lease: id }: LeaseCheck,
+  { rights, invocation }: RequestContext,
+): StoreResult {
   const lease = draft.leases.find(id);
   if (lease === undefined) return { type: "revoked", revision: draft.revision, deleted: 0 };
   const now = invocation.now();
-  if (now >= lease.expiresAt) return revoke(draft, lease);
+  const isForbidden =
+    type === "expireIfForbidden" && draft.leases.keysOf(lease).some((key) => !rights.allows("write", key));
+  if (now >= lease.expiresAt || type === "expireNow" || isForbidden) return revoke(draft, lease);
   scheduleExpiry(lease, invocation);
   return resultOf(lease, now);
 }

@@ -56,7 +56,7 @@ export type GatewayErrorCode =
   | "unauthorized"
   /** A browser asks for a page of another site. List the site in `origins` in `replica.json`. */
   | "origin"
-  /** The genesis lists the clients, and this gateway is not among them. */
+  /** The cluster does not admit this gateway's key. */
   | "not-admitted"
   /** The store's access rules do not let the gateway's key do this, or the lease belongs to another key. */
   | "access-denied"

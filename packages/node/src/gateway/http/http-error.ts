@@ -97,7 +97,7 @@ function toSentence(message: string): string {
 function httpErrorOfRefusal(error: RefusedError): HttpError {
   switch (error.code) {
     case RefusalCode.NotAdmitted:
-      return new HttpError(403, "not-admitted", "The genesis does not let this gateway submit.");
+      return new HttpError(403, "not-admitted", "The cluster does not admit this gateway's key.");
     case RefusalCode.Malformed:
       return new HttpError(413, "too-large", error.message);
     case RefusalCode.Busy:

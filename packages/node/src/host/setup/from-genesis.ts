@@ -19,6 +19,7 @@ import { canReadmit, openSchemes } from "../../genesis/open-schemes.ts";
 import { KeyTables } from "../driver/key-tables.ts";
 import { ShareCertificates } from "../driver/share-certificates.ts";
 import { Verifier } from "../driver/verifier.ts";
+import { clientChangesAfter } from "./client-changes.ts";
 import { admissionVerifier } from "./subsystems.ts";
 
 type OptionsFromGenesis =
@@ -26,6 +27,7 @@ type OptionsFromGenesis =
   | "faults"
   | "parameters"
   | "clientPolicy"
+  | "clientChangeOf"
   | "explainsFailures"
   | "hash"
   | "hostKeys";
@@ -38,6 +40,7 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
     epoch: epochOf(genesis),
     parameters,
     clientPolicy: clientPolicyOf(genesis),
+    clientChangeOf: clientChangesAfter(genesis),
     explainsFailures: hasFeature(parameters, "failureTexts"),
     hash: hashOf(genesis),
     hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(fromHex(hostKey))),
@@ -52,9 +55,10 @@ export function hashOf(genesis: Genesis): Hash {
 /** Who may submit, in the form that the core takes. */
 export function clientPolicyOf(genesis: Genesis): ClientPolicy {
   const { admission, parameters } = genesis;
-  if (admission.type === "anyone") return { type: "anyone", clientsMax: parameters.clientsMax };
-  const clients = new Set<Digest>(admission.clients.map((key) => toDigest(fromHex(key))));
-  return { type: "list", clients };
+  const setOf = (keys: readonly string[]): Set<Digest> => new Set(keys.map((key) => toDigest(fromHex(key))));
+  if (admission.type === "list") return { type: "list", clients: setOf(admission.clients) };
+  const removed = admission.removed && setOf(admission.removed);
+  return { type: "anyone", clientsMax: parameters.clientsMax, removed };
 }
 
 /** A cluster's public keys, and the verifier that uses them. */

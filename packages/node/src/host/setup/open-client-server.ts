@@ -1,4 +1,5 @@
 import type { Driven } from "@destiny/core/replica/driven";
+import { isAdmitted } from "@destiny/core/replica/executor";
 import type { Replica } from "@destiny/core/replica/replica";
 import { andThen } from "@destiny/system/time/maybe-promise";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
@@ -48,7 +49,7 @@ export function openClientServer(
         const { assigns } = replica;
         return { client, latest: replica.latestOf(client), assigns, crowded: assigns && overload.crowded };
       },
-      admits: (client) => clientPolicy.type === "anyone" || clientPolicy.clients.has(client),
+      admits: (client) => isAdmitted(clientPolicy, client),
       onSubmit: (request, from) =>
         andThen(driver.submit(request), (isSigned) => {
           if (isSigned) from.prove();

@@ -2,6 +2,7 @@ import { setMaxListeners } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import { openClient } from "@destiny/client/calls/open-client";
 import { encodeChange } from "@destiny/core/wire/change";
+import { isClientChange } from "../../genesis/admission.ts";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
@@ -41,7 +42,7 @@ export async function checkNextMembers(
     ({ id, hostKey }) => round.answers[id]?.isOldEngine && proposal.required.includes(hostKey),
   );
   if (old.length > 0 && needsUpgrade(survey.current)) throw oldEngineError(old.map(memberOf));
-  checkReachable(next, round.next, proposal.required);
+  checkReachable(next, round.next, isClientChange(survey.current, next) ? [] : proposal.required);
 }
 
 /**
@@ -76,7 +77,11 @@ export async function carryOut(
     if (next === null) return survey.epochs;
     const epochs = [...survey.epochs, next];
     const omitted = next.replicas.filter(({ hostKey }) => !proposal.required.includes(hostKey));
-    await awaitStable(next, omitted.map(memberOf), { onProgress, signal });
+    await awaitStable(
+      next,
+      [...omitted.map(memberOf), ...(isClientChange(survey.current, next) ? survey.silent : [])],
+      { onProgress, signal },
+    );
     updateClientFile(survey.clientFile, epochs);
     return epochs;
   } finally {

@@ -11,6 +11,7 @@ import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { readClientKey, readReplicaKey, writeClientKey } from "../../configuration/key-files.ts";
 import { machineFolders } from "../../configuration/machine-folders.ts";
 import { FILES } from "../../configuration/replica-files.ts";
+import { admissionTestOf } from "../../genesis/admission.ts";
 import { describeEpochs } from "../../genesis/describe-cluster.ts";
 import { administratorsOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
@@ -23,6 +24,15 @@ const SEED_BYTES = 32;
 /** The seed of the host key in a machine's folder. Throws {@link ConfigurationError}. */
 export function hostSeedOf(folder: string): Uint8Array {
   return fromHex(readReplicaKey(join(folder, FILES.key)).hostSeed);
+}
+
+/**
+ * Reads the key that submits a change: a client's key file, or the gateway's key in a replica's folder. Every list has the gateways, so a
+ * change can be submitted when all clients' keys are lost or misused. Throws {@link ConfigurationError}.
+ */
+export function readSubmitterKey(path: string): Uint8Array {
+  if (!hasFile(path, FILES.key)) return readClientKey(path);
+  return fromHex(readReplicaKey(join(path, FILES.key)).gatewaySeed);
 }
 
 /**
@@ -66,10 +76,12 @@ export function submitterSeed(
   { clientFile, current: { admission } }: Survey,
   given?: Uint8Array,
 ): Uint8Array {
-  if (admission.type === "anyone") return given ?? randomBytes(SEED_BYTES);
+  const admits = admissionTestOf(admission);
+  if (admission.type === "anyone")
+    return given !== undefined && admits(publicKeyOf(given)) ? given : randomBytes(SEED_BYTES);
   const beside = join(dirname(clientFile), CLUSTER_FILES.clientKey);
   const seed = given ?? (isThere(beside) ? readClientKey(beside) : undefined);
-  if (seed !== undefined && admission.clients.includes(publicKeyOf(seed))) return seed;
+  if (seed !== undefined && admits(publicKeyOf(seed))) return seed;
   throw new ConfigurationError(
     "only a client that the cluster lists can submit the change: name the key of one with --client-key",
   );

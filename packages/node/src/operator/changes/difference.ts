@@ -3,7 +3,7 @@ import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";
 import { fingerprintOfSeat } from "./card-seat.ts";
 import { nameReplicas } from "./change-error.ts";
-import { withGateways } from "./gateway-keys.ts";
+import { describeClientChanges } from "./client-difference.ts";
 import { addressesOf } from "./intent.ts";
 import { fingerprintOfNamed } from "./known-signers.ts";
 import type { Proposal } from "./proposal.ts";
@@ -34,6 +34,7 @@ export function describeDifference(current: Genesis, { cluster, epoch, next, req
     ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
     ...describeAdministratorChanges(current, next),
     ...describeSettingChanges(current, next),
+    ...describeClientChanges(current, next),
     ...(omitted.length === 0
       ? []
       : [`${nameReplicas(omitted.map(({ member }) => member))} need not be ready`]),
@@ -130,26 +131,19 @@ function describeSetChanges(name: string, before: readonly string[], after: read
 }
 
 function describeSettingChanges(current: Genesis, next: Genesis): string[] {
-  const followed = withGateways(current, next);
-  const [before, after] = [settingsOf(current, followed), settingsOf(next, next)];
+  const [before, after] = [settingsOf(current), settingsOf(next)];
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])];
   const show = (value: unknown): string => (value === undefined ? "none" : JSON.stringify(value));
-  const listed = ({ admission }: Genesis) => (admission.type === "list" ? admission.clients : []);
   return [
     ...names
       .filter((name) => !isDeepStrictEqual(before[name], after[name]))
       .map((name) => `${name}: ${show(before[name])} -> ${show(after[name])}`),
-    ...describeSetChanges("client", listed(followed), listed(next)),
     ...(current.parameters.treeFrom === 0 ? [] : ["the state is kept as a tree"]),
   ];
 }
 
-/**
- * The fields of a description other than members and administrators, under the names that operators see.
- * Admission and access rules are taken from `rights`, so that a gateway key that only follows its member is
- * not shown as a difference.
- */
-function settingsOf(genesis: Genesis, rights: Genesis): Record<string, unknown> {
+/** The fields of a description other than members, administrators and clients, under the names that operators see. */
+function settingsOf(genesis: Genesis): Record<string, unknown> {
   const { name, protocol, service, founding, schemes } = genesis;
   const { featureLevel, treeFrom: _, ...parameters } = parametersOf(genesis);
   const kinds = Object.entries(schemes).map(([purpose, scheme]) => [
@@ -160,6 +154,6 @@ function settingsOf(genesis: Genesis, rights: Genesis): Record<string, unknown> 
     ...{ name, protocol, service: service?.name, "version of the service": service?.version },
     "digest of the program": genesis.programDigest,
     ...{ "feature level": featureLevel, ...parameters, ...Object.fromEntries(kinds) },
-    ...{ "founding data": founding, admission: rights.admission.type, "access rules": rights.access },
+    "founding data": founding,
   };
 }

@@ -14,6 +14,7 @@ import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { seatOfCard } from "./card-seat.ts";
 import { withGateways } from "./gateway-keys.ts";
 import { type AdministratorKeys, addressesOf, type Intent } from "./intent.ts";
+import { nextClients } from "./next-clients.ts";
 import { keysOfSeat, type Seat, seatsOf, withSeats, withSigner } from "./seats.ts";
 import { needsUpgrade, upgraded } from "./upgraded.ts";
 
@@ -56,7 +57,8 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
     administrators,
     parameters: parametersFor(kept, seats.length),
   });
-  return checkSize(parseGenesis(JSON.parse(JSON.stringify(next))));
+  const clients = intent.type === "clients" ? nextClients(basis.epochs, current, intent.change) : {};
+  return checkSize(parseGenesis(JSON.parse(JSON.stringify({ ...next, ...clients }))));
 }
 
 /** The position of a member. Throws {@link ConfigurationError} if the epoch has no such member. */
@@ -71,7 +73,7 @@ function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Sea
   const seats = seatsOf(current).map((seat, position) =>
     withSigner(seat, usableSigner(basis, current, position)),
   );
-  if (intent.type === "admins" || intent.type === "upgrade") return seats;
+  if (intent.type === "admins" || intent.type === "upgrade" || intent.type === "clients") return seats;
   const position = intent.type === "add" ? seats.length : positionOf(current, intent.member);
   const old = (): Seat => present(seats[position], "a member has a seat");
   if (intent.type === "move") return seats.with(position, { ...old(), ...addressesOf(intent.addresses) });

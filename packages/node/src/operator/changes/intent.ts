@@ -4,6 +4,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import type { MemberCard } from "../../configuration/member-card.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
+import { type ClientsIntent, nextClients } from "./next-clients.ts";
 import { upgraded } from "./upgraded.ts";
 
 /** The keys that approve changes, in hex, and how many of them must. */
@@ -18,6 +19,7 @@ export type Intent =
   | { readonly type: "add"; readonly card: MemberCard }
   | { readonly type: "remove"; readonly member: number }
   | { readonly type: "move"; readonly member: number; readonly addresses: MemberAddresses }
+  | { readonly type: "clients"; readonly change: ClientsIntent }
   | { readonly type: "admins"; readonly administrators: AdministratorKeys }
   /**
    * An upgrade of the service or of the feature level. With neither field, the feature level rises to the
@@ -58,6 +60,10 @@ export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: 
       const { keys = [], threshold } = current.administrators ?? {};
       const wanted = intent.administrators;
       return threshold === wanted.threshold && isDeepStrictEqual(new Set(keys), new Set(wanted.keys));
+    }
+    case "clients": {
+      const { admission, access } = nextClients(epochs, current, intent.change);
+      return isDeepStrictEqual([admission, access], [current.admission, current.access]);
     }
     case "upgrade":
       return isDeepStrictEqual(upgraded(current, intent), current);

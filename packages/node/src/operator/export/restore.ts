@@ -14,7 +14,7 @@ import {
   parametersOf,
 } from "../../genesis/genesis.ts";
 import { ExportError } from "../../host/export/format.ts";
-import { GATEWAYS } from "../init/access-file.ts";
+import { portableAccessRules } from "../init/access-file.ts";
 import {
   type ClusterPlan,
   type ClusterTerms,
@@ -134,11 +134,12 @@ async function serviceFor(
 }
 
 function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
-  const access = plan.access ?? accessOf(old);
+  const access = plan.access ?? portableAccessRules(old);
   return {
     ...{ ...plan, access, founding: old.founding },
     name: plan.name ?? old.name,
     admission: plan.admission ?? admissionOf(old, access),
+    removedClients: old.admission.type === "anyone" ? old.admission.removed : undefined,
     parameters: { ...plan.parameters, ...parametersFor(old, plan.program === undefined) },
   };
 }
@@ -155,19 +156,6 @@ export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameter
     ...{ pipeline, clientsMax, treeFrom: 0, featureLevel: isStore ? NEWEST_FEATURE_LEVEL : featureLevel },
     ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
   };
-}
-
-/**
- * The access rules for the new cluster. A rule that names all old gateways names the new gateways in their
- * place.
- */
-function accessOf({ access, replicas }: Genesis): readonly GenesisAccessRule[] | undefined {
-  const gateways = replicas.map(({ gatewayKey }) => gatewayKey);
-  return access?.map((rule) =>
-    gateways.every((key) => rule.clients.includes(key))
-      ? { ...rule, clients: [...rule.clients.filter((key) => !gateways.includes(key)), GATEWAYS] }
-      : rule,
-  );
 }
 
 /**

@@ -4,6 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
+import { anyoneExcept } from "../../genesis/admission.ts";
 import { faultsOf } from "../../genesis/check-genesis.ts";
 import { type EpochStart, GENESIS_FORMAT, type Genesis } from "../../genesis/genesis.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
@@ -84,7 +85,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     schemes: emptySchemes(founders[0], faults),
     admission:
       admission === "anyone"
-        ? { type: "anyone" }
+        ? anyoneExcept(plan.removedClients)
         : { type: "list", clients: [...new Set([...gateways, ...admission])] },
   };
   const genesis = withSeats(withoutMembers, seats);

@@ -11,7 +11,7 @@ import type { Genesis, GenesisAccessRule } from "../../genesis/genesis.ts";
 import type { DealtCluster } from "./deal.ts";
 
 /** The word that stands for the keys of all gateways in an access rule. */
-export const GATEWAYS = "gateways";
+const GATEWAYS = "gateways";
 /**
  * The words that a rule may use in place of a public key. These clients' keys do not exist yet when the file
  * is written.
@@ -25,9 +25,10 @@ const clientShape = z
   .string(CLIENT_MESSAGE)
   .trim()
   .toLowerCase()
+  .overwrite((text) => text.replace(/^0x/, ""))
   .refine((text) => KEY_ALIASES.includes(text) || /^[0-9a-f]{64}$/.test(text), CLIENT_MESSAGE);
 
-/** Reads the file of `init --access`. Throws a `ConfigurationError` that names the invalid place. */
+/** Reads the file of `init --access` and of `destiny access`. Throws a `ConfigurationError` that names the invalid place. */
 export function readAccessFile(path: string): readonly GenesisAccessRule[] {
   return readJsonFile(path, z.strictObject({ rules: accessShape(clientShape) }), REMEDY).rules;
 }
@@ -53,6 +54,16 @@ export function hasAccessRules(
 ): boolean {
   const clientSeed = (): Uint8Array => readClientKey(join(directory, CLUSTER_FILES.clientKey));
   return isDeepStrictEqual(resolveAccessRules(rules, genesis, clientSeed), genesis.access);
+}
+
+/** The rules as a file has them, with the word for all gateways in place of their keys; undefined if there are no rules. */
+export function portableAccessRules({ access, replicas }: Genesis): readonly GenesisAccessRule[] | undefined {
+  const gateways = replicas.map(({ gatewayKey }) => gatewayKey);
+  return access?.map((rule) =>
+    gateways.every((key) => rule.clients.includes(key))
+      ? { ...rule, clients: [...rule.clients.filter((key) => !gateways.includes(key)), GATEWAYS] }
+      : rule,
+  );
 }
 
 /** The rules with the keys of the gateways and of the default client in place of their names. */

@@ -58,7 +58,8 @@ function idsInJson(value: unknown, path: string, member: string): string[] {
   );
 }
 
-function checkId(word: string, place: string): string {
+/** Reads an id as people type it: in any letter case, and with or without `0x`. `place` begins the message of the error. */
+export function checkId(word: string, place: string): string {
   const id = word.toLowerCase().replace(/^0x/, "");
   if (/^[0-9a-f]{64}$/.test(id) && isSoundPoint(fromHex(id))) return id;
   throw invalidIdError(place);

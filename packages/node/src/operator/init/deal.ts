@@ -17,6 +17,7 @@ import {
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import type { ReplicaAddresses } from "../../configuration/addresses.ts";
 import type { ReplicaSecrets } from "../../configuration/key-files.ts";
+import { anyoneExcept } from "../../genesis/admission.ts";
 import { faultsOf, protocolOf } from "../../genesis/check-genesis.ts";
 import { GENESIS_FORMAT, type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { createReplicaCertificate } from "../../identity/certificates.ts";
@@ -37,6 +38,8 @@ export interface DealPlan {
    * Public keys, in hex, of the clients admitted besides the default client and the gateways; or `"anyone"`.
    */
   readonly admitted: readonly string[] | "anyone";
+  /** The keys that are excluded if anyone is admitted. */
+  readonly removed?: readonly string[] | undefined;
 }
 
 /** One replica's secrets: the host's secrets, the signer's secrets and the TLS key. */
@@ -114,7 +117,7 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
     schemes: { commits: commits.keys, replies: replies.keys, ...(fast !== null && { fast: fast.keys }) },
     admission:
       plan.admitted === "anyone"
-        ? { type: "anyone" }
+        ? anyoneExcept(plan.removed)
         : { type: "list", clients: [...new Set([...clients, ...plan.admitted])] },
   };
   return { genesis, replicas: dealt.map(({ replica }) => replica), clientSeed: client.seed };

@@ -78,6 +78,8 @@ export interface ClusterPlan {
    * absent.
    */
   readonly admission?: "anyone" | readonly string[] | undefined;
+  /** The keys, in hex, that a cluster which admits anyone excludes. */
+  readonly removedClients?: readonly string[] | undefined;
   /**
    * Access rules of the key-value store, as `readAccessFile` returns them. Without them, every client may
    * read and write every key.
@@ -106,7 +108,7 @@ export interface ClusterPlan {
  */
 export type ClusterTerms = Pick<
   ClusterPlan,
-  "name" | "service" | "program" | "founding" | "admission" | "access" | "parameters"
+  "name" | "service" | "program" | "founding" | "admission" | "removedClients" | "access" | "parameters"
 >;
 
 /** A cluster that was made. */
@@ -163,6 +165,7 @@ async function dealKeysAndAddresses(
     ...{ name, protocol, parameters, addresses, schemes: kinds, admitted: admission },
     service: plan.service,
     founding: plan.founding,
+    removed: plan.removedClients,
   };
   const usesBls = Object.values(kinds).some((kind) => kind !== "list");
   const cluster = await withBlsBackend(usesBls ? log : () => undefined, async (backend) =>

@@ -48,8 +48,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "lets a lease expire as if it had not been renewed",
     source: STORE,
     file: RUN_REQUEST,
-    find: "if (now >= lease.expiresAt) return revoke(",
-    replace: "if (now >= lease.grantedAt + lease.ttlMillis) return revoke(",
+    find: "if (now >= lease.expiresAt ||",
+    replace: "if (now >= lease.grantedAt + lease.ttlMillis ||",
     oracle: "S16 schedule",
   },
   "applications-schedule-waits": {

@@ -46,8 +46,8 @@ const SIMULATED = plant("single-hybster", 3, {
     title: "ends the epoch at the first Ready",
     source: "E2",
     file: EPOCH_STATE,
-    find: "pending?.readiness.every(",
-    replace: "pending?.readiness.some(",
+    find: "return ready === readiness.length;",
+    replace: "return ready > 0;",
   },
   "epoch-not-in-preamble": {
     title: "signs without the epoch's number: a vote of one epoch holds in the next",

@@ -3,7 +3,14 @@ import { checkUtf8 } from "../../../wire/utf8.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { type Interval, readChoice } from "../bytes.ts";
 import { ETCD_LIMITS, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../limits.ts";
-import { decodeRequest, encodeRequest, OPERATORS, type Operator, type StoreRequest } from "../requests.ts";
+import {
+  decodeRequest,
+  encodeRequest,
+  isLeaseCheck,
+  OPERATORS,
+  type Operator,
+  type StoreRequest,
+} from "../requests.ts";
 
 /** The first byte of every request of etcd's API. The tags below it are for the store's own requests. */
 const ETCD_TAG = 32;
@@ -155,7 +162,7 @@ function readRequest(input: Reader): EtcdRequest {
       return readTransaction(input, { parts: ETCD_LIMITS.partsMax }, 0);
     case "lease": {
       const request = decodeRequest(input.raw(input.remaining));
-      if (request.type === "transaction" || request.type === "expire")
+      if (request.type === "transaction" || isLeaseCheck(request))
         throw new DecodeError("an unknown operation");
       return { type, request };
     }

@@ -116,6 +116,7 @@ test("a request that is cut short or above a limit, a write as a query and an ex
     steps(put("a", new Uint8Array(ETCD_LIMITS.entryBytesMax))),
     steps({ type: "put", key: Uint8Array.of(0xff, 0), value: VALUE, lease: 0, withPrevious: false }),
     { type: "lease", request: { type: "expire", lease: 1 } },
+    { type: "lease", request: { type: "expireNow", lease: 1 } },
   ];
   const cut = Array.from(write, (_, length) => write.subarray(0, length));
   for (const bytes of [...cut, ...requests.map(encodeEtcdRequest)]) {

@@ -1,0 +1,23 @@
+import { readExposedClientId } from "@destiny/node/configuration/key-files";
+import { checkId, readClientsFile } from "@destiny/node/operator/init/clients-file";
+import { isThere, readText } from "@destiny/system/files/read-text";
+import { UsageError } from "../output/failure.ts";
+import { printable } from "../output/user-text.ts";
+
+/** Reads clients from arguments, each a key file, a file of ids, or ids with commas or spaces between them. Returns each id once. */
+export function readClientIds(words: readonly string[]): string[] {
+  return [...new Set(words.flatMap(idsIn))];
+}
+
+function idsIn(word: string): string[] {
+  const ids = word.split(/[\s,;]+/).filter((id) => id !== "");
+  if (ids.length > 0 && ids.every((id) => /^(0x)?[0-9a-f]{64}$/i.test(id)))
+    return ids.map((id) => checkId(id, `the argument ${id}`));
+  if (word === "" || !isThere(word)) {
+    throw new UsageError(
+      `${printable(JSON.stringify(word))} is neither a file nor an id of 64 hexadecimal digits: destiny key show FILE prints the id of a key`,
+    );
+  }
+  const isKey = /seed"\s*:/i.test(readText(word, "name a key file, or a file of ids"));
+  return isKey ? [readExposedClientId(word)] : readClientsFile(word);
+}

@@ -1,0 +1,102 @@
+import { ANYONE } from "@destiny/node/genesis/access-rules";
+import { memberOf } from "@destiny/node/genesis/epoch";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { removedClientsOf } from "@destiny/node/operator/changes/next-clients";
+import { Command } from "commander";
+import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
+import { readClientIds } from "../change/client-ids.ts";
+import { beginRun, runChange } from "../change/run-change.ts";
+import { withClusterOptions } from "../cluster/find-cluster.ts";
+import { UsageError } from "../output/failure.ts";
+import { note, printJson, printLine } from "../output/print.ts";
+import { jsonOption } from "./options.ts";
+
+const EXAMPLES = `
+Examples:
+  destiny clients list --dir cluster
+  destiny key new carol.key > carol.id                     on the client's machine; only the id is passed on
+  destiny clients add carol.id --dir cluster
+  destiny clients remove bob.id --dir cluster
+  destiny clients add clients.txt --only --dir cluster     removes all others, also where anyone was admitted
+  destiny clients add anyone --dir cluster                 admits all keys except the removed ones
+
+A change of clients needs the administrators' approvals, and the cluster serves meanwhile. A removed key loses its connections, streams, leases
+and access rules. The gateways of the members are always admitted.`;
+
+const CLIENTS = "ids of keys, files that list ids, or key files";
+
+interface AddOptions extends ChangeOptions {
+  readonly only?: true;
+}
+
+/** `destiny clients`: lists or changes the keys that may use the cluster. */
+export function clientsCommand(): Command {
+  const adding = new Command("add")
+    .description("admit client keys")
+    .argument("<clients...>", `${CLIENTS}; or the word ${ANYONE}`)
+    .option("--only", "admit no other keys than these and the gateways'");
+  const removing = new Command("remove").description("remove client keys").argument("<clients...>", CLIENTS);
+  const listing = new Command("list").description("print the admitted and the removed keys");
+  return new Command("clients")
+    .description("admit, remove or list the keys of clients")
+    .addCommand(withDraftOptions(adding).action(add))
+    .addCommand(withDraftOptions(removing).action(remove))
+    .addCommand(withClusterOptions(listing).addOption(jsonOption()).action(list))
+    .addHelpText("after", EXAMPLES);
+}
+
+function add(words: readonly string[], options: AddOptions): Promise<void> {
+  const { only } = options;
+  if (words.some(isAnyone)) {
+    if (words.length > 1 || only) throw new UsageError(`"${ANYONE}" goes with no other client and no --only`);
+    return runChange(options, () => ({ type: "clients", change: { type: "admit-anyone" } }));
+  }
+  const clients = readClientIds(words);
+  return runChange(options, ({ current }) => {
+    if (current.admission.type === "anyone" && !only)
+      note("this cluster admits anyone: to admit only listed keys, give --only");
+    for (const key of clients.filter((each) => lacksRule(current, each)))
+      note(`no access rule names ${key}: give that key rights with destiny access`);
+    return { type: "clients", change: { type: "add-clients", clients, only } };
+  });
+}
+
+function remove(words: readonly string[], options: ChangeOptions): Promise<void> {
+  if (words.some(isAnyone))
+    throw new UsageError("to admit only listed keys, name them with destiny clients add --only");
+  const clients = readClientIds(words);
+  return runChange(options, ({ current }) => {
+    if (current.admission.type === "anyone") {
+      note(
+        "warning: this cluster admits anyone, so the holder of a removed key can draw a new key and do what any stranger can. " +
+          "To admit only listed keys, run destiny clients add --only",
+      );
+    }
+    return { type: "clients", change: { type: "remove-clients", clients } };
+  });
+}
+
+/** Prints a file of ids that `add --only` reads again. */
+async function list(options: ChangeOptions): Promise<void> {
+  const { epochs, current } = (await beginRun(options)).survey;
+  const { admission, replicas, epoch = 0 } = current;
+  const gateways = replicas.map((replica) => ({ replica: memberOf(replica), key: replica.gatewayKey }));
+  const listed = admission.type === "list" ? admission.clients : [];
+  const clients = listed.filter((client) => gateways.every(({ key }) => key !== client));
+  const removed = removedClientsOf(epochs, current);
+  const admitsAnyone = admission.type === "anyone";
+  if (options.json) return printJson({ epoch, admitsAnyone, clients, gateways, removed });
+  const except = removed.length > 0 ? " except the removed keys" : "";
+  printLine(`# epoch ${epoch} admits ${admitsAnyone ? `anyone${except}` : "only these keys"}`);
+  for (const key of clients) printLine(key);
+  for (const { replica, key } of gateways) printLine(`# gateway of replica ${replica}: ${key}`);
+  for (const key of removed) printLine(`# removed: ${key}`);
+}
+
+function isAnyone(word: string): boolean {
+  return word.trim().toLowerCase() === ANYONE;
+}
+
+function lacksRule({ access }: Genesis, key: string): boolean {
+  return access?.every(({ clients }) => !clients.includes(key) && !clients.includes(ANYONE)) === true;
+}

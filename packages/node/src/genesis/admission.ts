@@ -1,0 +1,61 @@
+import { isDeepStrictEqual } from "node:util";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { hasFeature } from "@destiny/core/kernel/features";
+import { type Genesis, type GenesisClientPolicy, parametersOf } from "./genesis.ts";
+
+/** The keys that a policy names: the admitted keys of a list, and otherwise the removed keys. */
+export function namedKeysOf(admission: GenesisClientPolicy): readonly string[] {
+  return admission.type === "list" ? admission.clients : (admission.removed ?? []);
+}
+
+/** Returns a function that says whether the policy admits a key, given in hex. */
+export function admissionTestOf(admission: GenesisClientPolicy): (client: string) => boolean {
+  const named = new Set(namedKeysOf(admission));
+  return (client) => named.has(client) === (admission.type === "list");
+}
+
+/** The policy that admits all keys except these. */
+export function anyoneExcept(removed: readonly string[] = []): GenesisClientPolicy {
+  return removed.length === 0 ? { type: "anyone" } : { type: "anyone", removed: [...new Set(removed)] };
+}
+
+/** Throws {@link ConfigurationError} if a cluster that admits anyone cannot exclude the keys that it names. */
+export function checkRemovedClients(genesis: Genesis): void {
+  const { admission, replicas } = genesis;
+  if (admission.type !== "anyone" || admission.removed === undefined) return;
+  if (!hasFeature(parametersOf(genesis), "clientChanges")) {
+    throw new ConfigurationError(
+      "below feature level 4, a cluster that admits anyone cannot exclude keys: raise the level with destiny upgrade, " +
+        "or list the clients with destiny clients add --only",
+    );
+  }
+  const removed = new Set(admission.removed);
+  const outside = replicas.find(({ gatewayKey }) => removed.has(gatewayKey));
+  if (outside === undefined) return;
+  throw new ConfigurationError(
+    `the gateway of replica ${outside.member ?? outside.id} may not submit: take its gatewayKey out of admission.removed`,
+  );
+}
+
+/**
+ * Whether the change to `next` alters clients or access rules, and keeps the members and their program, in a cluster where such a change
+ * needs no particular member. Results depend on this function. It ignores addresses, which may differ among the copies of a genesis.
+ */
+export function isClientChange(current: Genesis, next: Genesis): boolean {
+  const machinesOf = (genesis: Genesis): unknown[] => [
+    genesis.replicas.map(({ hostKey, gatewayKey }) => [hostKey, gatewayKey]),
+    ...[genesis.service?.name, genesis.service?.version, genesis.programDigest],
+    parametersOf(genesis).featureLevel,
+  ];
+  return (
+    hasFeature(parametersOf(current), "clientChanges") &&
+    isDeepStrictEqual(machinesOf(current), machinesOf(next)) &&
+    clientsOf(current) !== clientsOf(next)
+  );
+}
+
+/** A text that is equal for equal lists and rules, however their objects were made. */
+function clientsOf({ admission, access }: Genesis): string {
+  const rules = access?.map(({ clients, read, write }) => [clients, read, write]);
+  return JSON.stringify([admission.type, namedKeysOf(admission), rules]);
+}

@@ -1,0 +1,60 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { Digest } from "@destiny/core/kernel/ids";
+import type { ClientChange, ClientLoss } from "@destiny/core/replica/epochs/client-change";
+import type { Change } from "@destiny/core/wire/change";
+import { toHex } from "@destiny/core/wire/hex";
+import { writablePrefixesOf } from "../../genesis/access-rules.ts";
+import { admissionTestOf, isClientChange } from "../../genesis/admission.ts";
+import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { decodeDescription } from "../../genesis/description.ts";
+import { digestOfHex } from "../../genesis/epoch.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+
+/** Returns the function by which the core of an epoch learns what a change does to the clients. */
+export function clientChangesAfter(current: Genesis): (change: Change) => ClientChange | null {
+  let last: { readonly change: Change; readonly facts: ClientChange | null } | undefined;
+  return (change) => {
+    if (last?.change !== change) {
+      const next = readDescription(change);
+      last = {
+        change,
+        facts: next !== null && isClientChange(current, next) ? factsOf(current, next) : null,
+      };
+    }
+    return last.facts;
+  };
+}
+
+/** Null for a description that this version cannot read. A faulty member can be ready for such a change. */
+function readDescription({ description }: Change): Genesis | null {
+  try {
+    return decodeDescription(description);
+  } catch (error) {
+    if (error instanceof ConfigurationError) return null;
+    throw error;
+  }
+}
+
+function factsOf(current: Genesis, next: Genesis): ClientChange {
+  const [wasAdmitted, isAdmitted] = [admissionTestOf(current.admission), admissionTestOf(next.admission)];
+  const [writableBefore, writableAfter] = [writablePrefixesOf(current), writablePrefixesOf(next)];
+  const findLoss = (client: string): ClientLoss | null => {
+    // The leases of a former member's gateway run out, because its HTTP clients rely on their time to live.
+    if (!wasAdmitted(client)) return null;
+    if (!isAdmitted(client)) return "admission";
+    const kept = writableAfter(client);
+    const isKept = (prefix: string): boolean => kept.some((each) => prefix.startsWith(each));
+    return writableBefore(client).every(isKept) ? null : "writes";
+  };
+  const losses = new Map<Digest, ClientLoss | null>();
+  return {
+    readyNeeded: faultsOfGenesis(next).available,
+    externalSigners: current.replicas.flatMap(({ signer, hostKey }) =>
+      signer.external ? digestOfHex(hostKey) : [],
+    ),
+    lossOf(client) {
+      if (!losses.has(client)) losses.set(client, findLoss(toHex(client)));
+      return losses.get(client) ?? null;
+    },
+  };
+}

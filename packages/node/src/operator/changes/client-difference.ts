@@ -1,0 +1,84 @@
+import { isDeepStrictEqual } from "node:util";
+import { ANYONE } from "../../genesis/access-rules.ts";
+import { admissionTestOf, isClientChange, namedKeysOf } from "../../genesis/admission.ts";
+import { memberOf } from "../../genesis/epoch.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
+import { withGateways } from "./gateway-keys.ts";
+
+/** For each client that the access rules name, its rights in words, such as `read "public/"`. */
+type Grants = Map<string, Set<string>>;
+
+/**
+ * A line for each key that a change admits or removes, and for each client whose rights it alters. A gateway's key that only follows its
+ * member gets no line.
+ */
+export function describeClientChanges(current: Genesis, next: Genesis): string[] {
+  const before = withGateways(current, next);
+  const admits = admissionTestOf(next.admission);
+  const removes =
+    before.admission.type === "list"
+      ? !before.admission.clients.every(admits)
+      : next.admission.type === "list";
+  const warning =
+    "WARNING: the leases and locks of removed keys last until they expire. To end them at once needs feature level 4";
+  return [
+    ...describeAdmission(before, next),
+    ...describeAccess(before, next),
+    ...(removes && !isClientChange(current, next) ? [warning] : []),
+  ];
+}
+
+function describeAdmission({ admission: before }: Genesis, next: Genesis): string[] {
+  const after = next.admission;
+  const [wasAdmitted, isAdmitted] = [admissionTestOf(before), admissionTestOf(after)];
+  const named = [...new Set([...namedKeysOf(after), ...namedKeysOf(before)])];
+  const lines = (was: boolean, is: boolean, words: string): string[] =>
+    named
+      .filter((key) => wasAdmitted(key) === was && isAdmitted(key) === is)
+      .map((key) => `${nameOf(key, next)} ${words}`);
+  const changed = [...lines(false, true, "is added"), ...lines(true, false, "is removed")];
+  if (before.type === after.type) return changed;
+  if (after.type === "anyone") {
+    const warning = "WARNING: the cluster admits anyone, in place of a list of keys";
+    return [warning, ...changed, ...lines(false, false, "stays removed")];
+  }
+  const heading = "the cluster admits only listed keys, in place of anyone: all other keys are removed";
+  return [heading, ...changed, ...lines(true, true, "is added to the list")];
+}
+
+function describeAccess(before: Genesis, next: Genesis): string[] {
+  if (isDeepStrictEqual(before.access, next.access)) return [];
+  if (next.access === undefined)
+    return ["WARNING: the access rules are dropped, so every client may read and write every key"];
+  const [was, is] = [grantsOf(before), grantsOf(next)];
+  const lines = [...new Set([...is.keys(), ...was.keys()])].flatMap((client) => {
+    const line = (verb: string, own: Grants, other: Grants): string[] => {
+      const rights = [...(own.get(client) ?? [])].filter((right) => !other.get(client)?.has(right));
+      return rights.length === 0
+        ? []
+        : [`access rules: ${nameOf(client, next)} ${verb} ${rights.join(", ")}`];
+    };
+    return [...line("gains", is, was), ...line("loses", was, is)];
+  });
+  if (before.access === undefined)
+    return ["access rules begin: whatever they do not grant is denied", ...lines];
+  return lines.length > 0 ? lines : ["access rules: they are written differently, and grant the same"];
+}
+
+function grantsOf({ access = [] }: Genesis): Grants {
+  const grants: Grants = new Map();
+  for (const rule of access) {
+    const rights = (["read", "write"] as const).flatMap((right) =>
+      rule[right].map((prefix) => `${right} ${prefix === "" ? '"" (all keys)' : JSON.stringify(prefix)}`),
+    );
+    for (const client of rule.clients)
+      grants.set(client, new Set([...(grants.get(client) ?? []), ...rights]));
+  }
+  return grants;
+}
+
+function nameOf(key: string, { replicas }: Genesis): string {
+  const owner = replicas.find(({ gatewayKey }) => gatewayKey === key);
+  if (owner !== undefined) return `the gateway of replica ${memberOf(owner)}`;
+  return key === ANYONE ? ANYONE : `client ${key}`;
+}
