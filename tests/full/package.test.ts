@@ -118,6 +118,16 @@ test("the manual's unit test of a service runs with the installed package", asyn
   expect(await run(installed, process.execPath, ...TYPESCRIPT, "reminders.ts")).toBe("");
 });
 
+test(
+  "the manual's test on a real cluster runs with the installed package",
+  async () => {
+    for (const name of ["offer.ts", "cluster-test.ts"])
+      writeFileSync(join(installed, name), shown("docs/services.md", name));
+    expect(await run(installed, process.execPath, ...TYPESCRIPT, "cluster-test.ts")).toBe("");
+  },
+  HANG_MILLIS,
+);
+
 test("npm pack without scripts fails, names the option to use, and makes no package", async () => {
   const destination = mkdtempSync(join(folder, "without-scripts-"));
   const packing = run(clone, "npm", "pack", "--ignore-scripts", "--pack-destination", destination);

@@ -163,3 +163,10 @@ export const OWN_PROTOCOLS: Map<string, Protocol> = new Map();
 export function findProtocol(name: string): Protocol | undefined {
   return CATALOGUE.find((protocol) => protocol.name === name) ?? OWN_PROTOCOLS.get(name);
 }
+
+/** The smallest size from `least` on at which a cluster of this protocol tolerates one fault. */
+export function fewestReplicas(name: string, least: number): number {
+  let n = least;
+  while (findProtocol(name)?.faults(n, 0).f === 0) n += 1;
+  return n;
+}

@@ -1,4 +1,4 @@
-// `destiny/testing`: unit tests of a service, without a cluster.
+// `destiny/testing`: tests of a service, in this process or on a cluster of real processes.
 
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
@@ -10,8 +10,22 @@ import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
 import { Connection } from "./connection.ts";
 import type { Calls, Service } from "./define-service.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";
+import type { ClusterOptions, TestCluster } from "./testing/cluster-types.ts";
+import { testId } from "./testing/test-keys.ts";
 import { type Ran, TestReplica } from "./testing/test-replica.ts";
 import type { Transport } from "./transport.ts";
+
+export { type ClusterOptions, type TestCluster, testId };
+
+/**
+ * Starts a cluster of real processes on free ports of this machine, in a temporary folder, and connects a client. End it with `stop` or
+ * `await using`. If this process dies first, the replicas end and the folder is deleted. Rejects with a `DestinyError` for a wrong
+ * option, program or founding data.
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  // Tests that use only `testService` do not load the operator's tools.
+  return (await import("./testing/running-cluster.ts")).start(options);
+}
 
 /** Options of {@link testService}. */
 export interface TestOptions {

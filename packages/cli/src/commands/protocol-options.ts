@@ -1,5 +1,5 @@
 import { isAbsolute, relative, sep } from "node:path";
-import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import { CATALOGUE, fewestReplicas, findProtocol, type Protocol } from "@destiny/core/catalogue";
 import { COMPOSITIONS, type Composition } from "@destiny/core/own/definition";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
@@ -45,13 +45,6 @@ async function loadFiles(command: Command, use: Use, option: string): Promise<vo
   for (const text of texts) names.push(isProtocolFile(text) ? (await load(text, compose)).name : text);
   command.setOptionValueWithSource(option, typeof given === "string" ? names[0] : names, "cli");
   if (option === "protocol") fitReplicas(command);
-}
-
-/** The smallest size from `least` on at which a cluster of this protocol tolerates one fault. */
-export function fewestReplicas(name: string, least: number): number {
-  let n = least;
-  while (findProtocol(name)?.faults(n, 0).f === 0) n += 1;
-  return n;
 }
 
 /** Raises the default of `--replicas` if a user's protocol needs more replicas. */

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { openClient } from "@destiny/client/calls/open-client";
-import { findProtocol } from "@destiny/core/catalogue";
+import { fewestReplicas, findProtocol } from "@destiny/core/catalogue";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -58,7 +58,7 @@ import {
   repliesOption,
   slowOption,
 } from "./options.ts";
-import { fewestReplicas, protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
+import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
 
 const EXAMPLES = `
 Examples:

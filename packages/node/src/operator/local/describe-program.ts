@@ -11,10 +11,10 @@ import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../../proc
 /**
  * Returns the id of the service that `destiny start --program` would run for this file. The file is loaded in
  * a child process, because it may run arbitrary code. Throws {@link ConfigurationError}, also if the service
- * cannot begin with the founding data.
+ * cannot begin with the founding data. The child gets `execArgv`, or else this process's options of Node.
  */
-export function describeProgram(file: string, founding?: Json): Promise<ServiceId> {
-  return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding);
+export function describeProgram(file: string, founding?: Json, execArgv?: string[]): Promise<ServiceId> {
+  return askProgram(file, founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`], founding, execArgv);
 }
 
 /**
@@ -25,10 +25,16 @@ export function describeLaterProgram(file: string): Promise<ServiceId> {
   return askProgram(file, [`--${CONTINUES_STATE}`]);
 }
 
-async function askProgram(file: string, flags: readonly string[], founding?: Json): Promise<ServiceId> {
+async function askProgram(
+  file: string,
+  flags: readonly string[],
+  founding?: Json,
+  execArgv?: string[],
+): Promise<ServiceId> {
   const path = resolve(file);
   const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags], {
     stdio: [founding === undefined ? "ignore" : "pipe", "ignore", "pipe", "ipc"],
+    ...(execArgv && { execArgv }),
   });
   // Ignore write errors: a program that cannot be loaded exits without reading its input, and gives the
   // reason on its standard error.

@@ -37,6 +37,8 @@ export interface LocalClusterOptions {
   readonly onLost?: ((lost: ReplicaProcess, exit: Exit) => void) | undefined;
   /** Called periodically while a replica is still starting, with the seconds that have passed. */
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
+  /** Called as soon as a replica's process exists, before the replica serves. */
+  readonly onSpawn?: ((spawned: ReplicaProcess) => void) | undefined;
 }
 
 /**

@@ -65,6 +65,8 @@ export interface ReplicaProcessOptions {
    * be slow.
    */
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
+  /** Called as soon as the process exists, before the replica serves. */
+  readonly onSpawn?: ((spawned: ReplicaProcess) => void) | undefined;
 }
 
 /**
@@ -102,6 +104,7 @@ export class ReplicaProcess {
   /** Resolves when the replica serves; rejects with {@link ReplicaStartError} when it ends before. */
   static async start(options: ReplicaProcessOptions, signal?: AbortSignal): Promise<ReplicaProcess> {
     const started = new ReplicaProcess(options);
+    options.onSpawn?.(started);
     try {
       await started.#awaitReadyLine(options.onSlow, signal);
     } catch (error) {

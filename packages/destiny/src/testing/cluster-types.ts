@@ -1,0 +1,37 @@
+import type { Connection } from "../connection.ts";
+
+/** Options of `startCluster`. All have defaults. */
+export interface ClusterOptions {
+  /** The file of the service, as `destiny up --program` takes it. The key-value store if absent. */
+  readonly program?: string | URL | undefined;
+  /** The founding data, as the file of `destiny init --with` would hold it. */
+  readonly with?: unknown;
+  /** The name of a protocol, or the file of your own: `destiny`. */
+  readonly protocol?: string | URL | undefined;
+  /** The number of replicas. If absent, the fewest of which one may fail. */
+  readonly replicas?: number | undefined;
+  /** The names of the clients that the cluster admits beside `db` and the gateways. If absent, it admits anyone. */
+  readonly clients?: readonly string[] | undefined;
+}
+
+/** A cluster of real processes on this machine. */
+export interface TestCluster {
+  /** A connected client, with the key in the folder's `client.key`. */
+  readonly db: Connection;
+  /** The temporary folder, for `connect` and for `--dir` of the command line. It has `client.json` and `admin.key`. */
+  readonly directory: string;
+  /** The URL of each replica's HTTP gateway. */
+  readonly gateways: readonly string[];
+  /** The connection of the client with this name, whose id is `testId(name)`. Each name connects once. */
+  as(name: string): Promise<Connection>;
+  /** The path of a file with that client's key, for another process. One process at a time may use a key. */
+  keyFile(name: string): string;
+  /** Kills a replica's process. Replicas are numbered from 0. */
+  kill(replica: number): Promise<void>;
+  /** Starts a replica again with its data. A replica that still runs is killed first. */
+  restart(replica: number): Promise<void>;
+  /** Closes the connections, ends the replicas and deletes the folder. Then rejects if a replica had ended by itself. */
+  stop(): Promise<void>;
+  /** For `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}

@@ -1,0 +1,133 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { toHex } from "@destiny/core/wire/hex";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { writeClientKey } from "@destiny/node/configuration/key-files";
+import { type ClusterPlan, initCluster } from "@destiny/node/operator/init/init-cluster";
+import { urlOf } from "@destiny/node/operator/local/fetch-status";
+import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
+import { describeExit } from "@destiny/node/operator/local/replica-process";
+import { connect } from "../connect.ts";
+import type { Connection } from "../connection.ts";
+import { DestinyError, toDestinyError } from "../errors.ts";
+import { planOf } from "./cluster-plan.ts";
+import type { ClusterOptions, TestCluster } from "./cluster-types.ts";
+import { TemporaryFolder } from "./temporary-folder.ts";
+import { testId, testSeed } from "./test-keys.ts";
+
+/** Another process can take a free port before the replica listens on it, as when test files run in parallel. */
+const ATTEMPTS_MAX = 3;
+/** Test runners load all cores. */
+const CONNECT_TIMEOUT_MILLIS = 60_000;
+
+/** Implements `startCluster`. */
+export async function start(options: ClusterOptions): Promise<TestCluster> {
+  const plan = await planOf(options).catch((error: unknown) => Promise.reject(toDestinyError(error)));
+  for (let attempt = 1; ; attempt += 1) {
+    const cluster = new RunningCluster();
+    try {
+      return await cluster.start(plan);
+    } catch (error) {
+      await cluster.stop().catch(() => undefined);
+      if (attempt === ATTEMPTS_MAX || !/EADDRINUSE|in use/.test(String(error))) throw explain(error);
+    }
+  }
+}
+
+function explain(error: unknown): unknown {
+  if (!(error instanceof Error) || error.name !== "ReplicaStartError") return toDestinyError(error);
+  // The log is deleted with the folder.
+  return new DestinyError("BAD_CONFIGURATION", error.message.replace(/ \(log: .*\)$/, ""), { cause: error });
+}
+
+class RunningCluster implements TestCluster {
+  db!: Connection;
+  readonly #folder = new TemporaryFolder();
+  readonly directory = join(this.#folder.path, "cluster");
+  /** The connections, by the name of their client. `db` has the empty name. */
+  readonly #connections = new Map<string, Promise<Connection>>();
+  /** Describes each replica that has ended by itself. */
+  readonly #lost: string[] = [];
+  #local: LocalCluster | undefined;
+  #stopped: Promise<void> | undefined;
+
+  async start(plan: Omit<ClusterPlan, "directory">): Promise<this> {
+    await initCluster({ ...plan, directory: this.directory }, () => undefined);
+    this.#local = new LocalCluster(this.directory, {
+      onSpawn: (spawned) => this.#folder.watch(spawned),
+      onLost: ({ id }, exit) => this.#lost.push(`replica ${id} ${describeExit(exit)}`),
+    });
+    await this.#local.start();
+    this.db = await this.#connect("", join(this.directory, CLUSTER_FILES.clientKey));
+    return this;
+  }
+
+  get gateways(): readonly string[] {
+    return this.#running().genesis.replicas.flatMap(({ http }) => (http === null ? [] : urlOf(http)));
+  }
+
+  async as(name: string): Promise<Connection> {
+    this.#running();
+    const key = testSeed(name);
+    return await (this.#connections.get(name) ?? this.#connect(name, key));
+  }
+
+  keyFile(name: string): string {
+    this.#running();
+    const path = join(this.#folder.path, `${testId(name)}.key`);
+    if (!existsSync(path)) writeClientKey(path, toHex(testSeed(name)));
+    return path;
+  }
+
+  async kill(replica: number): Promise<void> {
+    const local = this.#running();
+    const { length } = local.genesis.replicas;
+    if (!Number.isInteger(replica) || replica < 0 || replica >= length)
+      throw new DestinyError(
+        "BAD_ARGUMENT",
+        `there is no replica ${replica}: give a number from 0 to ${length - 1}`,
+      );
+    await local.kill(replica);
+  }
+
+  async restart(replica: number): Promise<void> {
+    await this.kill(replica);
+    await this.#running().startReplica(replica);
+  }
+
+  stop(): Promise<void> {
+    // Only the first call reports a lost replica.
+    if (this.#stopped !== undefined) return this.#stopped.catch(() => undefined);
+    this.#stopped = this.#stop();
+    return this.#stopped;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  async #stop(): Promise<void> {
+    const local = this.#local;
+    try {
+      await Promise.allSettled([...this.#connections.values()].map(async (each) => (await each).close()));
+      // The data is deleted, so no replica needs a graceful stop.
+      await Promise.all([...(local?.processes.keys() ?? [])].map((id) => local?.kill(id)));
+    } finally {
+      await local?.stop();
+      await this.#folder.remove();
+    }
+    if (this.#lost.length > 0) throw new Error(`during the test, ${this.#lost.join("; ")}`);
+  }
+
+  #connect(name: string, key: string | Uint8Array): Promise<Connection> {
+    const connecting = connect(this.directory, { key, connectTimeoutMillis: CONNECT_TIMEOUT_MILLIS });
+    this.#connections.set(name, connecting);
+    connecting.catch(() => this.#connections.delete(name));
+    return connecting;
+  }
+
+  #running(): LocalCluster {
+    if (this.#local !== undefined && this.#stopped === undefined) return this.#local;
+    throw new DestinyError("CLOSED", "the test cluster was stopped");
+  }
+}

@@ -1,0 +1,51 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { ReplicaProcess } from "@destiny/node/operator/local/replica-process";
+
+/** This project's tests import this module as TypeScript, which a child process cannot run. */
+const CLEANUP = new URL(
+  import.meta.url.endsWith(".ts") ? "../../dist/testing/cleanup-main.js" : "./cleanup-main.js",
+  import.meta.url,
+);
+
+/** The folder of a test cluster. If this process dies, a process of its own kills the replicas and deletes the folder. */
+export class TemporaryFolder {
+  readonly path: string = mkdtempSync(join(tmpdir(), "destiny-test-"));
+  readonly #cleanup: ChildProcess;
+  readonly #cleanupEnded: Promise<unknown>;
+  readonly #replicas = new Set<number>();
+
+  constructor() {
+    // The child leads a process group of its own, so that it outlives a signal to the test runner's group.
+    this.#cleanup = spawn(process.execPath, [fileURLToPath(CLEANUP), this.path], {
+      stdio: ["pipe", "ignore", "ignore"],
+      detached: true,
+      env: { ...process.env, NODE_OPTIONS: "" },
+    });
+    this.#cleanup.stdin?.on("error", () => undefined);
+    this.#cleanupEnded = once(this.#cleanup, "close").catch(() => undefined);
+  }
+
+  /** Notes a replica that must not outlive this process. */
+  watch({ pid, exited }: ReplicaProcess): void {
+    if (pid === 0) return;
+    const tell = (): void => void this.#cleanup.stdin?.write(`${JSON.stringify([...this.#replicas])}\n`);
+    this.#replicas.add(pid);
+    tell();
+    void exited.then(() => {
+      this.#replicas.delete(pid);
+      tell();
+    });
+  }
+
+  /** Kills the replicas that still run, and deletes the folder. */
+  async remove(): Promise<void> {
+    this.#cleanup.stdin?.end();
+    await this.#cleanupEnded;
+    rmSync(this.path, { recursive: true, force: true });
+  }
+}
