@@ -92,6 +92,10 @@ test("a follower goes through an addition, an upgrade and the replacement of all
     /version of the service: "1" -> "2"\n {2}approved by 1 of 1 administrators: \w{64}\n/,
   );
   const report = JSON.parse((await succeeds(...audit, "--json")).stdout) as AuditReport;
+  const upgraded = report.changes[2]?.after ?? 0;
+  expect(stdout).toMatch(
+    new RegExp(`version 1, slots 1 to ${upgraded}\n.*version 2, from slot ${upgraded + 1}\n`),
+  );
   expect(report.changes.map(({ isExecuted }) => isExecuted)).toEqual(changes.map(() => true));
   expect(report.commands).toBeGreaterThanOrEqual(added + changes.length);
 
@@ -106,6 +110,7 @@ test("a follower goes through an addition, an upgrade and the replacement of all
   expect(await destiny(...lateAudit)).toMatchObject({ code: 1, stdout: expect.stringContaining("--from") });
   const fromExport = JSON.parse((await succeeds(...lateAudit, "--from", exported, "--json")).stdout);
   expect(fromExport.commands).toBeGreaterThanOrEqual(20);
+  expect(fromExport.versions).toMatchObject([{ version: "2", fromSlot: fromExport.after + 1 }]);
   expect(fromExport.checkpoints).toBeGreaterThan(0);
 
   const handover = decodeHandover(readHandovers(out)[1] as Uint8Array, digestOf);

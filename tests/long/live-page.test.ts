@@ -152,6 +152,7 @@ test("the pages of a service name it, call it by a form, and show its events, wi
   const gateway = await open(`${cluster.replicas[1]?.http}`);
   const text = "<img src=x>";
   for (const each of [page, gateway.page]) {
+    await each.getByRole("banner").getByText("notes, version 3").waitFor(PATIENCE);
     await each.getByRole("heading", { name: "Call notes version 3" }).waitFor(PATIENCE);
     await each.getByText("Events appear here").waitFor(PATIENCE);
     await each.getByLabel("text").fill(text);

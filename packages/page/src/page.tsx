@@ -43,10 +43,13 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
   const hasAccess = local === null || key !== null;
   const mayWrite = cluster.keyValue && hasAccess;
   const service = useService(!cluster.keyValue);
-  const runs = service === null ? "" : `${service.name}, version ${service.version}, on `;
+  const runs = serviceOf(report, service);
   return (
     <>
-      <Header>{`${runs}${view.replicas.length} replicas ${whereOf(report)}, protocol ${cluster.protocol}${epochOf(report)}`}</Header>
+      <Header>
+        {runs !== null && <strong>{runs}</strong>}
+        {`${runs === null ? "" : ", on "}${view.replicas.length} replicas ${whereOf(report)}, protocol ${cluster.protocol}${epochOf(report)}`}
+      </Header>
       <main class={lost === false ? undefined : "stale"}>
         {lost}
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
@@ -74,6 +77,14 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
       )}
     </>
   );
+}
+
+/** The service of the newest epoch that a replica reports. A cluster need not name its service, which the gateway then describes. */
+function serviceOf({ replicas }: LiveReport, described: ServiceFacts | null): string | null {
+  const statuses = replicas.map(({ status }) => status);
+  const [newest] = statuses.sort((one, other) => epochNumberOf(other) - epochNumberOf(one));
+  const service = newest?.epoch?.service ?? described;
+  return service === null ? null : `${service.name}, version ${service.version}`;
 }
 
 function epochOf({ replicas }: LiveReport): string {

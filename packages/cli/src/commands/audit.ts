@@ -83,13 +83,10 @@ async function audit(folder: string, options: AuditOptions): Promise<void> {
 function describe(folder: string, report: AuditReport, seconds: number): string {
   const { cluster, finding, holdsThrough, stateThrough, commands, checkpoints, certificates, after } = report;
   if (cluster === null) return finding === null ? "" : describeFinding(folder, finding);
-  const { name, protocol, service, identity, isTrusted } = cluster;
+  const { name, protocol, identity, isTrusted } = cluster;
   const facts = formatPairs([
     ["cluster", `${name} (${protocol}), ${identity}`],
-    [
-      "service",
-      service === null ? "not named in the genesis" : `${service.name}, version ${service.version}`,
-    ],
+    ...serviceLines(report).map((line, index): [string, string] => [index === 0 ? "service" : "", line]),
     ["certificates", `${certificates} verified`],
     [
       "commands",
@@ -110,6 +107,16 @@ function describe(folder: string, report: AuditReport, seconds: number): string 
   return [facts, "", ...report.changes.flatMap(describeChange), verdict, ...(isTrusted ? [] : [caveat])].join(
     "\n",
   );
+}
+
+function serviceLines({ cluster, versions }: AuditReport): string[] {
+  if (versions.length === 0)
+    return [cluster?.service ? `${cluster.service.name}, not executed` : "not named in the genesis"];
+  return versions.map(({ name, version, fromSlot }, index) => {
+    const next = versions[index + 1];
+    const slots = next === undefined ? `from slot ${fromSlot}` : `slots ${fromSlot} to ${next.fromSlot - 1}`;
+    return `${name}, version ${version}, ${slots}`;
+  });
 }
 
 function describeChange(change: AuditedChange): string[] {

@@ -9,7 +9,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Genesis } from "../../genesis/genesis.ts";
 import type { GenesisRecord } from "../../host/history/records.ts";
 import { type AuditPagesOptions, type AuditProgress, auditPages } from "./audit-pages.ts";
-import { type AuditedChange, changesOf } from "./audited-changes.ts";
+import { type AuditedChange, type AuditedVersion, changesOf, versionsIn } from "./audited-changes.ts";
 import { readBeginning } from "./beginning.ts";
 import { EpochKeys } from "./epoch-keys.ts";
 import { type AuditedServices, EpochReplay } from "./epoch-replay.ts";
@@ -50,6 +50,8 @@ export interface AuditReport extends AuditProgress {
   readonly after: SequenceNumber;
   /** The changes of epoch that the folder proves, oldest first. */
   readonly changes: readonly AuditedChange[];
+  /** The versions of the service that the audit has run, oldest first. */
+  readonly versions: readonly AuditedVersion[];
   readonly finding: Finding | null;
 }
 
@@ -57,6 +59,7 @@ const EMPTY_REPORT: Omit<AuditReport, "finding"> = {
   cluster: null,
   after: 0,
   changes: [],
+  versions: [],
   holdsThrough: 0,
   stateThrough: 0,
   commands: 0,
@@ -113,7 +116,8 @@ async function executeHistory(
       );
     }
     const changes = changesOf(epochs, (ended) => ended >= first && ended < replay.unfinished);
-    return { ...found, holdsThrough: Math.max(found.holdsThrough, after), after, changes };
+    const versions = versionsIn(epochs, { first, last: replay.epoch, after });
+    return { ...found, holdsThrough: Math.max(found.holdsThrough, after), after, changes, versions };
   } finally {
     await Promise.all([keys.close(), nodes.close()]);
   }

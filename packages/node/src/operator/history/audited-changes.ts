@@ -1,5 +1,7 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import type { ServiceId } from "@destiny/core/service/service";
 import { toHex } from "@destiny/core/wire/hex";
+import { isSameService } from "../../configuration/program.ts";
 import { administratorsOf, memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { describeDifference } from "../changes/difference.ts";
@@ -31,6 +33,27 @@ export interface AuditedChange {
    * Whether the audit has executed the end of the epoch before, and has found the handover's slot and state.
    */
   readonly isExecuted: boolean;
+}
+
+/** A version of the service that an audit has run. */
+export interface AuditedVersion extends ServiceId {
+  /** The first epoch and the first slot for which the audit has run this version. */
+  readonly epoch: number;
+  readonly fromSlot: SequenceNumber;
+}
+
+/** The versions of the service in the epochs from `first` to `last`. The audit began after the slot `after`. */
+export function versionsIn(
+  epochs: HistoryEpochs,
+  { first, last, after }: Readonly<Record<"first" | "last" | "after", number>>,
+): AuditedVersion[] {
+  const versions: AuditedVersion[] = [];
+  for (let epoch = first; epoch <= last; epoch += 1) {
+    const { service, start } = epochs.at(epoch);
+    if (service === undefined || isSameService(service, versions.at(-1) ?? null)) continue;
+    versions.push({ ...service, epoch, fromSlot: Math.max(start?.slot ?? 0, after) + 1 });
+  }
+  return versions;
 }
 
 /**

@@ -38,6 +38,11 @@ export class EpochReplay {
     this.replay = new Replay(this.#optionsOfEpoch(), options.nodes, options.start);
   }
 
+  /** The last epoch whose slots the replay has begun to execute. */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
   /** The first epoch whose end has not been compared with its handover. */
   get unfinished(): number {
     return this.#epoch + Number(this.#hasEnded);
