@@ -93,7 +93,7 @@ const WRONG_USAGES: readonly [string[], RegExp][] = [
   [["get", "a", "--connect", "FOLDER/no.json"], /not JSON: line 1 ends the file too soon/],
   [["get", "a", "--dir", "FOLDER/cluster", "--key", "/nonexistent"], /missing/],
   [["get", "a", "--dir", "FOLDER/cluster", "--deadline", "never"], /from 0\.1 to/],
-  [["status"], /required option '--dir <folder>'/],
+  [["status"], /which cluster\? Give --dir FOLDER, or --connect/],
   [["status", "--dir", "FOLDER/empty"], /no cluster in .*: to start one, (npx )?destiny up --dir /],
   [["init"], /required option '--dir <folder>'/],
   [["init", "--dir", "FOLDER/cluster"], /not empty/],

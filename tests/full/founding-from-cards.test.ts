@@ -127,6 +127,11 @@ test(
     expect(await done(...call, "--key", at("ada.key"), ...PATIENT)).toContain(ids[0]);
     expect((await destiny(...call, "--deadline", "5")).code).toBe(1);
     await expectWorking(cluster);
+    // Ada is an administrator and a listed client, so her key also submits. The client.key beside client.json is not listed.
+    createClientKey(join(cluster.directory, "client.key"));
+    const dir = ["--dir", cluster.directory];
+    await done("export", "--out", at("notes.backup"), ...dir, "--key", at("ada.key"));
+    expect(await done("admins", "--threshold", "1", ...dir, ...APPROVED)).toContain("epoch 1 is in force");
   },
   MINUTES,
 );

@@ -24,6 +24,11 @@ const STATUS_PORT = 7103;
 const writers = new Writers();
 let hosts: Hosts;
 
+/** These tests write to the key-value store under keys of their own. founding-walkthrough.test.ts runs the manual's lines unchanged. */
+function forTheStore(section: string): string {
+  return section.replaceAll(/ --(program|with|clients) \S+| ledger\.ts|^.*destiny call .*$/gm, "");
+}
+
 async function intrude<T>(host: Host, ...args: readonly string[]): Promise<T> {
   return JSON.parse(await host.run(...INTRUDER, ...args).end());
 }
@@ -91,7 +96,7 @@ describe.runIf(process.getuid?.() === 0)("a cluster of three organisations", { t
   test("is founded by the manual's commands, and no machine has a secret of another", async () => {
     const page = new ManualPage("security.md", hosts);
     for (const title of ["Draw the keys", "Assemble the genesis", "Check, accept and start"])
-      await page.run(title);
+      await page.run(title, forTheStore);
     const machines = ALL.flatMap((i) => [hosts.db(i), hosts.signer(i), hosts.named(`admin${i}`)]);
     for (const owner of machines) {
       const secrets = secretsIn(owner.folder);

@@ -28,11 +28,11 @@ export class ManualPage {
     return this.#sections.map((section) => section.slice(0, section.indexOf("\n")));
   }
 
-  /** Runs the lines of one section in order, and returns what its `node` programs have printed. */
-  async run(title: string): Promise<string> {
+  /** Runs the lines of one section in order, and returns what its `node` programs have printed. `edit` changes the section's text first. */
+  async run(title: string, edit = (text: string): string => text): Promise<string> {
     this.#printed = "";
     const section = this.#sections[this.titles.indexOf(title)] ?? "";
-    const lines = [...section.matchAll(/^([\w{}]+)\$ +(.+)$/gm)];
+    const lines = [...edit(section).matchAll(/^([\w{}]+)\$ +(.+)$/gm)];
     expect(lines.length).toBeGreaterThan(3);
     for (const [, name = "", line = ""] of lines) {
       if (!name.includes("{i}")) await this.#runLine(name, line);
@@ -54,6 +54,7 @@ export class ManualPage {
       return;
     }
     if (program === "scp") return this.#copy(host, args);
+    if (program === "cat") return void (await host.run("sh", "-c", line).end());
     if (program === "mv") return renameSync(join(host.folder, first), join(host.folder, second));
     expect([program, second]).toEqual(["systemctl", "destiny@replica"]);
     if (first !== "start") await host.stop("SIGTERM");

@@ -73,7 +73,8 @@ export function saveProposal({ survey, options, output }: Scene, proposal: Propo
   const signer = options.signer === undefined ? "" : " --signer CARD";
   const embedded = options.allowEmbeddedSigner ? " --allow-embedded-signer" : "";
   if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}${signer}${embedded}`);
-  output.line(`Submit it:   destiny change ${name} ${where}`);
+  const client = survey.current.admission.type === "list" ? " --client-key FILE" : "";
+  output.line(`Submit it:   destiny change ${name} ${where}${client}`);
   output.end("written", survey.epochs.length - 1, { file, missingApprovals: missing });
 }
 

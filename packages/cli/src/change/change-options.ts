@@ -38,7 +38,7 @@ export function withSubmitOptions(command: Command): Command {
   return withApprovalOptions(command)
     .option(
       "--client-key <file>",
-      "key of the client that submits the change, if the cluster lists its clients; or a replica's folder, for its gateway's key (default: client.key)",
+      "key of the client that submits the change, if the cluster lists its clients; or a replica's folder, for its gateway's key (default: client.key, or a listed administrator's)",
     )
     .option("--out <file>", "write the change to this file for destiny approve, and do not submit it");
 }

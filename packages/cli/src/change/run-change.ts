@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { readClientKey } from "@destiny/node/configuration/key-files";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { carryOut, checkNextMembers } from "@destiny/node/operator/changes/carry-out";
 import { settle } from "@destiny/node/operator/changes/change-cluster";
@@ -91,7 +92,8 @@ export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> 
     return leaveForApproval(run, proposal);
 
   const clientSeed = options.clientKey === undefined ? undefined : readSubmitterKey(options.clientKey);
-  const watching = { onProgress: output.onProgress, signal: interruption(), clientSeed };
+  const seeds = options.key?.map(readClientKey);
+  const watching = { onProgress: output.onProgress, signal: interruption(), clientSeed, seeds };
   const epochs = await carryOut(survey, proposal, watching).catch((error) => explain(error, options));
   if (proposal.next === null) {
     output.line("the change is cancelled");

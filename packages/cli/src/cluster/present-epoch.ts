@@ -55,6 +55,8 @@ export interface PresentEpoch {
   readonly statuses: readonly (StatusReport | null)[];
   readonly change: PendingStatus | null;
   readonly guests: readonly GuestStatus[];
+  /** The port at which each member has answered, by position. Absent unless the client ports were asked too. */
+  readonly answeredAt?: readonly ("status" | "client" | "none")[];
 }
 
 /** Follows the verified handovers from the genesis in a cluster's folder, and asks the machines of the newest epoch. */
@@ -65,6 +67,14 @@ export async function presentEpoch(directory: string, first: Genesis): Promise<P
     chain,
     machineFolders(directory).map((folder) => ({ handovers: readHandovers(folder) })),
   );
+  return followToPresent(chain, known);
+}
+
+/** Extends the chain by the handovers that the members have, and asks the machines of the newest epoch. */
+export async function followToPresent(
+  chain: VerifiedEpochs,
+  known: ClusterDescription | null,
+): Promise<PresentEpoch> {
   for (;;) {
     const { newest: genesis, epoch: number } = chain;
     const statuses = await fetchStatuses(genesis);

@@ -1,10 +1,13 @@
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { openClient } from "@destiny/client/calls/open-client";
+import { RefusedError, UnlistedError } from "@destiny/client/client-errors";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { RefusalCode } from "@destiny/core/wire/reply";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { readServiceMemory } from "@destiny/node/configuration/service-memory";
+import { readSubmitterKey, unlistedSubmitterError } from "@destiny/node/operator/changes/cluster-folder";
 import { readExportKey } from "@destiny/node/operator/export/administrator-key";
 import { checkTarget } from "@destiny/node/operator/export/export-file";
 import type { ExportFacts } from "@destiny/node/operator/export/export-reader";
@@ -123,20 +126,40 @@ function fromCluster(options: ExportOptions): Promise<ExportFacts> {
   const administrator = readExportKey(options.key ?? keyBeside(descriptionPath(options)));
   const millis = Math.ceil(options.deadline * 1_000);
   const { key: _, clientKey, ...where } = options;
-  const seed = seedOf(clientKey === undefined ? where : { ...where, key: clientKey }) ?? administrator;
+  const own = clientKey === undefined ? seedOf(where) : readSubmitterKey(clientKey);
+  const seeds = [own, clientKey === undefined ? administrator : undefined].filter(
+    (seed) => seed !== undefined,
+  );
   return withProgress("exporting", async (told) => {
-    const client = await openClient({
-      cluster,
-      seed,
-      deadlineMillis: millis,
-      connectMillis: millis,
-      log: told.log,
-    });
-    const signal = interruption();
-    return fetchExport({ cluster, client, administrator, out, first, signal, ...told }).finally(() =>
-      client.close(),
+    const exportAs = async (seed: Uint8Array): Promise<ExportFacts> => {
+      const client = await openClient({
+        cluster,
+        seed,
+        deadlineMillis: millis,
+        connectMillis: millis,
+        log: told.log,
+      });
+      const signal = interruption();
+      return fetchExport({ cluster, client, administrator, out, first, signal, ...told }).finally(() =>
+        client.close(),
+      );
+    };
+    for (const seed of seeds) {
+      const facts = await exportAs(seed).catch((error) => (isUnlisted(error) ? null : Promise.reject(error)));
+      if (facts !== null) return facts;
+    }
+    throw unlistedSubmitterError(
+      "the queries with which an export reaches a checkpoint",
+      clientKey !== undefined,
     );
   });
+}
+
+function isUnlisted(error: unknown): boolean {
+  return (
+    error instanceof UnlistedError ||
+    (error instanceof RefusedError && error.code === RefusalCode.NotAdmitted)
+  );
 }
 
 /**

@@ -7,16 +7,18 @@ import { epochNumberOf, isGuest } from "@destiny/node/gateway/live/epoch-of-stat
 import { obstaclesOf } from "@destiny/node/gateway/live/obstacles";
 import { timeWarningsOf } from "@destiny/node/gateway/live/time-warnings";
 import { memberOf } from "@destiny/node/genesis/epoch";
-import type { Genesis } from "@destiny/node/genesis/genesis";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import { nameReplicas } from "@destiny/node/operator/changes/change-error";
 import { statusAddressOf } from "@destiny/node/operator/local/fetch-status";
 import { isThere } from "@destiny/system/files/read-text";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { engineText, epochText, servicesText } from "../cluster/epoch-text.ts";
+import { type ClientOptions, descriptionPath, withClusterOptions } from "../cluster/find-cluster.ts";
 import { instanceTable } from "../cluster/instance-table.ts";
-import { presentEpoch } from "../cluster/present-epoch.ts";
+import { type PresentEpoch, presentEpoch } from "../cluster/present-epoch.ts";
+import { remoteEpoch } from "../cluster/remote-epoch.ts";
 import { trustFactsOf, trustText } from "../cluster/signer-facts.ts";
 import { viewOf } from "../cluster/view-of.ts";
 import { shellWord } from "../output/command-name.ts";
@@ -25,13 +27,16 @@ import { formatTable, printJson, printLine } from "../output/print.ts";
 import { jsonOption } from "./options.ts";
 
 const EXAMPLES = `
-Example: destiny status --dir cluster
+Examples:
+  destiny status --dir cluster
+  destiny status --connect client.json     needs no key; asks the client ports and the status ports
 
 The first table has a line for each replica:
   state       "serving" if all is well; "awaiting admission" if its trusted signer
               lost its memory: it votes again once the others have admitted it;
               "awaiting approval" if its new external signer lacks approvals;
-              "not answering" if its peers have a link to it and it is silent
+              "not answering" if its peers have a link to it and it is silent;
+              "no status" if it answers only at its client port
   executed    the last slot of the common order that it has executed
   stable      the newest checkpoint that enough replicas have confirmed
   checkpoint  its own newest one, and the start of its digest: replicas with the
@@ -65,27 +70,35 @@ have waited for 10 s while nothing has executed.`;
 
 /** `destiny status`: shows the state of each replica. */
 export function statusCommand(): Command {
-  return new Command("status")
-    .description("show whether each replica runs, lags or disagrees with the others")
-    .addOption(new Option("--dir <folder>", "the cluster's folder").env("DESTINY_DIR").makeOptionMandatory())
-    .addOption(jsonOption())
-    .addHelpText("after", EXAMPLES)
-    .action(status);
+  const command = new Command("status").description(
+    "show whether each replica runs, lags or disagrees with the others",
+  );
+  return withClusterOptions(command).addOption(jsonOption()).addHelpText("after", EXAMPLES).action(status);
 }
 
-async function status({ dir, json }: { readonly dir: string; readonly json?: true }): Promise<void> {
-  const path = join(dir, CLUSTER_FILES.genesis);
-  if (!isThere(path)) {
-    throw new UsageError(`there is no cluster in ${dir}: to start one, destiny up --dir ${shellWord(dir)}`);
-  }
-  const found = await presentEpoch(dir, readGenesis(path));
+interface StatusOptions extends Pick<ClientOptions, "dir" | "connect"> {
+  readonly json?: true;
+}
+
+function findEpoch(dir: string | undefined, options: StatusOptions): Promise<PresentEpoch> {
+  if (dir === undefined) return remoteEpoch(descriptionPath(options));
+  const [genesis, client] = [join(dir, CLUSTER_FILES.genesis), join(dir, CLUSTER_FILES.client)];
+  if (isThere(genesis)) return presentEpoch(dir, readGenesis(genesis));
+  if (isThere(client)) return remoteEpoch(client);
+  throw new UsageError(`there is no cluster in ${dir}: to start one, destiny up --dir ${shellWord(dir)}`);
+}
+
+async function status(options: StatusOptions, command: Command): Promise<void> {
+  // A folder takes precedence over DESTINY_CONNECT, which earlier versions of this command ignored.
+  const dir = command.getOptionValueSource("connect") === "cli" ? undefined : options.dir;
+  const found = await findEpoch(dir, options);
   const { genesis, statuses, change, guests } = found;
   const differences = divergences(statuses);
   const view = viewOf(genesis, statuses);
   const failures = failuresOf(view);
   const answering = statuses.filter((each) => each !== null).length;
   const trust = trustFactsOf(genesis, statuses);
-  if (json) {
+  if (options.json) {
     const epoch = epochReportOf(genesis);
     const replicas = statuses.map((report, replica) =>
       report === null
@@ -94,28 +107,37 @@ async function status({ dir, json }: { readonly dir: string; readonly json?: tru
     );
     printJson({ answering, divergences: differences, failures, replicas, epoch, change, guests, ...trust });
   } else {
-    const verdict = failures.length === 0 ? `\n${view.remarks[0]?.text}` : "";
-    printLine(
-      `${tableOf(genesis, statuses)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`,
-    );
+    const isKnown = failures.length === 0 && !found.answeredAt?.includes("client");
+    const verdict = isKnown ? `\n${view.remarks[0]?.text}` : "";
+    printLine(`${tableOf(found)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
     const reports = statuses.filter((each) => each !== null);
     for (const line of [...conversionRemarksOf(reports), ...timeWarningsOf(reports)]) printLine(line);
   }
+  if (failures.length > 0 || answering === 0) throwCause(found, dir);
+  if (failures.length > 0) throw new Failure(failures.join(" "));
+}
+
+/** Throws if the statuses are missing for a reason that the failures do not name. */
+function throwCause({ genesis, statuses, answeredAt }: PresentEpoch, dir: string | undefined): void {
   if (genesis.replicas.every((replica) => statusAddressOf(replica) === null)) {
     throw new Failure(
       'no replica has a status listener: give each one in replica.json ("listen": {"status": …}) and in genesis.json ("status")',
     );
   }
-  if (answering === 0) {
+  const hidden = genesis.replicas.filter(({ id }) => answeredAt?.[id] === "client").map(memberOf);
+  if (hidden.length > 0) {
     throw new Failure(
-      `no replica answers: start each on its machine with destiny start, or a cluster on one machine with destiny up --dir ${shellWord(dir)}. If they have just been started, try again; otherwise read their logs`,
+      `the health of the cluster is unknown: this machine reaches only the client port of ${nameReplicas(hidden)}. Open the status port for this machine too`,
     );
   }
-  if (failures.length > 0) throw new Failure(failures.join(" "));
+  if (statuses.some((each) => each !== null)) return;
+  throw new Failure(
+    `no replica answers: start each on its machine with destiny start, or a cluster on one machine with destiny up --dir ${dir === undefined ? "FOLDER" : shellWord(dir)}. If they have just been started, try again; otherwise read their logs`,
+  );
 }
 
 /** The table of replicas, followed by the table of instances. */
-function tableOf(genesis: Genesis, statuses: readonly (StatusReport | null)[]): string {
+function tableOf({ genesis, statuses, answeredAt }: PresentEpoch): string {
   const isPresent = (report: StatusReport): boolean =>
     epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report);
   const present = statuses.filter((report) => report !== null).filter(isPresent);
@@ -123,8 +145,10 @@ function tableOf(genesis: Genesis, statuses: readonly (StatusReport | null)[]): 
   const rows = members.map((replica) => {
     const report = statuses[replica.id] ?? null;
     if (report !== null) return [memberOf(replica), stateOf(report, isPresent(report)), ...cellsOf(report)];
-    const why = statusAddressOf(replica) === null ? "no listener" : absenceOf(replica.id, present);
-    return [memberOf(replica), why, ...HEADINGS.slice(2).map(() => "-")];
+    const row = (why: string) => [memberOf(replica), why, ...HEADINGS.slice(2).map(() => "-")];
+    const port = answeredAt?.[replica.id];
+    if (port !== "none" && statusAddressOf(replica) === null) return row("no listener");
+    return row(port === "client" ? "no status" : absenceOf(replica.id, present));
   });
   const instances = instanceTable(present.filter(({ role }) => role !== "fetching"));
   return `${formatTable(HEADINGS, rows)}\n\n${instances}`.trimEnd();

@@ -19,6 +19,8 @@ import { printable } from "../output/user-text.ts";
 
 /** The most clients that are printed in one list. */
 const CLIENTS_SHOWN_MAX = 20;
+/** How much of the founding data is printed. */
+const FOUNDING_SHOWN_MAX = { lines: 60, columns: 200 } as const;
 
 type Row = readonly [string, string];
 
@@ -43,6 +45,7 @@ export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): 
   return {
     ...{ identity: toHex(clusterOf(genesis)), name, protocol, certificates: genesis.schemes.commits.kind },
     ...{ members: membersOf(genesis), administrators, service, admission, access, start },
+    founding: genesis.founding ?? null,
     foundingDigest: genesis.founding === undefined ? null : digestOf(genesis.founding),
     parameters: unusualParameters(genesis),
     export: from === undefined ? null : factsOfExport(from),
@@ -53,7 +56,7 @@ export function factsOfGenesis(genesis: Genesis, from: ExportHead | undefined): 
 
 /** Prints everything that founders agree to. */
 export function printGenesis(genesis: Genesis, named: NamedExport): void {
-  const { name, protocol, schemes, service = KEY_VALUE, founding } = genesis;
+  const { name, protocol, schemes, service = KEY_VALUE } = genesis;
   const { n, f } = faultsOfGenesis(genesis);
   const members = membersOf(genesis).map(({ replica, mesh, client, http, status, fingerprint, signer }) => [
     replica,
@@ -70,10 +73,7 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
     ["protocol", `${protocol} with ${n} replicas, f = ${f}, ${kinds} certificates`],
     ...under("administrators", administratorLines(genesis)),
     ["service", isSameService(service, KEY_VALUE) ? "the key-value store" : describeService(service)],
-    [
-      "founding data",
-      founding === undefined ? "none" : `SHA-256 of its canonical JSON: ${digestOf(founding)}`,
-    ],
+    ...under("founding data", foundingLines(genesis)),
     ...under("clients", clientLines(genesis)),
     ...under("access rules", accessLines(genesis)),
     ...under("parameters", parameters.length === 0 ? ["the defaults"] : parameters),
@@ -123,6 +123,26 @@ function administratorLines(genesis: Genesis): string[] {
     `${administrators.threshold} of these ${administrators.keys.length} must approve a change`,
     ...administrators.keys,
   ];
+}
+
+function foundingLines({ founding }: Genesis): string[] {
+  if (founding === undefined) return ["none"];
+  const { lines, columns } = FOUNDING_SHOWN_MAX;
+  // A character that is invisible or that reverses the text could make a founder misread the data.
+  const all = JSON.stringify(founding, undefined, 2)
+    .replaceAll(/\p{Cf}/gu, escaped)
+    .split("\n");
+  const shown = all.slice(0, lines);
+  const isCut = all.length > lines || shown.some((line) => line.length > columns);
+  return [
+    ...shown.map((line) => (line.length > columns ? `${line.slice(0, columns)}…` : line)),
+    ...(isCut ? [`NOT shown in full (${all.length} lines): --json has all of it`] : []),
+    `SHA-256 of its canonical JSON: ${digestOf(founding)}`,
+  ];
+}
+
+function escaped(character: string): string {
+  return character.replaceAll(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 function clientLines(genesis: Genesis): string[] {

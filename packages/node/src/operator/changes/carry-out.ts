@@ -25,6 +25,8 @@ const EXPLANATION_MILLIS = 3_000;
 export interface CarryOutOptions extends WatchOptions {
   /** The key that submits the change to a cluster that lists its clients; `client.key` if absent. */
   readonly clientSeed?: Uint8Array | undefined;
+  /** The administrators' keys. Without another client's key, one that the cluster lists as a client submits the change. */
+  readonly seeds?: readonly Uint8Array[] | undefined;
 }
 
 /** Throws {@link ChangeError} if the next epoch would lack a quorum, or no member could run it. */
@@ -55,7 +57,7 @@ export async function carryOut(
   proposal: Proposal,
   options: CarryOutOptions,
 ): Promise<readonly Genesis[]> {
-  const seed = isPending(survey, proposal) ? null : submitterSeed(survey, options.clientSeed);
+  const seed = isPending(survey, proposal) ? null : submitterSeed(survey, options.clientSeed, options.seeds);
   const over = new AbortController();
   const signal = AbortSignal.any([over.signal, ...(options.signal ? [options.signal] : [])]);
   setMaxListeners(0, signal);

@@ -69,21 +69,37 @@ export function firstAdministrator({ clientFile }: Survey, file?: string): First
 }
 
 /**
- * The key that submits a change: the given one, a new one if the cluster admits anyone, or `client.key`.
- * Throws {@link ConfigurationError}.
+ * The key that submits a change: the given one, a new one if the cluster admits anyone, or else the first that the cluster lists of
+ * `client.key`, the approving keys and `admin.key`. Throws {@link ConfigurationError}.
  */
 export function submitterSeed(
-  { clientFile, current: { admission } }: Survey,
+  survey: Survey,
   given?: Uint8Array,
+  approving: readonly Uint8Array[] = [],
 ): Uint8Array {
+  const {
+    clientFile,
+    current: { admission },
+  } = survey;
   const admits = admissionTestOf(admission);
-  if (admission.type === "anyone")
-    return given !== undefined && admits(publicKeyOf(given)) ? given : randomBytes(SEED_BYTES);
+  const isListed = (seed: Uint8Array): boolean => admits(publicKeyOf(seed));
+  if (given !== undefined && isListed(given)) return given;
+  if (admission.type === "anyone") return randomBytes(SEED_BYTES);
   const beside = join(dirname(clientFile), CLUSTER_FILES.clientKey);
-  const seed = given ?? (isThere(beside) ? readClientKey(beside) : undefined);
-  if (seed !== undefined && admits(publicKeyOf(seed))) return seed;
-  throw new ConfigurationError(
-    "only a client that the cluster lists can submit the change: name the key of one with --client-key",
+  if (given !== undefined) throw unlistedSubmitterError("the change", true);
+  const own = isThere(beside) ? [readClientKey(beside)] : [];
+  const seed = [...own, ...approving].find(isListed) ?? seedsAtHand(survey).find(isListed);
+  if (seed !== undefined) return seed;
+  throw unlistedSubmitterError("the change", false);
+}
+
+/** The error of an administrator's command that has no key with which it may submit. */
+export function unlistedSubmitterError(what: string, hasClientKey: boolean): ConfigurationError {
+  return new ConfigurationError(
+    `only a client that the cluster lists can submit ${what}, and ` +
+      (hasClientKey
+        ? "the key of --client-key is not listed: name another"
+        : "an administrator is not a client by itself: add --client-key FILE with the key of a listed client"),
   );
 }
 

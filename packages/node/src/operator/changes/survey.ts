@@ -91,20 +91,23 @@ function askAll(
   return Promise.all(machines.map((machine) => askMachine(machine, after, signal)));
 }
 
-function machinesOf({ replicas }: ClusterDescription): Machine[] {
+/** The members that a `client.json` names. */
+export function machinesOf({ replicas }: ClusterDescription): Machine[] {
   return replicas.map(({ clientHost: host, clientPort: port, fingerprint }) => ({
     client: { host, port },
     certificate: { fingerprint },
   }));
 }
 
-function readLocalGenesis(clientFile: string, known: ClusterDescription): Genesis | null {
+/** The genesis beside a `client.json`, if that genesis is of the same cluster. */
+export function readLocalGenesis(clientFile: string, known: ClusterDescription): Genesis | null {
   const path = join(dirname(clientFile), CLUSTER_FILES.genesis);
   const genesis = isThere(path) ? readGenesis(path) : null;
   return genesis !== null && clusterOf(genesis) === known.cluster ? genesis : null;
 }
 
-function genesisFromAnswers(known: ClusterDescription, answers: readonly Answer[]): Genesis {
+/** The genesis that a member has sent and whose digest `known` names, without addresses. Throws {@link ChangeError}. */
+export function genesisFromAnswers(known: ClusterDescription, answers: readonly Answer[]): Genesis {
   const identities = answers.flatMap(({ identity }) => identity ?? []);
   if (identities.length === 0) throw noAnswerError(answers);
   const identity = identities.find((bytes) => digestOf(bytes) === known.cluster);

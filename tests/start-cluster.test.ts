@@ -1,0 +1,109 @@
+import { copyFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { childrenOf } from "@destiny/node/operator/local/resource-use";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { type ClusterOptions, startCluster, testId } from "destiny/testing";
+import { expect, onTestFinished, test } from "vitest";
+import { destiny } from "./support/command.ts";
+import notes, { NOTES_FILE } from "./support/notes-service.ts";
+import { Program } from "./support/shell.ts";
+import { until } from "./support/until.ts";
+
+/** A process that has ended may stay a zombie, if process 1 of a container does not collect it. */
+function isAlive(pid: number): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
+  } catch {
+    return false;
+  }
+}
+
+test("one call starts a service for listed clients, status needs only client.json, and nothing stays", async () => {
+  const before = childrenOf(process.pid);
+  await using cluster = await startCluster({ program: NOTES_FILE, clients: ["alice", "bob"] });
+  const alice = await cluster.as("alice");
+  expect(await cluster.as("alice")).toBe(alice);
+  expect(await notes(alice).add({ text: "a", stars: 1, pinned: undefined })).toEqual({
+    count: 1,
+    by: testId("alice"),
+  });
+  await expect(cluster.as("eve").then((eve) => notes(eve).all())).rejects.toMatchObject({
+    code: "NOT_ADMITTED",
+  });
+  expect(await (await fetch(`${cluster.gateways[0]}/call`)).json()).toMatchObject({ name: "notes" });
+
+  const elsewhere = join(dirname(cluster.directory), "elsewhere");
+  mkdirSync(elsewhere);
+  copyFileSync(join(cluster.directory, "client.json"), join(elsewhere, "client.json"));
+  const where = ["--connect", join(elsewhere, "client.json")];
+  const backup = [
+    "export",
+    ...where,
+    "--key",
+    join(cluster.directory, "admin.key"),
+    "--out",
+    join(elsewhere, "backup"),
+  ];
+  expect(await destiny(...backup)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("add --client-key FILE"),
+  });
+  expect(await destiny(...backup, "--client-key", cluster.keyFile("bob"))).toMatchObject({ code: 0 });
+  expect(await notes(cluster.db).all()).toEqual(["a"]);
+
+  await cluster.kill(2);
+  expect(await destiny("status", ...where)).toMatchObject({
+    stdout: expect.stringMatching(/\n 0 +serving.*\n 1 +serving.*\n 2 +down.*service notes version 3/s),
+  });
+  await cluster.kill(1);
+  expect(await destiny("status", ...where)).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/\n 1 +down/),
+  });
+
+  await cluster.stop();
+  expect(existsSync(dirname(cluster.directory))).toBe(false);
+  expect(childrenOf(process.pid).filter((pid) => !before.includes(pid))).toEqual([]);
+  await expect(cluster.as("bob")).rejects.toMatchObject({ code: "CLOSED" });
+});
+
+test("when the test's process is killed, its replicas end and its folder is deleted", async () => {
+  const script = `import { startCluster } from "destiny/testing";
+    console.log((await startCluster()).directory);`;
+  const tester = new Program(import.meta.dirname, [process.execPath, "--input-type=module", "-e", script]);
+  onTestFinished(() => void tester.child.kill("SIGKILL"));
+  await until("the cluster runs", () => tester.output.endsWith("\n"));
+  const [directory, children] = [tester.output.trim(), childrenOf(tester.child.pid ?? 0)];
+  expect([existsSync(directory), children.length], tester.output).toEqual([true, 4]);
+  tester.child.kill("SIGKILL");
+  await until("nothing is left", () => !existsSync(dirname(directory)) && !children.some(isAlive));
+});
+
+test.each<[string, unknown]>([
+  ["startCluster takes options", notes],
+  ["program must name the file of the service", { program: notes }],
+  ["programm", { programm: NOTES_FILE }],
+  ["none of the protocols destiny", { protocol: "raft" }],
+  ["replicas must be a whole number", { replicas: 2.5 }],
+  ["clients must be a list", { clients: "alice" }],
+  ["name its file as program", { with: {} }],
+  ["data.at: an instance of a class", { program: NOTES_FILE, with: { at: new Date(0) } }],
+])("a wrong option is named: %s", async (text, options) => {
+  await expect(startCluster(options as ClusterOptions)).rejects.toMatchObject({
+    name: "DestinyError",
+    message: expect.stringContaining(text),
+  });
+});
+
+test.runIf(IS_FULL_RUN)(
+  "a restarted replica of dqpbft votes, and stop reports a replica that has ended by itself",
+  async () => {
+    await using cluster = await startCluster({ protocol: "dqpbft" });
+    expect(cluster.gateways).toHaveLength(4);
+    await cluster.restart(3);
+    const { pid } = (await (await fetch(`${cluster.gateways[2]}/status`)).json()) as { pid: number };
+    process.kill(pid, "SIGKILL");
+    await cluster.db.put("a", "1");
+    await expect(cluster.stop()).rejects.toThrow("replica 2 ended by SIGKILL");
+  },
+);
