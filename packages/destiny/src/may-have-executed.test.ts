@@ -1,4 +1,4 @@
-import { DeadlineError, RefusedError } from "@destiny/client/client-errors";
+import { DeadlineError, RefusedError, RemovedError } from "@destiny/client/client-errors";
 import { errorOfRefusal } from "@destiny/client/session/refusal-error";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { type Outcome, OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
@@ -37,6 +37,7 @@ test.each<[string, string, () => Promise<unknown>]>([
     () => done().execute(() => ({ bytes: Uint8Array.of(0) }), unreadable),
   ],
   ["a result of another service", "UNKNOWN_OPERATION", () => put(done(7, 7, 7))],
+  ["the removal of the key", "NOT_ADMITTED", () => put(failing(new RemovedError()))],
   ["an expired request", "TIMEOUT", () => put(failing(errorOfRefusal(RefusalCode.Expired, [0, 1])))],
   [
     "a refusal of a later version",

@@ -271,6 +271,9 @@ test("questions without an answer use up a peer's budget quickly", () => {
 test("only admitted and allowed clients read, also if the permission ends while they wait", () => {
   const listed = new Scene("destiny", { clientPolicy: { type: "list", clients: new Set() } });
   expect(listed.read(0, 0)).toEqual([ReadRefusal.Forbidden]);
+  const removed = new Set([listed.client.key]);
+  const open = new Scene("destiny", { clientPolicy: { type: "anyone", clientsMax: 10, removed } });
+  expect(open.read(0, 0)).toEqual([ReadRefusal.Forbidden]);
   const scene = new Scene();
   const waiting = scene.read(0, 0);
   scene.simulation.service(0).banned.add(scene.client.key);

@@ -121,7 +121,7 @@ async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: A
   void nextChange(store, key, token, lease.signal).then(
     (hasChanged) =>
       lease.lose(hasChanged ? `the key ${quoted(key)} was deleted or replaced` : "the connection was closed"),
-    (error: unknown) => lease.lose(`the key ${quoted(key)} cannot be watched`, error),
+    (error: Error) => lease.lose(`the key ${quoted(key)} cannot be watched: ${error.message}`, error),
   );
   await awaitTurn(store, { name, key, token }, lease, signal);
   await lease.guard(signal);

@@ -2,6 +2,7 @@ import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
 import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { APPROVAL_BUGS } from "./bugs/approvals.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
+import { CLIENT_CHANGE_BUGS } from "./bugs/client-changes.ts";
 import { CLIENT_BUGS } from "./bugs/clients.ts";
 import { COMPOSITION_BUGS } from "./bugs/composition.ts";
 import { DISPEL_BUGS } from "./bugs/dispel.ts";
@@ -54,6 +55,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...APPLICATION_BUGS,
   ...STATE_TRANSFER_BUGS,
   ...EPOCH_BUGS,
+  ...CLIENT_CHANGE_BUGS,
   ...VARIANT_BUGS,
   ...ONCE_FOUND_BUGS,
 ];
