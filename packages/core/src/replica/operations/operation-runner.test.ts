@@ -40,7 +40,10 @@ class Stage {
       explainsFailures: true,
       parameters: { featureLevel: 3 },
       events: { append: ({ type }) => void this.effects.push(type) },
-      schedule: { refusal: () => null, add: ({ at }) => void this.effects.push(at) },
+      schedule: {
+        ...{ lastNumber: 0, refusal: () => null, find: () => undefined, remove: () => undefined },
+        add: ({ at }) => void this.effects.push(at),
+      },
     });
   }
 
