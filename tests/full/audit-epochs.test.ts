@@ -89,7 +89,7 @@ test("a follower goes through an addition, an upgrade and the replacement of all
   const audit = ["audit", out, "--connect", first, "--program", module];
   const { stdout } = await succeeds(...audit);
   expect(stdout).toMatch(
-    /version of the service: "1" -> "2"\n {2}approved by 1 of 1 administrators: \w{64}\n/,
+    /version of the service: "1" -> "2"\n {2}digest of the program: .*\n {2}approved by 1 of 1 administrators: \w{64}\n/,
   );
   const report = JSON.parse((await succeeds(...audit, "--json")).stdout) as AuditReport;
   const upgraded = report.changes[2]?.after ?? 0;

@@ -18,6 +18,9 @@ export interface FunctionParts {
  */
 const PARTS = Symbol.for("destiny.function-parts");
 
+/** Tests that were written for version 0.3.0 call a command directly, with a context of their own that lacks `cancel`. */
+type PassedContext<Events> = Context<Events> | Omit<Context<Events>, "cancel">;
+
 /**
  * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's input, and `run` gets the
  * schema's output. Arguments that do not fit give the error `BAD_ARGUMENT`, which names the member, and change nothing.
@@ -25,7 +28,7 @@ const PARTS = Symbol.for("destiny.function-parts");
 export function command<Input, Output, State, Result, Events = AnyEvents>(
   schema: StandardSchema<Input, Output>,
   run: (state: State, args: Output, context: Context<Events>) => Result,
-): (state: State, args: Input, context: Context<Events>) => Result {
+): (state: State, args: Input, context: PassedContext<Events>) => Result {
   return checked("command", schema, run) as never;
 }
 

@@ -79,7 +79,8 @@ test("a command that fails, or waits for the time, has cancelled nothing", () =>
 
 test("cancelling frees the client's share, also for the rest of the same command", () => {
   const { run } = start();
-  const large = "x".repeat(INVOCATION_LIMITS.scheduledBytesMax - '["ring",""]'.length);
+  // The call's name and version take a few bytes more, and the share still holds only 1,024 such commands.
+  const large = "x".repeat(INVOCATION_LIMITS.scheduledBytesMax - 48);
   const one = ({ schedule }: Context) => schedule(1_000, "ring", large);
   const ids: string[] = [];
   while (ids.length < TIME_LIMITS.scheduledBytesMax / INVOCATION_LIMITS.scheduledBytesMax)
