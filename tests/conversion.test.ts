@@ -31,7 +31,7 @@ test("entries convert in the background, status names the one that fails, and an
   const { stdout } = await destiny("status", "--dir", local.directory);
   expect(stdout).toContain("Collection prices: 1 entry has failed");
   expect(stdout).toContain(failure);
-  const metrics = await fetch(`${urlOf(local.genesis.replicas[0]?.status ?? { host: "", port: 0 })}/metrics`);
+  const metrics = await fetch(`${urlOf(local.genesis.replicas[0]?.http ?? { host: "", port: 0 })}/metrics`);
   expect(await metrics.text()).toMatch(/^destiny_conversion_failed_entries\S* 1$/m);
   await expect(prices.dearest()).rejects.toThrow("incomplete until all failed entries are repaired");
 

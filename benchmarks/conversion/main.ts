@@ -15,7 +15,7 @@ import indexed, { inCents, inEuros } from "./service.ts";
 
 const ABOUT = `
 All replicas and clients run on this machine. Each client overwrites random entries, one after the other. A put counts for the phase in which
-it began. The change of epoch lasts until all replicas are in the new epoch, and the conversion until all have converted every entry.`;
+it began. The upgrade begins when a checkpoint has the filled collection. The change of epoch lasts until all replicas are in the new epoch, and the conversion until all have converted every entry.`;
 
 const PROGRAM = join(import.meta.dirname, "service.ts");
 const ENTRIES_PER_COMMAND = 5_000;
@@ -89,7 +89,10 @@ async function measure(cluster: LocalCluster, { index }: Options): Promise<void>
       await setTimeout(POLL_MILLIS);
   };
   const isInNewEpoch = ({ epoch }: StatusReport): boolean => epoch?.number === 1;
-  await inPhase("before", () => setTimeout(BEFORE_MILLIS));
+  const { executed: filled } = await cluster.status(0);
+  await inPhase("before", async () => {
+    await Promise.all([setTimeout(BEFORE_MILLIS), until(({ stable }) => stable >= filled)]);
+  });
   const upgrade = {
     type: "upgrade",
     service: { name, version },

@@ -1,6 +1,13 @@
 // `npm run types` checks the types in this file.
 import { describe, expect, expectTypeOf, test } from "vitest";
-import { type CollectionPage, collection, defineService, type Range, revertTo } from "./index.ts";
+import {
+  type CollectionPage,
+  collection,
+  defineService,
+  indexBuilding,
+  type Range,
+  revertTo,
+} from "./index.ts";
 import { testService } from "./testing.ts";
 
 type Task = { owner: string; due: number };
@@ -111,14 +118,18 @@ describe("indexes and pages", () => {
             items.set("k", { list: [] });
             return null;
           } catch (error) {
-            return [String(error), items.size, [...items.index("a").keys()]];
+            return [
+              `${Object(error).refusal?.code}: ${Object(error).message}`,
+              items.size,
+              [...items.index("a").keys()],
+            ];
           }
         },
       },
     });
     const [error, ...left] = (await testService(service).as("a").try()) ?? [];
     expect(error).toContain(
-      'IndexKeyError: the key function of the index bad failed for the entry "k" of items',
+      'INDEX_KEY_FAILED: the key function of the index bad failed for the entry "k" of items',
     );
     expect([error, ...left]).toEqual([expect.stringContaining(cause), 0, []]);
   });
@@ -156,6 +167,10 @@ const centsAfter = (trap: (old: number) => unknown = () => undefined) =>
     commands: {
       set: ({ prices }, [key, cents]: [string, number]) => prices.set(key, { cents }),
       delete: ({ prices }, key: string) => prices.delete(key),
+      clearLater: (_state, _, { now, schedule }) => void schedule(now + 10, "clear"),
+      clear({ prices }) {
+        for (const key of prices.index("byCents").keys()) prices.delete(key);
+      },
       raise({ prices }, [key, fails]: [string, boolean]) {
         const price = prices.get(key) as Price;
         prices.set(key, { cents: price.cents + 1 });
@@ -202,6 +217,20 @@ describe("convertEach", () => {
     tested.runSteps();
     expect([tested.conversions, await calls.cheapest()]).toEqual([[], ["0000", "0001"]]);
     expect(await calls.get("0598")).toEqual({ cents: 59_801 });
+  });
+
+  test("a lookup during the build is a refusal that a client can test, and a scheduled command runs again", async () => {
+    const tested = (await filled(3)).upgrade(centsAfter(), { steps: 0 });
+    const error: unknown = await tested
+      .as("a")
+      .cheapest()
+      .catch((thrown: unknown) => thrown);
+    expect(indexBuilding.is(error) && error.refusal.data).toEqual({ collection: "prices", index: "byCents" });
+    await tested.as("a").clearLater();
+    expect(tested.advance(10)).toMatchObject([{ error: { refusal: { code: "INDEX_BUILDING" } } }]);
+    tested.runSteps();
+    expect(tested.advance(5_000)).toEqual([{ command: "clear", at: expect.any(Number) }]);
+    expect(await tested.as("a").cheapest()).toEqual([]);
   });
 
   test("a step also ends after a megabyte", async () => {

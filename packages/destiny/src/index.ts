@@ -15,6 +15,7 @@ export {
   type IndexRange,
   type Range,
 } from "@destiny/core/service/collection";
+export { indexBuilding } from "@destiny/core/service/collections/errors";
 export type { Context, QueryContext } from "@destiny/core/service/context";
 export { type EventKind, event } from "@destiny/core/service/event-kinds";
 export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/refusal";

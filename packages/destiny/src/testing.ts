@@ -54,7 +54,7 @@ export interface ScheduledRun {
   readonly command: string;
   /** The time for which the command was scheduled. */
   readonly at: number;
-  /** Why the command failed; absent if it returned. A failed command has changed nothing, and does not run again. */
+  /** Why the command failed; absent if it returned. A failed command has changed nothing, and runs again only if it has met an unfinished index or conversion. */
   readonly error?: DestinyError;
 }
 

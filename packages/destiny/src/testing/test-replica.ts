@@ -7,6 +7,7 @@ import type { ScheduledCommand, ScheduleSink } from "@destiny/core/replica/opera
 import { Schedule } from "@destiny/core/replica/time/schedule";
 import type { CollectionProgress } from "@destiny/core/service/background-work";
 import type { Json } from "@destiny/core/service/canonical-json";
+import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core/service/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Service } from "@destiny/core/service/service";
@@ -136,7 +137,11 @@ export class TestReplica {
         const next = this.#schedule.take();
         this.#now = next.at;
         const operation = encodeOperation(OperationKind.Command, next.command);
-        ran.push({ scheduled: next, outcome: this.#run(operation, next.caller, true) });
+        const outcome = this.#run(operation, next.caller, true);
+        ran.push({ scheduled: next, outcome });
+        const retryMillis = retryMillisOf(outcome);
+        if (retryMillis !== undefined)
+          this.#schedule.add({ ...next, at: next.at + retryMillis }, next.number);
       }
     });
     this.#now = end;

@@ -33,6 +33,7 @@ const v2 = defineService({
   commands: {
     lowest: ({ numbers }) => [...numbers.index("value").keys({ limit: 1 })],
     get: ({ numbers }, key: string) => numbers.get(key)?.[0],
+    later: (_state, _, { schedule }) => void schedule(1, "lowest"),
     time: (_state, _, { now }) => now,
   },
 });
@@ -125,4 +126,15 @@ test("the readings of one replica run no step, and a request that needs the time
   expect(stage.run(stage.reading("host 0", 5), stage.reading("host 1", HOUR_MILLIS))).toEqual([]);
   expect(stage.run(stage.reading("host 2", 5))).toEqual([["5"]]);
   expect(remaining()).toBe(18);
+});
+
+test("a scheduled command that meets an unfinished index runs again after the build", () => {
+  const stage = new Stage({ treeFrom: 0 }, { service: upgraded(7) });
+  stage.run(request("client", 1, operationOf(v2.command("later"))));
+  const scheduledAt = (clock: number): number => {
+    stage.agree(clock);
+    return stage.state.time.scheduled;
+  };
+  expect([5, 1_004, 1_005].map(scheduledAt)).toEqual([1, 1, 0]);
+  expect(stage.failures).toEqual([]);
 });

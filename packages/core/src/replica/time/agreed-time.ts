@@ -259,6 +259,12 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#changeCount += 1;
   }
 
+  /** Schedules a command that was just taken once more, under the same number. */
+  postpone({ number, ...scheduled }: ReturnType<Schedule["take"]>, millis: number): void {
+    const at = Math.min(this.serviceTime + millis, COUNTER_MAX);
+    present(this.#schedule, "the schedule must exist").add({ ...scheduled, at }, number);
+  }
+
   /** Removes and returns the first scheduled command. */
   takeDueCommand(): ReturnType<Schedule["take"]> {
     return present(this.#schedule, "the schedule must exist").take();

@@ -1,5 +1,7 @@
+import { hasFeature } from "../../kernel/features.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
+import { retryMillisOf } from "../../service/collections/errors.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
@@ -187,7 +189,7 @@ export class RequestRunner {
   }
 
   #runScheduled(time: AgreedTime, { seq, entry }: Delivery): void {
-    const { hash, onScheduledFailure } = this.#options;
+    const { hash, onScheduledFailure, parameters = {} } = this.#options;
     const scheduled = time.takeDueCommand();
     // These bytes are shorter than any request, so no request has this digest.
     const origin = hash(new Writer(32).raw(SCHEDULED_PREFIX).u48(scheduled.number).finish());
@@ -197,7 +199,10 @@ export class RequestRunner {
     };
     const operation = encodeOperation(OperationKind.Command, scheduled.command);
     const outcome = this.#operations.runOne(operation, occasion, 0);
-    if (outcome?.ok === false) onScheduledFailure?.(scheduled, outcome);
+    if (outcome?.ok !== false) return;
+    const retryMillis = hasFeature(parameters, "largeCollections") ? retryMillisOf(outcome) : undefined;
+    if (retryMillis === undefined) onScheduledFailure?.(scheduled, outcome);
+    else time.postpone(scheduled, retryMillis);
   }
 }
 

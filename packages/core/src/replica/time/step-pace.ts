@@ -14,7 +14,8 @@ export class StepPace {
   /** How long this replica should wait before it submits a reading for the round; at most 0 if it should not wait. */
   millisUntilReading(round: number, now: number): number {
     if (round !== this.#round) {
-      const took = Math.max(0, now - (this.#pauseEnd ?? now));
+      // The first pause is the longest, because clients connect to a new epoch at that moment.
+      const took = this.#pauseEnd === null ? Number.POSITIVE_INFINITY : Math.max(0, now - this.#pauseEnd);
       this.#round = round;
       this.#pauseEnd = now + Math.min(Math.ceil(took * PAUSE_SHARE), PAUSE_MILLIS_MAX);
     }

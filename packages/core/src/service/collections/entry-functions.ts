@@ -4,7 +4,7 @@ import { quoted } from "../key-value/refusal.ts";
 import { VALUE_BYTES_MAX } from "../key-value.ts";
 import { encodeData } from "../plain-data.ts";
 import type { Layout } from "./catalog.ts";
-import { ConversionError, causeOf, IndexKeyError } from "./errors.ts";
+import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
 import { encodeIndexKey } from "./index-key.ts";
 import { type CollectionRules, type EntryFunction, synchronous } from "./layout-rules.ts";
 import type { StoredEntry } from "./stored-entry.ts";
@@ -32,7 +32,7 @@ export function freeze<Value extends Json | undefined>(value: Value): Value {
 
 /**
  * The JSON of an entry in the running version. Each conversion gets a decoded copy, so the result does not depend on whether the
- * entry was stored between two versions. Throws a {@link ConversionError}.
+ * entry was stored between two versions. Throws {@link conversionFailed}.
  */
 export function convertEntry(
   layout: Layout,
@@ -60,10 +60,10 @@ export function convertEntry(
     if (failure !== null && repair !== undefined) failure = run(repair, `repairEach of version ${version}`);
   }
   if (failure === null) return json;
-  throw new ConversionError(failure);
+  throw conversionFailed({ collection: layout.name }, failure);
 }
 
-/** The keys of a value in the indexes of its collection. Throws an {@link IndexKeyError}. */
+/** The keys of a value in the indexes of its collection. Throws {@link indexKeyFailed}. */
 export function indexKeysOf(
   layout: Layout,
   rules: CollectionRules,
@@ -79,7 +79,7 @@ export function indexKeysOf(
       if (indexKey !== undefined && indexKey !== null) keys[id] = encodeIndexKey(indexKey);
     } catch (error) {
       const subject = `the key function of the index ${name} failed for the entry ${quoted(key)} of ${layout.name}`;
-      throw new IndexKeyError(`${subject}: ${causeOf(error)}`);
+      throw indexKeyFailed({ collection: layout.name, index: name }, `${subject}: ${causeOf(error)}`);
     }
   }
   return keys;

@@ -1,21 +1,35 @@
+import type { Outcome } from "../../wire/reply.ts";
+import { readFailure } from "../failure-details.ts";
 import { failureText } from "../failure-text.ts";
+import { type RefusalKind, refusal } from "../refusal.ts";
+
+type OfIndex = { readonly collection: string; readonly index: string };
 
 /** Characters of a cause that a message shows. */
 const CAUSE_LENGTH_MAX = 300;
 
-/** An entry cannot be read, because its conversion fails. */
-export class ConversionError extends Error {
-  override readonly name = "ConversionError";
-}
-
+/** A lookup is refused while its index is being built. The same lookup succeeds later. */
+export const indexBuilding: RefusalKind<OfIndex> = refusal("INDEX_BUILDING");
+/** A lookup is refused because its index lacks failed entries. */
+export const indexIncomplete: RefusalKind<OfIndex> = refusal("INDEX_INCOMPLETE");
 /** The key function of an index fails for an entry. */
-export class IndexKeyError extends Error {
-  override readonly name = "IndexKeyError";
-}
+export const indexKeyFailed: RefusalKind<OfIndex> = refusal("INDEX_KEY_FAILED");
+/** An entry cannot be read, because its conversion fails. */
+export const conversionFailed: RefusalKind<Pick<OfIndex, "collection">> = refusal("CONVERSION_FAILED");
 
-/** An index is being built. The same lookup succeeds later. */
-export class IndexBuildingError extends Error {
-  override readonly name = "IndexBuildingError";
+/** By the code of a refusal: after how many milliseconds a scheduled command runs again. Failed entries wait for a repair. */
+const RETRY_MILLIS: ReadonlyMap<string | undefined, number> = new Map([
+  [indexBuilding.code, 1_000],
+  [indexIncomplete.code, 60_000],
+  [conversionFailed.code, 60_000],
+]);
+
+/**
+ * After how long a scheduled command with this outcome runs again; undefined if it does not. No client could repeat such a command, so
+ * it would otherwise be lost because of an unfinished conversion.
+ */
+export function retryMillisOf(outcome: Outcome): number | undefined {
+  return outcome.ok ? undefined : RETRY_MILLIS.get(readFailure(outcome.text ?? "").refusal?.code);
 }
 
 /** The text of what a user's function has thrown: equal at all replicas, short, and without control characters. */

@@ -21,6 +21,7 @@ import { buildService } from "../define-service.ts";
 import type { Service } from "../service.ts";
 import { Convertible } from "../versions/convertible.ts";
 import { lineOf, type ServiceVersion } from "../versions/versions.ts";
+import { indexBuilding } from "./errors.ts";
 
 type Item = { group: string; rank: number; log: string };
 type Items = { items: IndexedCollection<Item, Record<string, IndexKey>> };
@@ -64,7 +65,7 @@ function act({ items }: Items, [kind, key, group, rank]: Action, indexes: KeyFun
     // A lookup writes the values that were changed in place, which may then be changed again.
     if (kind === "look") for (const name of Object.keys(indexes)) items.index(name).page({ limit: 1 });
   } catch (error) {
-    if ((error as Error).name !== "IndexBuildingError") throw error;
+    if (!indexBuilding.is(error)) throw error;
   }
 }
 

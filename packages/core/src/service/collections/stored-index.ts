@@ -3,7 +3,7 @@ import type { Json } from "../canonical-json.ts";
 import type { Collection, CollectionIndex, CollectionPage, IndexRange, Range } from "../collection.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
-import { ConversionError, IndexBuildingError } from "./errors.ts";
+import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
 import { keysIn, pageOf, rangeOfRows } from "./ranges.ts";
 import type { Table } from "./table.ts";
@@ -66,12 +66,14 @@ export class StoredIndex implements CollectionIndex<Json> {
     );
     if (index.isComplete) return keysIn(table.rows(index.id), range);
     const subject = `the index ${this.#name} of ${table.name}`;
+    const data = { collection: table.name, index: this.#name };
     const [failure] = layout.cursor === null ? table.failures(1) : [];
     if (failure === undefined) {
       const done = `${layout.total - layout.remaining} of ${layout.total} entries are done`;
-      throw new IndexBuildingError(`${subject} is being built, and ${done}: try again later`);
+      throw indexBuilding(data, `${subject} is being built, and ${done}: try again later`);
     }
-    throw new ConversionError(
+    throw indexIncomplete(
+      data,
       `${subject} is incomplete until all failed entries are repaired: ${failure.error}`,
     );
   }

@@ -6,7 +6,7 @@ import type { Invocation } from "../invocation.ts";
 import type { KeyIndex } from "../key-index.ts";
 import { type Catalog, complete, failedKeysOf, keysOf, type Layout, rowsOf } from "./catalog.ts";
 import { convertEntry, indexKeysOf } from "./entry-functions.ts";
-import { ConversionError, IndexKeyError } from "./errors.ts";
+import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import { rowOf } from "./index-key.ts";
 import type { CollectionRules } from "./layout-rules.ts";
 import { firstOf } from "./ranges.ts";
@@ -56,7 +56,7 @@ export class Table {
     return rows;
   }
 
-  /** The JSON of a value, as a view. An outdated entry is converted and stays stored as it is. Throws a {@link ConversionError}. */
+  /** The JSON of a value, as a view. An outdated entry is converted and stays stored as it is. Throws {@link conversionFailed}. */
   read(key: string): Uint8Array | undefined {
     const bytes = this.#changes.bytes(this.prefix + key);
     const { layout } = this;
@@ -65,7 +65,7 @@ export class Table {
     return entry.generation === layout.generation ? entry.json : this.#convert(layout, key, entry);
   }
 
-  /** Stores a value. Throws an {@link IndexKeyError} before it changes anything. */
+  /** Stores a value. Throws {@link indexKeyFailed} before it changes anything. */
   write(key: string, json: Uint8Array, isNew: boolean): void {
     const { layout } = this;
     if (layout === undefined) this.#changes.set(this.prefix + key, json);
@@ -109,7 +109,7 @@ export class Table {
     try {
       return this.#upToDate(layout, key, this.#convert(layout, key, entry));
     } catch (error) {
-      if (error instanceof ConversionError || error instanceof IndexKeyError) return error.message;
+      if (conversionFailed.is(error) || indexKeyFailed.is(error)) return error.message;
       throw error;
     }
   }
