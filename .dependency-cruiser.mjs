@@ -94,7 +94,7 @@ const nodeSubfolders = {
   transport: ["mesh", "clients"],
   service: ["loading", "built-ins", "portable"],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
-  gateway: ["http", "live", "idempotency", "backend", "store", "openapi"],
+  gateway: ["http", "live", "idempotency", "backend", "store", "openapi", "etcd"],
   operator: ["init", "changes", "signers", "offline", "export", "history", "founding", "local"],
 };
 

@@ -25,6 +25,8 @@ export interface ClusterPlan {
 /** A running `destiny gateway`. */
 interface StandaloneGateway {
   readonly url: string;
+  /** Where the gateway serves etcd's API. */
+  readonly etcdUrl: string;
   readonly pid: number;
 }
 
@@ -103,12 +105,13 @@ export class BenchCluster {
 
   async #startGateway(): Promise<StandaloneGateway> {
     const [free] = await planAddresses({ hosts: [HOST], http: "off" });
-    const address = `${HOST}:${free?.reached.mesh.port}`;
+    const port = free?.reached.mesh.port ?? 0;
+    const [address, etcd] = [`${HOST}:${port}`, `${HOST}:${port + 1}`];
     await this.#run("key new gateway.key");
     const pid = await this.#serve(
-      `gateway --dir cluster --key gateway.key --coordinator 0 --listen ${address}`,
+      `gateway --dir cluster --key gateway.key --coordinator 0 --listen ${address} --etcd ${etcd}`,
     );
-    return { url: `http://${address}`, pid };
+    return { url: `http://${address}`, etcdUrl: `http://${etcd}`, pid };
   }
 
   /** Founds the cluster from cards as docs/security.md describes, and starts the signers. */

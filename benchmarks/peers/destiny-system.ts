@@ -11,6 +11,7 @@ import {
   VALUE_BYTES,
   writeHttpKey,
 } from "../cluster/clients.ts";
+import { EtcdApiTurns } from "./etcd-api-turns.ts";
 import { runH2load } from "./h2load.ts";
 import { isRead, type Load } from "./loads.ts";
 import { answersWithin, type Figures, LEAD_IN_MILLIS, measure, type System } from "./turn.ts";
@@ -18,18 +19,28 @@ import { answersWithin, type Figures, LEAD_IN_MILLIS, measure, type System } fro
 const CONNECTIONS = 4;
 
 /** Starts a cluster of Destiny, which takes every load. Another checkout may lack `destiny gateway`, so it takes no such load. */
-export async function startDestiny(plan: ClusterPlan): Promise<System> {
+export async function startDestiny(plan: ClusterPlan, warmupSeconds = 4): Promise<System> {
   const cluster = await BenchCluster.start(plan);
   await writeHttpKey(cluster);
+  const etcdApi = new EtcdApiTurns(plan, warmupSeconds / 4);
   return {
     takes: ({ isVerified }) => !isVerified || plan.checkout === undefined,
-    turn: (load, seconds) => turn(cluster, load, seconds),
-    stop: cluster.stop,
+    turn: (load, seconds) =>
+      load.way === "grpc-put" ? etcdApi.turn(load, seconds) : turn(cluster, load, load.way, seconds),
+    stop: () => {
+      cluster.stop();
+      etcdApi.stop();
+    },
   };
 }
 
-async function turn(cluster: BenchCluster, load: Load, seconds: number): Promise<Figures> {
-  const { way, clients, bundle } = load;
+async function turn(
+  cluster: BenchCluster,
+  load: Load,
+  way: Exclude<Load["way"], "grpc-put">,
+  seconds: number,
+): Promise<Figures> {
+  const { clients, bundle } = load;
   if (way !== "keys" && way !== "connections") return httpTurn(cluster, load, way, seconds);
   const connected = way === "keys" ? signingClients(cluster, clients, bundle) : connections(cluster, clients);
   return libraryTurn(cluster, load, await connected, seconds);

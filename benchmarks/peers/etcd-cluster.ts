@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-const MEMBERS = 3;
 const START_MILLIS = 60_000;
 const MISSING = "etcd must be on the PATH. Debian: apt-get install etcd-server; others: https://etcd.io";
 
@@ -26,7 +25,7 @@ export function etcdVersion(): string {
   }
 }
 
-/** Three etcd members on this machine, with etcd's own defaults: every write is synced by a majority. */
+/** etcd members on this machine, with etcd's own defaults: every write is synced by a majority. */
 export class EtcdCluster {
   readonly folder: string;
   /** The URL at which the leader serves clients. */
@@ -43,14 +42,14 @@ export class EtcdCluster {
     return this.#members.map(({ pid }) => pid ?? 0);
   }
 
-  static async start(): Promise<EtcdCluster> {
+  static async start(size = 3): Promise<EtcdCluster> {
     const folder = mkdtempSync(join(tmpdir(), "destiny-etcd-"));
-    const ports = await freePorts(2 * MEMBERS);
+    const ports = await freePorts(2 * size);
     const urls = ports.map((port) => `http://127.0.0.1:${port}`);
-    const names = Array.from({ length: MEMBERS }, (_, index) => `member-${index}`);
-    const initial = names.map((name, index) => `${name}=${urls[MEMBERS + index]}`).join(",");
+    const names = Array.from({ length: size }, (_, index) => `member-${index}`);
+    const initial = names.map((name, index) => `${name}=${urls[size + index]}`).join(",");
     const members = names.map((name, index) => {
-      const [client = "", peer = ""] = [urls[index], urls[MEMBERS + index]];
+      const [client = "", peer = ""] = [urls[index], urls[size + index]];
       return launch(join(folder, name), [
         ...["--name", name, "--data-dir", join(folder, name), "--initial-cluster", initial],
         ...["--listen-client-urls", client, "--advertise-client-urls", client],
@@ -59,7 +58,7 @@ export class EtcdCluster {
     });
     const cluster = new EtcdCluster(folder, members);
     try {
-      cluster.leader = await leaderOf(urls.slice(0, MEMBERS));
+      cluster.leader = await leaderOf(urls.slice(0, size));
       return cluster;
     } catch (error) {
       const log = readFileSync(join(folder, "member-0.log"), "utf8").slice(-1000);

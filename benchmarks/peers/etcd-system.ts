@@ -12,31 +12,47 @@ const CONNECTIONS_MAX = 4;
 /** Starts etcd. The load is etcd's best case: all calls go to the leader by gRPC, and use one key. Its reads are linearizable. */
 export async function startEtcd(): Promise<System> {
   const cluster = await EtcdCluster.start();
-  await runH2load(cluster.folder, callsOf(cluster, "Put", 64), WARMUP_SECONDS);
+  await runH2load(cluster.folder, callsOf(cluster.leader, "Put", 64), WARMUP_SECONDS);
+  const target = {
+    folder: cluster.folder,
+    url: cluster.leader,
+    pids: cluster.pids,
+    revision: () => cluster.revision(),
+  };
   return {
     takes: ({ bundle }) => bundle === 1,
-    turn: (load, seconds) => turn(cluster, load, seconds),
+    turn: (load, seconds) => grpcTurn(target, load, seconds),
     stop: cluster.stop,
   };
 }
 
-async function turn(cluster: EtcdCluster, load: Load, seconds: number): Promise<Figures> {
-  const calls = callsOf(cluster, isRead(load) ? "Range" : "Put", load.clients);
-  const revision = await cluster.revision();
-  return measure(load, cluster.pids, async () => {
-    const answers = await runH2load(cluster.folder, calls, seconds);
+/** A server of etcd's API. */
+interface GrpcTarget {
+  readonly folder: string;
+  readonly url: string;
+  readonly pids: readonly number[];
+  revision(): Promise<number>;
+}
+
+/** One turn of etcd's puts or ranges. */
+export async function grpcTurn(target: GrpcTarget, load: Load, seconds: number): Promise<Figures> {
+  const calls = callsOf(target.url, isRead(load) ? "Range" : "Put", load.clients);
+  const revision = await target.revision();
+  return measure(load, target.pids, async () => {
+    const answers = await runH2load(target.folder, calls, seconds);
     // gRPC reports errors in trailers, which h2load does not read. Each successful put makes one revision.
-    const [written, puts] = [(await cluster.revision()) - revision, answers.latencies.length];
-    if (!isRead(load) && written < puts) throw new Error(`etcd wrote ${written} of ${puts} puts`);
+    const [written, puts] = [(await target.revision()) - revision, answers.latencies.length];
+    if (!isRead(load) && !(written >= puts))
+      throw new Error(`${target.url} wrote ${written} of ${puts} puts`);
     return answers;
   });
 }
 
-function callsOf({ leader }: EtcdCluster, method: "Put" | "Range", clients: number): Calls {
+function callsOf(server: string, method: "Put" | "Range", clients: number): Calls {
   const connections = Math.min(clients, CONNECTIONS_MAX);
   const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
   return {
-    url: `${leader}/etcdserverpb.KV/${method}`,
+    url: `${server}/etcdserverpb.KV/${method}`,
     body: requestOf(method),
     options: ["-c", `${connections}`, "-m", `${clients / connections}`, ...headers],
     answerBytes: method === "Range" ? VALUE_BYTES : 0,

@@ -5,8 +5,8 @@ export interface Load {
   readonly name: string;
   readonly title: string;
   /** How the clients reach Destiny: each with a key of its own, through four `connect()` clients, or by a call of the gateway. */
-  readonly way: "keys" | "connections" | HttpCall;
-  /** Whether the HTTP calls go to `destiny gateway` instead of a replica's gateway. */
+  readonly way: "keys" | "connections" | "grpc-put" | HttpCall;
+  /** Whether the calls go to `destiny gateway` instead of a replica's gateway. */
   readonly isVerified?: true;
   /** The requests that are under way. */
   readonly clients: number;
@@ -35,6 +35,14 @@ export const LOADS: readonly Load[] = [
     name: "gateway-get-64",
     title: "`destiny gateway` GET, 64 connections",
     way: "get",
+    isVerified: true,
+    clients: 64,
+    bundle: 1,
+  },
+  {
+    name: "grpc-put-64",
+    title: "`destiny gateway --etcd` Put, 64 calls",
+    way: "grpc-put",
     isVerified: true,
     clients: 64,
     bundle: 1,

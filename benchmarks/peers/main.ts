@@ -17,7 +17,7 @@ import { SkeletonSystem } from "./skeleton-system.ts";
 import type { System } from "./turn.ts";
 
 const ABOUT = `
-Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about twelve minutes.
+Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about fourteen minutes.
   default   three replicas as destiny init makes them: TLS, a synced log, signed commands, proven replies
   external  the same with three external signers, over TLS
   dqpbft    four replicas of dqpbft, with proven replies
@@ -65,7 +65,8 @@ await command.parseAsync().catch((error: Error) => command.error(`error: ${error
 async function run(options: Options): Promise<void> {
   const loads = LOADS.filter(({ name }) => options.loads.includes(name));
   const record = newRecord(options);
-  if (record.etcd !== null || loads.some(({ way }) => way in HTTP_CALLS)) expectH2load();
+  if (record.etcd !== null || loads.some(({ way }) => way in HTTP_CALLS || way === "grpc-put"))
+    expectH2load();
   const systems = await startSystems(loads, options, record);
   for (const load of loads) await takeTurns(systems, load, record, options.out);
   for (const system of systems.values()) system.stop();
@@ -96,7 +97,7 @@ async function startSystems(loads: readonly Load[], options: Options, record: Pe
   if (chosen.includes("etcd")) systems.set("etcd", await startEtcd());
   for (const [name, plan] of plans) {
     note(`starting and warming up ${name}`);
-    const system = await startDestiny(plan);
+    const system = await startDestiny(plan, warmup);
     systems.set(name, system);
     record.firstTurns[name] = await system.turn(LONE, record.seconds);
     await system.turn(LONE, warmup / 2);

@@ -16,6 +16,7 @@ const MANUAL = [
     "Writing a service": "/services",
     Clients: "/clients",
     "The gateway": "/gateway",
+    "etcd's clients": "/etcd",
     "The key-value store": "/key-value",
   }),
   group("Operate", {

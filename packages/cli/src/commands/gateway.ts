@@ -28,6 +28,7 @@ const EXAMPLES = `
 Examples:
   destiny gateway --connect client.json --key org.key
   destiny gateway --connect client.json --key org.key --listen 0.0.0.0:7080 --token-file token
+  destiny gateway --connect client.json --key org.key --etcd 127.0.0.1:2379
 
 Whoever may use the gateway acts with its key, and only one process at a time may use a key. The gateway waits while the cluster
 is down, and updates client.json when the members change. GET / lists the routes, and GET /openapi.json describes them.`;
@@ -37,6 +38,7 @@ const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };
 interface GatewayOptions extends ClientOptions {
   readonly key: string;
   readonly listen: HostPort;
+  readonly etcd?: HostPort;
   readonly tokenFile?: string;
   readonly withoutToken?: true;
   readonly program?: string;
@@ -66,6 +68,9 @@ function accessOptions(): Option[] {
     new Option("--listen <host:port>", "where to serve HTTP; port 0 takes any free port")
       .argParser(parseListenAddress)
       .default(DEFAULT_LISTEN, formatAddress(DEFAULT_LISTEN)),
+    new Option("--etcd <host:port>", "where to serve etcd's v3 gRPC API for the key-value store").argParser(
+      parseListenAddress,
+    ),
     new Option("--token-file <file>", "file with the bearer token that requests for data must have"),
     new Option("--without-token", "serve other machines without a token").conflicts("tokenFile"),
     originOption(),
@@ -109,13 +114,18 @@ function addHostName(text: string, others: readonly string[] = []): readonly str
 
 async function gateway(options: GatewayOptions): Promise<void> {
   checkExposure("--listen", options.listen, options);
+  if (options.etcd !== undefined) checkExposure("--etcd", options.etcd, options);
   restartWithRuntimeOptions();
   const settings = await settingsOf(options);
   const stopping = interruption();
   const log = openLog({ level: "info" });
-  const running = await StandaloneGateway.open({ ...settings, logger: log.logger });
+  const running = await StandaloneGateway.open({ ...settings, etcd: options.etcd, logger: log.logger });
   try {
     printLine(`the gateway listens on http://${formatAddress({ ...options.listen, port: running.port })}`);
+    if (options.etcd !== undefined)
+      printLine(
+        `the gateway serves etcd's clients on ${formatAddress({ ...options.etcd, port: running.etcdPort })}`,
+      );
     await aborted(stopping);
   } finally {
     await running.close();

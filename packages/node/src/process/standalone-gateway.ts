@@ -10,9 +10,11 @@ import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
 import { receiptIssuer } from "../gateway/backend/receipts.ts";
 import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { dataRoute } from "../gateway/data-routes.ts";
+import type { GrpcServer } from "../gateway/etcd/grpc-server.ts";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
 import { IdempotencyKeys } from "../gateway/idempotency/idempotency-keys.ts";
 import { takesEntityTags } from "../gateway/store/store-routes.ts";
+import type { HostPort } from "../genesis/genesis.ts";
 import { createGatewayMetrics, type GatewayMetrics } from "../observability/metrics.ts";
 import type { KnownService } from "./ask-facts.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
@@ -25,6 +27,8 @@ export interface StandaloneOptions
   extends Pick<GatewayOptions, "listen" | "token" | "origins" | "hostNames"> {
   /** The cluster, the key, the coordinator, and what to do with a new `client.json`. */
   readonly client: ConnectOptions;
+  /** Where to serve etcd's API. */
+  readonly etcd?: HostPort | undefined;
   /** The service, for a cluster that cannot describe it. */
   readonly program?: KnownService | undefined;
   readonly idempotency: { readonly file: string; readonly ageMillis: number };
@@ -46,6 +50,7 @@ export class StandaloneGateway {
   readonly #watch: ClusterWatch;
   readonly #metrics: GatewayMetrics = createGatewayMetrics();
   #http: HttpGateway | undefined;
+  #etcd: GrpcServer | undefined;
 
   private constructor(client: Client, options: StandaloneOptions) {
     this.#client = client;
@@ -68,6 +73,7 @@ export class StandaloneGateway {
     gateway = new StandaloneGateway(client, options);
     try {
       await gateway.#start(options);
+      await gateway.#startEtcd(options);
       return gateway;
     } catch (error) {
       await gateway.close();
@@ -80,9 +86,14 @@ export class StandaloneGateway {
     return this.#http?.port ?? 0;
   }
 
+  /** The port of the server for etcd's clients. */
+  get etcdPort(): number {
+    return this.#etcd?.port ?? 0;
+  }
+
   /** Lets the requests under way finish for a moment, and then ends all connections. */
   async close(): Promise<void> {
-    await this.#http?.close();
+    await Promise.all([this.#http?.close(), this.#etcd?.close()]);
     this.#watch.close();
     await this.#client.close();
     await this.context.backend.idempotency.close();
@@ -110,6 +121,16 @@ export class StandaloneGateway {
         requestTimeoutMillis: REQUEST_TIMEOUT_MILLIS,
       },
       answered: this.#metrics.httpAnswered,
+      unexpected: (err) => logger.error({ err }, "unexpected"),
+    });
+  }
+
+  async #startEtcd({ etcd: listen, token, requestsMax, logger }: StandaloneOptions): Promise<void> {
+    if (listen === undefined) return;
+    const { openEtcdServer } = await import("../gateway/etcd/etcd-server.ts");
+    this.#etcd = await openEtcdServer({
+      ...{ ...this.context, listen, token, callsMax: requestsMax },
+      learning: () => this.#watch.learning,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });
   }

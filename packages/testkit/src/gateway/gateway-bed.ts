@@ -6,7 +6,7 @@ import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ServiceEvent } from "@destiny/core/service/invocation";
 import type { Service } from "@destiny/core/service/service";
 import type { Outcome } from "@destiny/core/wire/reply";
-import type { ReplicaBackend } from "@destiny/node/gateway/backend/backend";
+import type { ReplicaBackend, ReplicaContext } from "@destiny/node/gateway/backend/backend";
 import { EventStreams, type StreamOptions } from "@destiny/node/gateway/backend/event-streams";
 import { GatewayReads } from "@destiny/node/gateway/backend/gateway-reads";
 import type { BearerToken } from "@destiny/node/gateway/http/bearer-token";
@@ -46,22 +46,24 @@ export class GatewayBed {
   source: QuerySource | null = null;
   /** Runs before each operation, which it can delay or fail. */
   beforeExecution: (() => Promise<void>) | undefined;
+  readonly context: ReplicaContext;
   readonly #local: LocalService;
   readonly #executed = new EventEmitter().setMaxListeners(0);
   #gateway: HttpGateway | undefined;
 
-  private constructor(local: LocalService) {
+  private constructor(local: LocalService, options: BedOptions) {
     this.#local = local;
+    this.context = { backend: this.#backend(options), deadlineMillis: options.deadlineMillis ?? 30_000 };
   }
 
   static async open(local: LocalService, options: BedOptions = {}): Promise<GatewayBed> {
-    const bed = new GatewayBed(local);
+    const bed = new GatewayBed(local, options);
     await bed.#listen(options);
     return bed;
   }
 
   async #listen(options: BedOptions): Promise<void> {
-    const context = { backend: this.#backend(options), deadlineMillis: options.deadlineMillis ?? 30_000 };
+    const { context } = this;
     this.#gateway = await HttpGateway.open({
       listen: { host: "127.0.0.1", port: 0 },
       setting: "listen.http",

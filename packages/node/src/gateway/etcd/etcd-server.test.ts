@@ -1,0 +1,352 @@
+import { once } from "node:events";
+import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
+import { connect as connectTcp } from "node:net";
+import { Random } from "@destiny/core/kernel/random";
+import { encodePut } from "@destiny/core/service/key-value";
+import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
+import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { afterEach, expect, test, vi } from "vitest";
+import { BearerToken } from "../http/bearer-token.ts";
+import { type EtcdServerOptions, openEtcdServer } from "./etcd-server.ts";
+import type { GrpcServer } from "./grpc-server.ts";
+import { GRPC_LIMITS } from "./limits.ts";
+import { messageType } from "./schema.ts";
+
+// tests/etcd.test.ts compares the answers with etcd's. These tests cover limits, refusals and malformed input.
+
+const TYPES: Readonly<Record<string, readonly [string, string]>> = {
+  "KV/Put": ["PutRequest", "PutResponse"],
+  "KV/Range": ["RangeRequest", "RangeResponse"],
+  "KV/DeleteRange": ["DeleteRequest", "DeleteResponse"],
+  "KV/Txn": ["TxnRequest", "TxnResponse"],
+  "Watch/Watch": ["WatchRequest", "WatchResponse"],
+  "Lease/LeaseGrant": ["GrantRequest", "LeaseResponse"],
+  "Lease/LeaseKeepAlive": ["LeaseRequest", "LeaseResponse"],
+  "Cluster/MemberList": ["Empty", "MembersResponse"],
+  "Auth/Authenticate": ["AuthenticateRequest", "AuthenticateResponse"],
+};
+const b = (text: string): Buffer => Buffer.from(text);
+const PUT = { key: b("a"), value: b("1") };
+const ALL = { key: b("\0"), rangeEnd: b("\0") };
+
+let store: StoreInMemory;
+let bed: GatewayBed;
+let server: GrpcServer;
+let session: ClientHttp2Session;
+
+async function open(options: Partial<EtcdServerOptions> = {}): Promise<void> {
+  store = new StoreInMemory();
+  bed = await GatewayBed.open(store, { featureLevel: 4 });
+  const unexpected = (error: unknown): void => void bed.unexpected.push(error);
+  server = await openEtcdServer({
+    ...bed.context,
+    listen: { host: "127.0.0.1", port: 0 },
+    callsMax: 8,
+    unexpected,
+    ...options,
+  });
+  session = dial();
+}
+
+function dial(): ClientHttp2Session {
+  return connect(`http://127.0.0.1:${server.port}`, { maxSessionMemory: 100 }).on("error", () => undefined);
+}
+
+afterEach(async () => {
+  vi.restoreAllMocks();
+  session.destroy();
+  await Promise.all([server.close(), bed.close()]);
+  expect(bed.unexpected).toEqual([]);
+});
+
+function frame(message: Uint8Array, length = message.length): Buffer {
+  const framed = Buffer.concat([Buffer.alloc(5), message]);
+  framed.writeUInt32BE(length, 1);
+  return framed;
+}
+
+function encode(method: string, request: object): Buffer {
+  return frame(
+    messageType(TYPES[method]?.[0] ?? "Empty")
+      .encode(request)
+      .finish(),
+  );
+}
+
+/** A call, with the responses that have come. `status` resolves with the code and the message. */
+class Call {
+  readonly responses: Record<string, unknown>[] = [];
+  readonly stream: ClientHttp2Stream;
+  readonly status: Promise<string>;
+  readonly #method: string;
+  #unread: Buffer = Buffer.alloc(0);
+
+  constructor(method: string, headers: object = {}) {
+    this.#method = method;
+    const usual = {
+      ":method": "POST",
+      ":path": `/etcdserverpb.${method}`,
+      "content-type": "application/grpc",
+    };
+    this.stream = session.request({ ...usual, ...headers }).on("data", (chunk: Buffer) => this.#read(chunk));
+    let status = "no status";
+    const note = (got: Record<string, unknown>): void => {
+      status =
+        `${got["grpc-status"] ?? got[":status"]} ${decodeURIComponent(String(got["grpc-message"] ?? ""))}`.trim();
+    };
+    this.stream
+      .on("response", note)
+      .on("trailers", note)
+      .on("error", () => undefined);
+    this.status = new Promise((resolve) =>
+      this.stream.on("end", () => resolve(status)).on("close", () => resolve(status)),
+    );
+  }
+
+  /** Sends a request of a streaming call, and resolves with the next response. */
+  async ask(request: object): Promise<Record<string, unknown> | undefined> {
+    const index = this.responses.length;
+    this.stream.write(encode(this.#method, request));
+    while (this.responses.length === index) await once(this.stream, "data");
+    return this.responses[index];
+  }
+
+  #read(chunk: Buffer): void {
+    this.#unread = Buffer.concat([this.#unread, chunk]);
+    while (this.#unread.length >= 5 && this.#unread.length >= 5 + this.#unread.readUInt32BE(1)) {
+      const [type, end] = [
+        messageType(TYPES[this.#method]?.[1] ?? "Empty"),
+        5 + this.#unread.readUInt32BE(1),
+      ];
+      this.responses.push(type.toObject(type.decode(this.#unread.subarray(5, end)), { longs: Number }));
+      this.#unread = this.#unread.subarray(end);
+    }
+  }
+}
+
+/** Resolves with the response, or with the status of a failed call. */
+async function ask(method: string, request: object, headers: object = {}): Promise<unknown> {
+  const call = new Call(method, headers);
+  call.stream.end(request instanceof Uint8Array ? request : encode(method, request));
+  const status = await call.status;
+  return status === "0" ? call.responses[0] : status;
+}
+
+test("malformed frames and messages get a status and change nothing", async () => {
+  await open();
+  const put = encode("KV/Put", PUT);
+  let deep: Uint8Array = Buffer.alloc(0);
+  for (let i = 0; i < 200; i += 1) {
+    const wrap = (tag: number, inner: Uint8Array): Buffer =>
+      Buffer.concat([Buffer.of(tag, 0x80 | (inner.length & 127), inner.length >> 7), inner]);
+    deep = wrap(0x12, wrap(0x22, deep));
+  }
+  expect(await ask("KV/Txn", frame(deep))).toMatch(/^3 the request is no valid TxnRequest/);
+  expect(await ask("KV/Put", Buffer.alloc(0))).toBe("3 the request is incomplete");
+  expect(await ask("KV/Put", put.subarray(0, -1))).toBe("3 the request is incomplete");
+  expect(await ask("KV/Put", Buffer.concat([put, Buffer.of(0)]))).toBe("3 the request is incomplete");
+  expect(await ask("KV/Put", Buffer.concat([put, put]))).toMatch(/^3 a unary call has one request/);
+  expect(await ask("KV/Put", frame(Buffer.of(0x0a, 9, 1)))).toMatch(/^3 the request is no valid PutRequest/);
+  expect(await ask("KV/Put", Buffer.of(1, ...put.subarray(1)))).toMatch(/^12 .* no compressed requests/);
+  expect(await ask("KV/Put", frame(put, 2 ** 32 - 1))).toBe("3 etcdserver: request is too large");
+  expect(await ask("Watch/Watch", frame(Buffer.of(0x0a, 9)))).toMatch(
+    /^3 the request is no valid WatchRequest/,
+  );
+  expect(await ask("Lease/LeaseKeepAlive", Buffer.of(0, 0))).toBe("3 the request is incomplete");
+  expect(await ask("KV/Put", put, { "content-type": "text/plain" })).toBe("415");
+  expect(await ask("KV/Other", put)).toMatch(/^12 etcdserver: not capable: the gateway has no method/);
+  const cancelled = new Call("KV/Put");
+  cancelled.stream.write(put, () => cancelled.stream.destroy(new Error("cancelled")));
+  await cancelled.status;
+  const socket = connectTcp(server.port, "127.0.0.1").on("error", () => undefined);
+  await once(socket.end("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").resume(), "close");
+  expect(store.dump()).toEqual([]);
+
+  const slow = new Call("KV/Put");
+  for (const byte of put) await new Promise((resolve) => slow.stream.write(Buffer.of(byte), resolve));
+  slow.stream.end();
+  expect(await slow.status).toBe("0");
+});
+
+test("damaged requests never cause an internal error", async () => {
+  await open();
+  const random = new Random(1);
+  const steps = [
+    { put: PUT },
+    { range: { ...ALL, limit: 1, sortTarget: 4 } },
+    { txn: { success: [{ delete: { key: b("b") } }] } },
+  ];
+  const whole = encode("KV/Txn", {
+    compare: [{ ...ALL, target: 3, value: b("1") }],
+    success: steps,
+    failure: steps,
+  });
+  for (let round = 0; round < 400; round += 1) {
+    const damaged = Buffer.from(whole);
+    damaged[5 + random.below(damaged.length - 5)] = random.chance(0.5) ? random.below(256) : random.below(6);
+    const answer = await ask("KV/Txn", damaged);
+    if (typeof answer === "string") expect(answer).not.toMatch(/^(2|13) |feature level/);
+  }
+});
+
+test("what the store cannot do is refused with a reason", async () => {
+  await open();
+  expect(await ask("KV/Put", { key: Buffer.of(0xff, 0) })).toBe(
+    "12 etcdserver: not capable: a key must be text in UTF-8",
+  );
+  expect(await ask("KV/Range", { key: Buffer.of(0xff, 0) })).not.toHaveProperty("kvs");
+  expect(await ask("KV/Put", { key: Buffer.alloc(1025, "k") })).toMatch(
+    /too large: a key may have 1024 bytes/,
+  );
+  expect(await ask("KV/Put", { ...PUT, value: Buffer.alloc(260_000) })).toBe(
+    "3 etcdserver: request is too large",
+  );
+  expect(await ask("KV/Txn", { success: Array(129).fill({ range: ALL }) })).toMatch(/too many operations/);
+  expect(await ask("Lease/LeaseGrant", { ttl: 5, id: 7 })).toMatch(/^12 .* chooses the id of a lease/);
+  expect(await ask("Lease/LeaseGrant", { ttl: 31_536_001 })).toBe("11 etcdserver: too large lease TTL");
+  for (let i = 0; i <= 1000; i += 1) store.apply(encodePut(`${i}`, b("")));
+  expect(await ask("KV/DeleteRange", ALL)).toMatch(/too large: One operation may change 1000 keys/);
+  store.featureLevel = 3;
+  expect(await ask("KV/Range", ALL)).toMatch(/^12 .* needs feature level 4/);
+});
+
+test("a range of many pages has one revision, while other keys change between the pages", async () => {
+  await open();
+  const value = Buffer.alloc(100_000);
+  for (let i = 0; i < 7; i += 1) await ask("KV/Put", { key: b(`${i}`), value });
+  const query = store.query.bind(store);
+  vi.spyOn(store, "query").mockImplementation((...given) => {
+    const result = query(...given);
+    for (const key of ["5", "55"]) store.apply(encodePut(key, b("later")));
+    return result;
+  });
+  const kvs = [6, 5, 4].map((i) => ({ key: b(`${i}`), modRevision: i + 2 }));
+  const range = { ...ALL, revision: 8, sortOrder: 2, limit: 3 };
+  expect(await ask("KV/Range", { ...range, revision: 0 })).toMatchObject({
+    header: { revision: 8 },
+    count: 7,
+    more: true,
+    kvs,
+  });
+  const responses = [{ range: { count: 7, kvs } }, { range: { count: 7, kvs } }];
+  expect(await ask("KV/Txn", { success: [{ range }, { range }] })).toMatchObject({ responses });
+});
+
+test("every call for data needs the token, which Authenticate gives for the password", async () => {
+  const token = "a-token-of-some-length";
+  await open({ token: new BearerToken(token) });
+  for (const method of Object.keys(TYPES).slice(0, -2)) {
+    expect(await ask(method, {})).toMatch(/^3 etcdserver: user name is empty/);
+    expect(await ask(method, {}, { token: "wrong" })).toBe("16 etcdserver: invalid auth token");
+  }
+  expect(await ask("Auth/Authenticate", { name: "any", password: "wrong" })).toMatch(/authentication failed/);
+  expect(store.dump()).toEqual([]);
+  expect(await ask("Auth/Authenticate", { name: "any", password: token })).toMatchObject({ token });
+  expect(await ask("KV/Put", PUT, { token })).toHaveProperty("header");
+  expect(await ask("KV/Put", PUT, { authorization: `Bearer ${token}` })).toHaveProperty("header");
+});
+
+test("access rules refuse calls and watches, and a watch of a range asks only for the events that the rules allow", async () => {
+  await open();
+  store.service.restrict([{ clients: [GatewayBed.KEY], read: [], write: ["a/"] }]);
+  const read = vi.spyOn(bed.context.backend.events, "read");
+  expect(await ask("KV/Put", PUT)).toBe("7 etcdserver: permission denied");
+  const watches = new Call("Watch/Watch");
+  expect(await watches.ask({ create: ALL })).toMatchObject({
+    canceled: true,
+    cancelReason: expect.stringContaining("permission denied"),
+  });
+  expect(await watches.ask({ create: { key: b("a/x"), rangeEnd: b("a0") } })).not.toHaveProperty("canceled");
+  expect(read.mock.calls.map(([{ filter }]) => Buffer.from(filter?.key ?? []).toString())).toEqual(["a/"]);
+});
+
+test("the list of members names the address by which the client has come", async () => {
+  await open();
+  const urlFor = async (authority: string): Promise<unknown> =>
+    ask("Cluster/MemberList", {}, { ":authority": authority });
+  expect(await urlFor("localhost:99")).toMatchObject({ members: [{ clientUrls: ["http://localhost:99"] }] });
+  expect(await urlFor("client-1")).toMatchObject({
+    members: [{ clientUrls: [`http://127.0.0.1:${server.port}`] }],
+  });
+});
+
+test("calls, streams, watches and connections above their limits are refused, and get their room back", async () => {
+  await open({ callsMax: 2 });
+  const unfinished = [new Call("KV/Put"), new Call("KV/Put")];
+  expect(await ask("KV/Put", PUT)).toMatch(/^8 etcdserver: too many requests: .* 2 calls/);
+  const [watches] = [new Call("Watch/Watch"), new Call("Watch/Watch")] as const;
+  expect(await ask("Watch/Watch", {})).toMatch(/^8 .* 2 streams/);
+  for (let i = 0; i < GRPC_LIMITS.watchesMax; i += 1) await watches.ask({ create: ALL });
+  expect(await watches.ask({ create: ALL })).toMatchObject({
+    cancelReason: expect.stringContaining("500 watches"),
+  });
+  await watches.ask({ cancel: { watchId: 1 } });
+  expect(await watches.ask({ create: ALL })).toMatchObject({ watchId: 500 });
+  const second = dial();
+  await once(second, "remoteSettings");
+  expect(String((await once(dial(), "goaway"))[2])).toContain("2 connections");
+  second.destroy();
+
+  const now = performance.now();
+  vi.spyOn(performance, "now").mockReturnValue(now + GRPC_LIMITS.stallMillis + 1);
+  await Promise.all(unfinished.map(({ status }) => status));
+  expect(await ask("KV/Put", PUT)).toHaveProperty("header");
+});
+
+test("a revision with large previous values arrives whole, or in fragments for a client that takes them", async () => {
+  await open();
+  for (let i = 0; i < 6; i += 1) await ask("KV/Put", { key: b(`${i}`), value: Buffer.alloc(200_000) });
+  await ask("KV/DeleteRange", ALL);
+  const shapes = async (fragment: boolean): Promise<unknown> => {
+    const watches = new Call("Watch/Watch");
+    await watches.ask({ create: { ...ALL, startRevision: 8, prevKv: true, fragment } });
+    await watches.ask({ progress: {} });
+    await expect.poll(() => watches.responses.at(-1)?.["watchId"]).toBe(-1);
+    return watches.responses
+      .slice(1, -1)
+      .map((each) => [(each["events"] as unknown[]).length, each["fragment"] === true]);
+  };
+  expect(await shapes(false)).toEqual([[6, false]]);
+  expect(await shapes(true)).toEqual([
+    [5, true],
+    [1, false],
+  ]);
+});
+
+test("a report of progress follows all events up to its revision and precedes all later ones", async () => {
+  await open({ callsMax: 64 });
+  const watches = new Call("Watch/Watch");
+  for (const key of ["a", "b"]) await watches.ask({ create: { key: b(key) } });
+  const { reads } = bed.context.backend;
+  const read = reads.read.bind(reads);
+  const random = new Random(1);
+  vi.spyOn(reads, "read").mockImplementation(async (...given) => {
+    const [reply] = await Promise.all([
+      read(...given),
+      new Promise((resolve) => setTimeout(resolve, random.below(6))),
+    ]);
+    return reply;
+  });
+  for (let i = 0; i < 60; i += 1) {
+    await ask("KV/Put", { key: b(i % 2 === 0 ? "a" : "b") });
+    if (i % 5 === 4) watches.stream.write(encode("Watch/Watch", { progress: {} }));
+  }
+  await expect.poll(() => watches.responses.filter((each) => each["watchId"] === -1).length).toBe(12);
+  let events = 0;
+  for (const response of watches.responses) {
+    events += (response["events"] as unknown[] | undefined)?.length ?? 0;
+    if (response["watchId"] === -1) expect(response["header"]).toMatchObject({ revision: events + 1 });
+  }
+});
+
+test("a quiet watch gets the revision if it has asked, and a watch whose events have expired ends as compacted", async () => {
+  await open({ progressMillis: 20 });
+  const watches = new Call("Watch/Watch");
+  await watches.ask({ create: { key: b("b"), progressNotify: true, watchId: 7 } });
+  await ask("KV/Put", PUT);
+  await expect.poll(() => watches.responses.at(-1)).toMatchObject({ watchId: 7, header: { revision: 2 } });
+  bed.expired = 2;
+  const late = new Call("Watch/Watch");
+  await late.ask({ create: { key: b("a"), startRevision: 2 } });
+  await expect.poll(() => late.responses[1]).toMatchObject({ canceled: true, compactRevision: 2 });
+});

@@ -1,0 +1,114 @@
+import {
+  type EtcdRequest,
+  type EtcdStep,
+  encodeEtcdRequest,
+  isEtcdQuery,
+} from "@destiny/core/service/key-value/etcd/requests";
+import {
+  decodeEtcdResult,
+  type EtcdAnswer,
+  type EtcdResult,
+} from "@destiny/core/service/key-value/etcd/results";
+import { SHORT_RESULT_BYTES } from "@destiny/core/service/key-value/requests";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { LIMITS } from "@destiny/core/wire/limits";
+import { OutcomeCode } from "@destiny/core/wire/reply";
+import type { GatewayBackend, GatewayReply, RouteContext } from "../backend/backend.ts";
+import type { GatewayEvents } from "../backend/gateway-events.ts";
+import { httpErrorOfOutcome } from "../http/http-error.ts";
+import { ofType } from "../store/ask-store.ts";
+import { etcdError } from "./errors.ts";
+import type { Header } from "./messages.ts";
+
+/** The result of this many steps without keys and values has at most `SHORT_RESULT_BYTES`. */
+const SHORT_STEPS_MAX = 32;
+const NOTHING: EtcdRequest = { type: "transaction", compare: [], success: [], failure: [] };
+
+type Result<Type> = EtcdResult<EtcdAnswer & { readonly type: Type }>;
+
+/** What the server for etcd's clients uses of a gateway. */
+export interface EtcdContext extends Pick<RouteContext, "deadlineMillis"> {
+  readonly backend: Pick<GatewayBackend, "execute" | "reads" | "events" | "service">;
+  /** Returns a promise while the gateway is about to learn the cluster's service. */
+  readonly learning?: () => Promise<unknown> | undefined;
+}
+
+/** Sends the requests of etcd's API to the cluster's store. Methods reject with errors that `grpcErrorOf` maps. */
+export class EtcdStore {
+  readonly events: GatewayEvents;
+  /** The id of the cluster, and of the one member that clients see. All gateways of a cluster have the same id. */
+  readonly id: number;
+  readonly #context: EtcdContext;
+
+  constructor(context: EtcdContext) {
+    this.#context = context;
+    this.events = context.backend.events;
+    this.id = Buffer.from(this.events.cluster, "latin1").readUIntBE(0, 6) || 1;
+  }
+
+  header(revision: number): Header {
+    return { clusterId: this.id, memberId: this.id, revision, raftTerm: 1 };
+  }
+
+  /** The newest revision. */
+  async revision(): Promise<number> {
+    return (await this.ask(NOTHING, "transaction")).revision;
+  }
+
+  /** Executes a request, and rejects with etcd's error if the request has failed. */
+  async ask<Type extends EtcdAnswer["type"]>(request: EtcdRequest, type: Type): Promise<Result<Type>> {
+    const { revision, answer } = await this.execute(request);
+    if (answer.type === "failed") throw etcdError(answer.failure);
+    return { revision, answer: ofType<EtcdAnswer, Type>(answer, type) };
+  }
+
+  /** Executes a request. While the store builds its index, the request is repeated as a command, which extends the index. */
+  async execute(request: EtcdRequest): Promise<EtcdResult> {
+    const { backend, deadlineMillis, learning } = this.#context;
+    const deadline = performance.now() + deadlineMillis;
+    const learned = learning?.();
+    if (learned !== undefined) await learned;
+    if (backend.service().kind !== "store")
+      throw etcdError("not capable", "the cluster does not run the key-value store");
+    const body = encodeEtcdRequest(request);
+    if (body.length >= LIMITS.operationBytesMax) throw etcdError("too large");
+    for (let isQuery = isEtcdQuery(request); ; isQuery = false) {
+      const millis = Math.floor(deadline - performance.now());
+      if (millis <= 0) throw etcdError("timed out");
+      const operation = encodeOperation(isQuery ? OperationKind.Query : OperationKind.Command, body);
+      const result = resultOf(
+        await (isQuery
+          ? backend.reads.read(operation, millis, null)
+          : this.#submit(request, operation, millis)),
+      );
+      if (result.answer.type !== "indexing") return result;
+    }
+  }
+
+  #submit(request: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {
+    const isRenewal = request.type === "lease" && request.request.type === "keepAlive";
+    return this.#context.backend.execute(
+      operation,
+      millis,
+      isRenewal,
+      hasShortResult(request) ? SHORT_RESULT_BYTES : undefined,
+    );
+  }
+}
+
+function resultOf({ outcome }: GatewayReply): EtcdResult {
+  if (outcome.ok) return decodeEtcdResult(outcome.result);
+  if (outcome.code !== OutcomeCode.Malformed) throw httpErrorOfOutcome(outcome);
+  throw etcdError("not capable", "the cluster needs feature level 4, to which destiny upgrade raises it");
+}
+
+function hasShortResult(request: EtcdRequest): boolean {
+  if (request.type !== "transaction") return !isEtcdQuery(request);
+  return [request.success, request.failure].every(
+    (steps) => steps.length <= SHORT_STEPS_MAX && steps.every(onlyWrites),
+  );
+}
+
+function onlyWrites(step: EtcdStep): boolean {
+  return (step.type === "put" || step.type === "delete") && !step.withPrevious;
+}

@@ -1,0 +1,189 @@
+import {
+  constants,
+  createServer,
+  type Http2Server,
+  type IncomingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from "node:http2";
+import type { Socket } from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { HostPort } from "../../genesis/genesis.ts";
+import { listen } from "../../network/listen.ts";
+import { AddressShares } from "../http/address-shares.ts";
+import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
+import { GrpcCall, type MessageTypes } from "./grpc-call.ts";
+import { GRPC_LIMITS } from "./limits.ts";
+
+const SWEEP_MILLIS = 1_000;
+/** How long unary calls may take to finish once the server closes. */
+const CLOSING_MILLIS = 2_000;
+/** The system probes a silent connection after this time, so that a client that has vanished loses its watches. */
+const PROBE_MILLIS = 60_000;
+const CONNECTION_WINDOW_BYTES = 4_194_304;
+/** Node's limit on the memory of one connection, in MB. It is above the gateway's own limits, whose refusals are clearer. */
+const CONNECTION_MEGABYTES = 512;
+
+/** The requests of a streaming call, and the way to respond. */
+export interface CallStream<Request> {
+  readonly call: GrpcCall;
+  readonly requests: AsyncIterable<Request>;
+  send(response: object): void;
+}
+
+/** A method. A handler's parameter has the type of the decoded request. A streaming call ends when its handler settles. */
+export type GrpcMethod = MessageTypes &
+  (
+    | { readonly unary: (request: never, call: GrpcCall) => Promise<object> }
+    | { readonly streaming: (stream: CallStream<never>) => Promise<void> }
+  );
+
+export interface GrpcServerOptions {
+  readonly listen: HostPort;
+  /** Finds the method of a call, or throws the call's refusal. */
+  readonly route: (call: GrpcCall) => GrpcMethod;
+  /** The most unary calls of one address at a time, and also its most streaming calls and connections. */
+  readonly callsMax: number;
+  /** Receives errors that have no status. The client gets no details. */
+  readonly unexpected: (error: unknown) => void;
+}
+
+/** A server of gRPC over HTTP/2 without TLS. */
+export class GrpcServer {
+  readonly #options: GrpcServerOptions;
+  readonly #server: Http2Server;
+  readonly #sessions = new Set<ServerHttp2Session>();
+  readonly #sockets = new Set<Socket>();
+  readonly #calls = new Set<GrpcCall>();
+  readonly #streamingCalls = new Set<GrpcCall>();
+  readonly #shares: Readonly<Record<"connections" | "calls" | "streams", AddressShares>>;
+  readonly #heldBytes = new AddressShares(GRPC_LIMITS.heldBytesMax);
+  #sweeper: NodeJS.Timeout | undefined;
+  #port = 0;
+
+  private constructor(options: GrpcServerOptions) {
+    this.#options = options;
+    const share = (): AddressShares => new AddressShares(options.callsMax);
+    this.#shares = { connections: share(), calls: share(), streams: share() };
+    // A client queues calls above `maxConcurrentStreams` without a word, so the setting is above the limits that refuse.
+    const settings = { maxConcurrentStreams: 2 * options.callsMax + 100, maxHeaderListSize: 16_384 };
+    this.#server = createServer({ settings, maxSessionMemory: CONNECTION_MEGABYTES });
+    this.#server.on("connection", (socket: Socket) => {
+      this.#sockets.add(socket.setKeepAlive(true, PROBE_MILLIS));
+      socket.on("close", () => this.#sockets.delete(socket));
+    });
+    this.#server.on("session", (session) => this.#onSession(session));
+  }
+
+  /** Listens. Rejects with {@link ConfigurationError} if it cannot. */
+  static async open(options: GrpcServerOptions): Promise<GrpcServer> {
+    const server = new GrpcServer(options);
+    await server.#listen(options.listen);
+    return server;
+  }
+
+  get port(): number {
+    return this.#port;
+  }
+
+  /** Stops listening, ends the streaming calls, gives unary calls a moment to finish, and closes all connections. */
+  async close(): Promise<void> {
+    clearInterval(this.#sweeper);
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    for (const call of this.#streamingCalls) call.end(etcdError("stopped"));
+    for (const session of this.#sessions) session.close();
+    await Promise.race([closed, pause(CLOSING_MILLIS, undefined, { ref: false })]);
+    for (const session of this.#sessions) session.destroy();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async #listen(address: HostPort): Promise<void> {
+    try {
+      this.#port = await listen(this.#server, address);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      throw new ConfigurationError(
+        `the server for etcd's clients cannot listen on ${address.host}:${address.port} (${code ?? message}): ` +
+          "change --etcd, or stop the process that has the port",
+      );
+    }
+    this.#server.on("error", this.#options.unexpected);
+    this.#sweeper = setInterval(() => this.#endStalledCalls(), SWEEP_MILLIS).unref();
+  }
+
+  #onSession(session: ServerHttp2Session): void {
+    const address = session.socket.remoteAddress ?? "";
+    const { connections } = this.#shares;
+    if (!connections.hasRoom(address)) {
+      session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from(this.#limitOf("connections")));
+      session.destroy();
+      return;
+    }
+    const free = connections.take(address);
+    this.#sessions.add(session);
+    session.on("close", () => {
+      this.#sessions.delete(session);
+      free();
+    });
+    session.setLocalWindowSize(CONNECTION_WINDOW_BYTES);
+    session.on("stream", (stream, headers) => void this.#onStream(stream, headers, address));
+  }
+
+  async #onStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, address: string): Promise<void> {
+    const call = new GrpcCall(stream, headers, address, this.#heldBytes);
+    this.#calls.add(call);
+    call.onClose(() => this.#calls.delete(call));
+    try {
+      if (
+        headers[":method"] !== "POST" ||
+        !/^application\/grpc(\+proto|;|$)/i.test(headers["content-type"] ?? "")
+      ) {
+        stream.respond({ ":status": 415, "content-type": "text/plain" });
+        stream.end(stream.writable ? "This port serves etcd's v3 API over gRPC.\n" : undefined);
+        call.dueAt = performance.now() + GRPC_LIMITS.stallMillis;
+        return;
+      }
+      const method = this.#options.route(call);
+      await ("streaming" in method ? this.#serveStream(call, method) : this.#serveUnary(call, method));
+    } catch (error) {
+      const known = grpcErrorOf(error);
+      if (known === undefined) this.#options.unexpected(error);
+      call.end(known ?? new GrpcError(Status.Internal, "the gateway failed"));
+    }
+  }
+
+  /** A call counts until its work is done and its stream has closed, so a client gains no room by cancelling calls or by reading nothing. */
+  async #serveUnary(call: GrpcCall, method: Extract<GrpcMethod, { unary: unknown }>): Promise<void> {
+    const free = this.#take("calls", call);
+    try {
+      const request = await call.receiveOne(method.request);
+      call.respond(method.response, await method.unary(request as never, call));
+    } finally {
+      call.onClose(free);
+    }
+  }
+
+  async #serveStream(call: GrpcCall, method: Extract<GrpcMethod, { streaming: unknown }>): Promise<void> {
+    call.onClose(this.#take("streams", call));
+    this.#streamingCalls.add(call);
+    call.onClose(() => this.#streamingCalls.delete(call));
+    const requests = call.receiveAll(method.request) as AsyncIterable<never>;
+    await method.streaming({ call, requests, send: (response) => call.send(method.response, response) });
+    call.end();
+  }
+
+  #take(kind: "calls" | "streams", { address }: GrpcCall): () => void {
+    if (!this.#shares[kind].hasRoom(address)) throw etcdError("busy", this.#limitOf(kind));
+    return this.#shares[kind].take(address);
+  }
+
+  #limitOf(kind: string): string {
+    return `this address has reached its share of ${this.#options.callsMax} ${kind} (--requests-max)`;
+  }
+
+  #endStalledCalls(): void {
+    const now = performance.now();
+    for (const call of this.#calls) if (call.dueAt < now) call.destroy();
+  }
+}

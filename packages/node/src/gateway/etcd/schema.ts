@@ -1,0 +1,71 @@
+import protobuf from "protobufjs";
+
+/** The messages of etcd's v3 API that the gateway reads or writes, with etcd's field numbers. An enum has the encoding of `int32`. */
+const SCHEMA = `syntax = "proto3";
+message Header { uint64 clusterId = 1; uint64 memberId = 2; int64 revision = 3; uint64 raftTerm = 4; }
+message KeyValue {
+  bytes key = 1; int64 createRevision = 2; int64 modRevision = 3; int64 version = 4; bytes value = 5; int64 lease = 6;
+}
+message Empty {}
+message HeaderResponse { Header header = 1; }
+
+message RangeRequest {
+  bytes key = 1; optional bytes rangeEnd = 2; int64 limit = 3; int64 revision = 4; int32 sortOrder = 5; int32 sortTarget = 6;
+  bool keysOnly = 8; bool countOnly = 9;
+  int64 minModRevision = 10; int64 maxModRevision = 11; int64 minCreateRevision = 12; int64 maxCreateRevision = 13;
+}
+message RangeResponse { Header header = 1; repeated KeyValue kvs = 2; bool more = 3; int64 count = 4; }
+message PutRequest {
+  bytes key = 1; bytes value = 2; int64 lease = 3; bool prevKv = 4; bool ignoreValue = 5; bool ignoreLease = 6;
+}
+message PutResponse { Header header = 1; KeyValue prevKv = 2; }
+message DeleteRequest { bytes key = 1; bytes rangeEnd = 2; bool prevKv = 3; }
+message DeleteResponse { Header header = 1; int64 deleted = 2; repeated KeyValue prevKvs = 3; }
+message Compare {
+  int32 result = 1; int32 target = 2; bytes key = 3; optional bytes rangeEnd = 64;
+  oneof operand { int64 version = 4; int64 createRevision = 5; int64 modRevision = 6; bytes value = 7; int64 lease = 8; }
+}
+message RequestOp {
+  oneof request { RangeRequest range = 1; PutRequest put = 2; DeleteRequest delete = 3; TxnRequest txn = 4; }
+}
+message ResponseOp {
+  oneof response { RangeResponse range = 1; PutResponse put = 2; DeleteResponse delete = 3; TxnResponse txn = 4; }
+}
+message TxnRequest { repeated Compare compare = 1; repeated RequestOp success = 2; repeated RequestOp failure = 3; }
+message TxnResponse { Header header = 1; bool succeeded = 2; repeated ResponseOp responses = 3; }
+message CompactRequest { int64 revision = 1; }
+
+message WatchCreate {
+  bytes key = 1; bytes rangeEnd = 2; int64 startRevision = 3; bool progressNotify = 4; repeated int32 filters = 5;
+  bool prevKv = 6; int64 watchId = 7; bool fragment = 8;
+}
+message WatchCancel { int64 watchId = 1; }
+message WatchRequest { oneof request { WatchCreate create = 1; WatchCancel cancel = 2; Empty progress = 3; } }
+message Event { int32 type = 1; KeyValue kv = 2; KeyValue prevKv = 3; }
+message WatchResponse {
+  Header header = 1; int64 watchId = 2; bool created = 3; bool canceled = 4; int64 compactRevision = 5;
+  string cancelReason = 6; bool fragment = 7; repeated Event events = 11;
+}
+
+message GrantRequest { int64 ttl = 1; int64 id = 2; }
+message LeaseRequest { int64 id = 1; bool keys = 2; }
+message LeaseResponse { Header header = 1; int64 id = 2; int64 ttl = 3; int64 grantedTtl = 4; repeated bytes keys = 5; }
+message LeaseStatus { int64 id = 1; }
+message LeasesResponse { Header header = 1; repeated LeaseStatus leases = 2; }
+
+message Member { uint64 id = 1; string name = 2; repeated string clientUrls = 4; }
+message MembersResponse { Header header = 1; repeated Member members = 2; }
+message StatusResponse {
+  Header header = 1; string version = 2; uint64 leader = 4; uint64 raftIndex = 5; uint64 raftTerm = 6; uint64 raftAppliedIndex = 7;
+}
+message AlarmRequest { int32 action = 1; }
+message AuthenticateRequest { string name = 1; string password = 2; }
+message AuthenticateResponse { Header header = 1; string token = 2; }
+`;
+
+const { root } = protobuf.parse(SCHEMA);
+
+/** The codec of the message with this name. */
+export function messageType(name: string): protobuf.Type {
+  return root.lookupType(name);
+}

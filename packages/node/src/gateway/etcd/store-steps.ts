@@ -1,0 +1,194 @@
+// Checks etcd's requests as etcd does, and translates them into steps of the store. Every function throws a `GrpcError`.
+import { isUtf8 } from "node:buffer";
+import {
+  compareBytes,
+  contains,
+  type Interval,
+  joinBytes,
+  NO_BYTES,
+  RESERVED,
+} from "@destiny/core/service/key-value/bytes";
+import {
+  type EtcdComparison,
+  type EtcdPut,
+  type EtcdRange,
+  type EtcdStep,
+  type EtcdTransaction,
+  NUMBER_MAX,
+} from "@destiny/core/service/key-value/etcd/requests";
+import {
+  ETCD_LIMITS,
+  KEY_BYTES_MAX,
+  STORE_LIMITS,
+  VALUE_BYTES_MAX,
+} from "@destiny/core/service/key-value/limits";
+import { etcdError, GrpcError, Status } from "./errors.ts";
+import {
+  type Compare,
+  type KeyRange,
+  leaseIdOf,
+  numberOf,
+  type PutRequest,
+  type RangeRequest,
+  type RequestOp,
+  type TxnRequest,
+} from "./messages.ts";
+
+/** The values of etcd's enums, by their numbers. */
+const OPERATORS = ["=", ">", "<", "!="] as const;
+const COMPARE_TARGETS = ["version", "createRevision", "modRevision", "value", "lease"] as const;
+export const SORT_ORDERS = ["none", "ascending", "descending"] as const;
+export const SORT_TARGETS = ["key", "version", "createRevision", "modRevision", "value"] as const;
+
+/** The lowest bytes above all keys of the store. */
+const END = Uint8Array.of(RESERVED);
+
+/** The keys that a branch puts, and the ranges that it deletes. */
+interface Writes {
+  readonly puts: Set<string>;
+  readonly deletes: Interval[];
+}
+
+export function intervalOfRange(range: KeyRange): Interval {
+  checkKey(range.key);
+  const { start, end } = literalIntervalOf(range);
+  if (end.length > KEY_BYTES_MAX + 1) throw longKeyError();
+  const isOpen = (end.length === 1 && end[0] === 0) || compareBytes(end, END) > 0;
+  return { start, end: isOpen ? END : end };
+}
+
+/**
+ * In a call that only reads, etcd takes an empty `rangeEnd` as an open end if the client has sent the field, which clients in JavaScript do.
+ * Changes such ranges to their usual form.
+ */
+export function openEmptyEnds(ranges: readonly KeyRange[]): void {
+  for (const range of ranges) {
+    if (range.rangeEnd?.length === 0) Object.assign(range, { rangeEnd: Uint8Array.of(0) });
+  }
+}
+
+export function stepOf(operation: RequestOp): EtcdStep {
+  if (operation.put) return putOf(operation.put);
+  if (operation.range) return rangeOf(operation.range);
+  if (operation.txn) return branchesOf(operation.txn);
+  if (!operation.delete) throw etcdError("key not found");
+  return { type: "delete", keys: intervalOfRange(operation.delete), withPrevious: operation.delete.prevKv };
+}
+
+export function transactionOf(request: TxnRequest): EtcdTransaction {
+  if (countParts(request, STORE_LIMITS.stepsMax, 0) > ETCD_LIMITS.partsMax)
+    throw etcdError("too many operations");
+  const transaction = branchesOf(request);
+  for (const branch of [request.success, request.failure]) writesOf(branch);
+  return transaction;
+}
+
+export function rangeOf(request: RangeRequest): EtcdRange {
+  const keys = intervalOfRange(request);
+  const [order, target] = [SORT_ORDERS[request.sortOrder], SORT_TARGETS[request.sortTarget]];
+  if (order === undefined || target === undefined) throw etcdError("invalid sort");
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision, keysOnly, countOnly } =
+    request;
+  const isFiltered = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
+    (each) => numberOf(each) !== 0,
+  );
+  // Without an order, etcd sorts only the first keys by the target. One more key than the limit shows whether there are more.
+  const needsAll = isFiltered || order === "descending" || (order === "ascending" && target !== "key");
+  const limit = numberOf(request.limit);
+  const take = needsAll || limit <= 0 ? NUMBER_MAX : limit + 1;
+  const revision = Math.max(0, numberOf(request.revision));
+  return {
+    type: "range",
+    keys,
+    revision,
+    take: countOnly ? 0 : take,
+    withValues: !keysOnly || target === "value",
+  };
+}
+
+function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): EtcdPut {
+  checkKey(key);
+  const hasLease = numberOf(lease) !== 0;
+  if (ignoreValue && value.length > 0) throw etcdError("value provided");
+  if (ignoreLease && hasLease) throw etcdError("lease provided");
+  if (key.length + value.length > ETCD_LIMITS.entryBytesMax) throw etcdError("too large");
+  if (!isUtf8(key)) throw etcdError("not capable", "a key must be text in UTF-8");
+  const id = hasLease ? leaseIdOf(lease) : 0;
+  return {
+    type: "put",
+    key,
+    value: ignoreValue ? null : bytesOf(value),
+    lease: ignoreLease ? null : id,
+    withPrevious: prevKv,
+  };
+}
+
+function branchesOf({ compare, success, failure }: TxnRequest): EtcdTransaction {
+  return {
+    type: "transaction",
+    compare: compare.map(comparisonOf),
+    success: success.map(stepOf),
+    failure: failure.map(stepOf),
+  };
+}
+
+function comparisonOf(compare: Compare): EtcdComparison {
+  const keys = intervalOfRange(compare);
+  const [operator, target] = [OPERATORS[compare.result], COMPARE_TARGETS[compare.target]];
+  if (operator === undefined || target === undefined) {
+    throw new GrpcError(Status.InvalidArgument, "a comparison has an unknown result or target");
+  }
+  if (target !== "value") return { keys, operator, target, operand: numberOf(compare[target]) };
+  if (compare.value.length > VALUE_BYTES_MAX) throw etcdError("too large");
+  return { keys, operator, target, operand: bytesOf(compare.value) };
+}
+
+/** Counts comparisons and steps at all depths. As in etcd, a nested transaction gets the room that its parent's longest list leaves. */
+function countParts({ compare, success, failure }: TxnRequest, room: number, depth: number): number {
+  const longest = Math.max(compare.length, success.length, failure.length);
+  if (longest > room || depth > ETCD_LIMITS.depthMax) throw etcdError("too many operations");
+  const nested = [...success, ...failure].map(({ txn }) =>
+    txn ? countParts(txn, room - longest, depth + 1) : 0,
+  );
+  return nested.reduce((sum, parts) => sum + 1 + parts, compare.length);
+}
+
+/** Refuses a branch that puts a key twice, or puts a key that it deletes. The two branches of a nested transaction exclude each other. */
+function writesOf(branch: readonly RequestOp[]): Writes {
+  const puts = new Set<string>();
+  const deletes = branch.flatMap((operation) =>
+    operation.delete ? [literalIntervalOf(operation.delete)] : [],
+  );
+  const add = (name: string): void => {
+    const key = Buffer.from(name, "latin1");
+    if (puts.has(name) || deletes.some((keys) => contains(keys, key))) throw etcdError("duplicate key");
+    puts.add(name);
+  };
+  for (const { txn } of branch) {
+    if (!txn) continue;
+    const [success, failure] = [writesOf(txn.success), writesOf(txn.failure)];
+    for (const name of new Set([...success.puts, ...failure.puts])) add(name);
+    deletes.push(...success.deletes, ...failure.deletes);
+  }
+  for (const { put } of branch) if (put) add(Buffer.from(put.key).toString("latin1"));
+  return { puts, deletes };
+}
+
+/** Gives a zero byte as the end of a range no special meaning, like etcd's search for duplicates. */
+function literalIntervalOf({ key, rangeEnd }: KeyRange): Interval {
+  return { start: key, end: rangeEnd === null || rangeEnd.length === 0 ? joinBytes(key, [0]) : rangeEnd };
+}
+
+function checkKey(key: Uint8Array): void {
+  if (key.length === 0) throw etcdError("empty key");
+  if (key.length > KEY_BYTES_MAX) throw longKeyError();
+}
+
+function longKeyError(): GrpcError {
+  return etcdError("too large", `a key may have ${KEY_BYTES_MAX} bytes`);
+}
+
+/** The decoder gives an empty array for bytes that were not sent. */
+function bytesOf(field: Uint8Array): Uint8Array {
+  return field.length === 0 ? NO_BYTES : field;
+}

@@ -1,0 +1,235 @@
+import { compareBytes } from "@destiny/core/service/key-value/bytes";
+import type { AddressShares } from "../http/address-shares.ts";
+import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
+import type { EtcdStore } from "./etcd-store.ts";
+import type { CallStream } from "./grpc-server.ts";
+import { GRPC_LIMITS } from "./limits.ts";
+import { type Int64, numberOf, type WatchCreate, type WatchEvent, type WatchRequest } from "./messages.ts";
+import { intervalOfRange } from "./store-steps.ts";
+import { RESPONSE_BYTES, sizeOf, Watch, type WatchOutput, type WatchPlan } from "./watch.ts";
+
+/** The id in a response that concerns no watch, or all watches of the stream. */
+const NO_WATCH = -1;
+const LOWEST_KEY = Uint8Array.of(0);
+
+/** What the streams of watches share. */
+export interface WatchSettings {
+  readonly store: EtcdStore;
+  readonly places: AddressShares;
+  /** How often a watch without events gets the store's revision, if it has asked for that. */
+  readonly progressMillis: number;
+  readonly unexpected: (error: unknown) => void;
+}
+
+interface OpenWatch {
+  readonly id: Int64 | number;
+  readonly watch: Watch;
+  readonly wantsProgress: boolean;
+  /** Whether the watch has had no event in the present interval of progress. */
+  isQuiet: boolean;
+}
+
+/** One call of etcd's method `Watch`, which carries any number of watches. Its requests are handled in their order. */
+export class WatchStream {
+  readonly #stream: CallStream<WatchRequest>;
+  readonly #settings: WatchSettings;
+  readonly #watches = new Map<string, OpenWatch>();
+  #nextId = 0;
+  /** The highest revision in any response. */
+  #newestSent = 0;
+  #hold: ReturnType<WatchOutput["hold"]> = null;
+
+  constructor(stream: CallStream<WatchRequest>, settings: WatchSettings) {
+    this.#stream = stream;
+    this.#settings = settings;
+  }
+
+  /** Settles when the call is over. As in etcd, the watches go on after the client's last request. */
+  async run(): Promise<void> {
+    const { call, requests } = this.#stream;
+    const timer = setInterval(
+      () => void this.#notifyQuietWatches().catch(this.#fail),
+      this.#settings.progressMillis,
+    );
+    const endAll = (): void => {
+      clearInterval(timer);
+      for (const { watch } of this.#watches.values()) watch.end();
+    };
+    const closed = new Promise<void>((resolve) => call.onClose(resolve)).then(endAll);
+    try {
+      for await (const { create, cancel, progress } of requests) {
+        if (create) await this.#create(create);
+        else if (cancel) await this.#cancel(cancel.watchId);
+        else if (progress) await this.#reportProgress();
+        await call.drained();
+      }
+      await closed;
+    } finally {
+      endAll();
+    }
+  }
+
+  async #create(request: WatchCreate): Promise<void> {
+    const { call } = this.#stream;
+    const located = await this.#locate(request).catch((error: unknown) => this.#refuseFor(error));
+    if (located === undefined) return;
+    const { revision, compacted, plan } = located;
+    const refusal = this.#refusalOf(request);
+    if (refusal !== null) return this.#refuse(revision, refusal);
+    const id = numberOf(request.watchId) === 0 ? this.#newId() : request.watchId;
+    this.#send(revision, { watchId: id, created: true });
+    if (plan.firstRevision < compacted || numberOf(request.startRevision) < 0) {
+      this.#send(0, { watchId: id, canceled: true, compactRevision: Math.max(1, compacted) });
+    } else if (!call.isOver) void this.#runWatch(id, request, plan, this.#settings.places.take(call.address));
+  }
+
+  #newId(): number {
+    while (this.#watches.has(`${this.#nextId}`)) this.#nextId += 1;
+    return this.#nextId++;
+  }
+
+  /** Refuses a watch that a repetition would not help. Other errors end the stream, and the client then repeats its watches. */
+  #refuseFor(error: unknown): undefined {
+    const known = grpcErrorOf(error);
+    if (known?.status === Status.PermissionDenied) this.#refuse(0, reasonOf(known));
+    else if (known?.status === Status.InvalidArgument || known?.status === Status.Unimplemented)
+      this.#refuse(0, known.message);
+    else throw error;
+  }
+
+  async #locate(request: WatchCreate): Promise<{ revision: number; compacted: number; plan: WatchPlan }> {
+    const { start, end } = intervalOfRange({ key: startOf(request), rangeEnd: request.rangeEnd });
+    // The request's bytes are views of a large buffer.
+    const keys = { start: new Uint8Array(start), end: new Uint8Array(end) };
+    const wanted = Math.max(0, numberOf(request.startRevision));
+    const { revision, answer } = await this.#settings.store.ask(
+      { type: "locate", keys, revision: wanted },
+      "located",
+    );
+    const { after, compacted } = answer;
+    // etcd has no previous values for the changes of the compacted revision.
+    const previousAfter = request.prevKv ? compacted : Number.POSITIVE_INFINITY;
+    const filters = [0, 1].filter((type) => request.filters.includes(type));
+    return {
+      revision,
+      compacted,
+      plan: { keys, after, firstRevision: wanted || revision + 1, previousAfter, filters },
+    };
+  }
+
+  #refusalOf(request: WatchCreate): string | null {
+    const { rangeEnd, watchId } = request;
+    const isBounded = rangeEnd.length > 0 && compareBytes(rangeEnd, LOWEST_KEY) !== 0;
+    if (isBounded && compareBytes(startOf(request), rangeEnd) >= 0) return "mvcc: watcher range is empty";
+    if (numberOf(watchId) !== 0 && this.#watches.has(`${watchId}`))
+      return "mvcc: duplicate watch ID provided on the WatchStream";
+    if (this.#settings.places.hasRoom(this.#stream.call.address)) return null;
+    return etcdError("busy", `this address has reached its share of ${GRPC_LIMITS.watchesMax} watches`)
+      .message;
+  }
+
+  #refuse(revision: number, cancelReason: string): void {
+    this.#send(revision, { watchId: NO_WATCH, created: true, canceled: true, cancelReason });
+  }
+
+  async #runWatch(
+    id: Int64 | number,
+    { fragment, progressNotify }: WatchCreate,
+    plan: WatchPlan,
+    free: () => void,
+  ): Promise<void> {
+    const watch = new Watch(this.#settings.store, plan, {
+      hold: () => this.#hold,
+      send: (events) => this.#sendEvents(open, events, fragment),
+      drained: () => this.#stream.call.drained(),
+    });
+    const open: OpenWatch = { id, watch, wantsProgress: progressNotify, isQuiet: true };
+    this.#watches.set(`${id}`, open);
+    try {
+      const compactRevision = await watch.run();
+      if (compactRevision !== null) this.#close(open, 0, { compactRevision });
+    } catch (error) {
+      const known = grpcErrorOf(error);
+      if (known?.status === Status.PermissionDenied) this.#close(open, 0, { cancelReason: reasonOf(known) });
+      else this.#fail(error);
+    } finally {
+      free();
+    }
+  }
+
+  #sendEvents(open: OpenWatch, events: readonly WatchEvent[], mayFragment: boolean): void {
+    const revision = events.at(-1)?.kv.modRevision ?? 0;
+    open.isQuiet = false;
+    let [first, bytes] = [0, 0];
+    for (const [index, event] of mayFragment ? events.entries() : []) {
+      bytes += sizeOf(event);
+      if (bytes <= RESPONSE_BYTES || index === first) continue;
+      this.#send(revision, { watchId: open.id, events: events.slice(first, index), fragment: true });
+      [first, bytes] = [index, sizeOf(event)];
+    }
+    this.#send(revision, { watchId: open.id, events: events.slice(first) });
+  }
+
+  async #cancel(id: Int64): Promise<void> {
+    const open = this.#watches.get(`${id}`);
+    open?.watch.end();
+    if (open !== undefined) this.#close(open, await this.#settings.store.revision(), {});
+  }
+
+  #close(open: OpenWatch, revision: number, details: object): void {
+    if (this.#watches.get(`${open.id}`) !== open) return;
+    this.#watches.delete(`${open.id}`);
+    this.#send(revision, { watchId: open.id, canceled: true, ...details });
+  }
+
+  /** A client resumes all its watches at the reported revision, so each watch must have sent all events up to it and none above. */
+  async #reportProgress(): Promise<void> {
+    const newest = await this.#settings.store.revision();
+    const revision = Math.max(newest, this.#newestSent);
+    let release: (() => void) | undefined;
+    const released = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    this.#hold = { revision, released };
+    const reached = await Promise.all([...this.#watches.values()].map(({ watch }) => watch.reach(revision)));
+    if (reached.every(Boolean)) this.#send(revision, { watchId: NO_WATCH });
+    this.#hold = null;
+    release?.();
+  }
+
+  async #notifyQuietWatches(): Promise<void> {
+    const quiet = [...this.#watches.values()].filter(
+      ({ wantsProgress, isQuiet }) => wantsProgress && isQuiet,
+    );
+    for (const open of this.#watches.values()) open.isQuiet = true;
+    if (quiet.length === 0) return;
+    const revision = await this.#settings.store.revision();
+    const notify = async (open: OpenWatch): Promise<void> => {
+      const hasReached = (await open.watch.reach(revision)) && open.watch.through >= revision;
+      if (hasReached && this.#watches.get(`${open.id}`) === open)
+        this.#send(open.watch.through, { watchId: open.id });
+    };
+    await Promise.all(quiet.map(notify));
+  }
+
+  #send(revision: number, response: object): void {
+    this.#newestSent = Math.max(this.#newestSent, revision);
+    this.#stream.send({ header: this.#settings.store.header(revision), ...response });
+  }
+
+  readonly #fail = (error: unknown): void => {
+    const known = grpcErrorOf(error);
+    if (known === undefined) this.#settings.unexpected(error);
+    this.#stream.call.end(known ?? new GrpcError(Status.Internal, "the gateway failed"));
+  };
+}
+
+/** In a watch, the empty key stands for the lowest key. */
+function startOf({ key }: WatchCreate): Uint8Array {
+  return key.length === 0 ? LOWEST_KEY : key;
+}
+
+/** etcd's text for a watch that access rules forbid. */
+function reasonOf({ message }: GrpcError): string {
+  return `rpc error: code = PermissionDenied desc = ${message}`;
+}

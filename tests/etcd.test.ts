@@ -1,0 +1,206 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createClientKey } from "@destiny/node/configuration/key-files";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { connect } from "destiny";
+import { Etcd3, EtcdLockFailedError } from "etcd3";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { EtcdCluster } from "../benchmarks/peers/etcd-cluster.ts";
+import { EtcdComparison } from "./support/etcd-comparison.ts";
+import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+import { until } from "./support/until.ts";
+
+// etcd's own clients against `destiny gateway --etcd`. Needs etcd and etcdctl (Debian: etcd-server, etcd-client).
+
+const TOKEN = "a-token-of-some-length";
+const SEEDS = IS_FULL_RUN ? 12 : 1;
+const STEPS = IS_FULL_RUN ? 250 : 160;
+let cluster: TestCluster;
+let gateway: GatewayProcess;
+let etcd: EtcdCluster;
+let endpoint: string;
+let client: Etcd3;
+const children: ChildProcess[] = [];
+
+beforeAll(async () => {
+  const starting = EtcdCluster.start(1).then((started) => {
+    etcd = started;
+  });
+  [cluster] = await Promise.all([TestCluster.start({ replicas: 3, checkpointPeriod: 128 }), starting]);
+  const { directory } = cluster.local;
+  const [key, token] = [join(directory, "org.key"), join(directory, "token")];
+  createClientKey(key);
+  writeFileSync(token, TOKEN);
+  gateway = await startGateway(
+    "--dir",
+    directory,
+    "--key",
+    key,
+    "--token-file",
+    token,
+    "--etcd",
+    "127.0.0.1:0",
+  );
+  await Promise.all([
+    untilReady(gateway),
+    until("the port is named", () => gateway.command.stdout.includes("etcd")),
+  ]);
+  endpoint = /etcd's clients on (\S+)/.exec(gateway.command.stdout)?.[1] ?? "";
+  expect(endpoint).toMatch(/^127\.0\.0\.1:\d+$/);
+  client = new Etcd3({ hosts: endpoint, auth: { username: "any", password: TOKEN } });
+});
+
+afterAll(async () => {
+  client?.close();
+  for (const child of [...children, gateway?.command.child]) child?.kill("SIGKILL");
+  etcd?.stop();
+  await cluster?.close();
+});
+
+/** Starts etcdctl. `output` grows with both of its outputs. */
+function start(
+  line: string,
+  input = "",
+  password = TOKEN,
+): { output: string; child: ChildProcess; ended: Promise<unknown> } {
+  const flags = [
+    "--endpoints",
+    endpoint,
+    "--user",
+    `any:${password}`,
+    "--dial-timeout",
+    "30s",
+    "--command-timeout",
+    "30s",
+  ];
+  const child = spawn("etcdctl", [...flags, ...line.split(" ")], {
+    env: { PATH: process.env["PATH"], ETCDCTL_API: "3" },
+  });
+  children.push(child);
+  const run = { output: "", child, ended: once(child, "close") };
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding("utf8").on("data", (text: string) => {
+      run.output += text;
+    });
+  }
+  child.stdin.on("error", () => undefined).end(input);
+  return run;
+}
+
+async function etcdctl(...args: Parameters<typeof start>): Promise<string> {
+  const run = start(...args);
+  await run.ended;
+  return run.output;
+}
+
+// This test is the first, because it needs an unused store.
+test("random requests get the same answers and events as from etcd", { timeout: 900_000 }, async () => {
+  const real = new Etcd3({ hosts: etcd.leader });
+  const comparison = new EtcdComparison(client, real);
+  try {
+    for (let seed = 1; seed <= SEEDS; seed += 1) await comparison.run(seed, STEPS);
+  } finally {
+    real.close();
+  }
+  const seen = Object.keys(comparison.seen).join("\n");
+  for (const outcome of [
+    "txn",
+    "keepAlive",
+    "compact",
+    "been compacted",
+    "future revision",
+    "duplicate key",
+    "lease not found",
+  ]) {
+    expect(seen).toContain(outcome);
+  }
+  expect(comparison.seen["events"]).toBeGreaterThan(50);
+});
+
+test("etcdctl puts, gets, deletes, runs a transaction and watches", async () => {
+  const { revision } = JSON.parse(await etcdctl("put ctl/a 1 -w json")).header;
+  const watch = start(`watch --prefix ctl/ --prev-kv --rev ${revision + 1}`);
+  expect(await etcdctl("txn", 'value("ctl/a") = "1"\n\nput ctl/a 2\nput ctl/b 3\n\n\n')).toBe(
+    "SUCCESS\n\nOK\n\nOK\n",
+  );
+  expect(await etcdctl("get --prefix ctl/ --order DESCEND")).toBe("ctl/b\n3\nctl/a\n2\n");
+  expect(await etcdctl(`get --prefix ctl/ --rev ${revision}`)).toBe("ctl/a\n1\n");
+  expect(await etcdctl("del ctl/b --prev-kv")).toBe("1\nctl/b\n3\n");
+  await until("the watch has all events", () => watch.output.endsWith("ctl/b\n\n"));
+  expect(watch.output).toBe("PUT\nctl/a\n1\nctl/a\n2\nPUT\nctl/b\n3\nDELETE\nctl/b\n3\nctl/b\n\n");
+
+  const native = await connect(cluster.local.directory);
+  expect(await native.get("ctl/a").finally(() => native.close())).toBe("2");
+});
+
+test("etcdctl sees the gateway as the only member, and needs the token", async () => {
+  const members = await etcdctl("member list");
+  expect(members).toMatch(new RegExp(`^[\\da-f]+, started, destiny-gateway, , http://${endpoint}, false\n$`));
+  expect(await etcdctl("endpoint health --cluster")).toContain(`http://${endpoint} is healthy`);
+  expect(await etcdctl("endpoint status")).toContain("3.4.23, 0 B, true");
+  expect(await etcdctl("get ctl/a", "", "another-password")).toContain("authentication failed");
+  expect(await etcdctl("defrag")).toContain("not capable");
+});
+
+test.concurrent("etcdctl's lease is renewed and listed, and its key goes when the lease runs out", async () => {
+  const [, id = ""] = /^lease (\w+) granted with TTL\(3s\)/.exec(await etcdctl("lease grant 3")) ?? [];
+  expect(await etcdctl(`put leased 1 --lease ${id}`)).toBe("OK\n");
+  expect(await etcdctl(`lease keep-alive --once ${id}`)).toBe(`lease ${id} keepalived with TTL(3)\n`);
+  const [life, list] = await Promise.all([etcdctl(`lease timetolive ${id} --keys`), etcdctl("lease list")]);
+  expect(life).toContain("attached keys([leased])");
+  expect(list).toContain(id);
+  await until("the key has gone", async () => (await client.get("leased")) === null);
+  expect(await etcdctl(`lease revoke ${id}`)).toContain("requested lease not found");
+});
+
+test.concurrent("etcdctl's lock and election admit one at a time", async () => {
+  for (const line of ["lock mutex", "elect office someone"]) {
+    const prefix = `${line.split(" ")[1]}/`;
+    const first = start(line);
+    await until("the first has won", () => first.output.startsWith(prefix));
+    const second = start(line);
+    await until("the second waits", async () => (await client.getAll().prefix(prefix).count()) === 2);
+    expect(second.output).toBe("");
+    first.child.kill("SIGINT");
+    await until("the second has won", () => second.output.startsWith(prefix));
+    expect(await client.getAll().prefix(prefix).keys()).toEqual([second.output.split("\n")[0]]);
+  }
+});
+
+test("etcd3's lock, election and software transactions work", async () => {
+  const lock = await client.lock("resource").acquire();
+  await expect(client.lock("resource").acquire()).rejects.toThrow(EtcdLockFailedError);
+  await lock.release();
+  expect(await client.lock("resource").do(() => "held")).toBe("held");
+
+  const election = client.election("leader");
+  const observer = await election.observe();
+  const ann = await election.campaign("ann").wait();
+  const bob = election.campaign("bob");
+  await until("the observer sees ann", () => observer.leader() === "ann");
+  await Promise.all([bob.wait(), ann.resign()]);
+  await until("the observer sees bob", () => observer.leader() === "bob");
+  await observer.cancel();
+  await bob.resign();
+
+  // etcd3 finds a conflict in every attempt unless the keys were last written together.
+  await client.kv.txn({
+    success: [await client.put("from").value(100).op(), await client.put("to").value(0).op()],
+  });
+  const transfer = (): Promise<unknown> =>
+    client.stm({ retries: 20 }).transact(async (tx) => {
+      const [from, to] = [await tx.get("from").number(), await tx.get("to").number()];
+      await Promise.all([tx.put("from").value((from ?? 0) - 10), tx.put("to").value((to ?? 0) + 10)]);
+    });
+  await Promise.all(Array.from({ length: 4 }, transfer));
+  expect([await client.get("from"), await client.get("to")]).toEqual(["60", "40"]);
+});
+
+test("the gateway stops while watches are open, and has logged no error", async () => {
+  const { code, stderr } = await gateway.command.interrupt();
+  expect(stderr).not.toContain("unexpected");
+  expect(code).toBe(0);
+});
