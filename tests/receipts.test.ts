@@ -50,7 +50,7 @@ test("a receipt of dqpbft proves who asked what, when, and what came of it", asy
 
 test("a receipt with any field changed, added or removed is rejected, and the error names the field", async () => {
   const other = await db.get("greeting").withReceipt();
-  const changes: Record<keyof Receipt | "note", unknown> = {
+  const changes: Record<Exclude<keyof Receipt, "version"> | "note", unknown> = {
     receipt: 2,
     cluster: "00".repeat(32),
     caller: "00".repeat(32),

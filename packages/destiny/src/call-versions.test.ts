@@ -49,9 +49,11 @@ const v2 = defineService({
   fromPrevious: {
     calls: {
       sell: {
-        argument: (euros) => ({ cents: euros * 100 }),
-        result(cents) {
-          expectTypeOf(cents).toEqualTypeOf<number>();
+        argument(euros) {
+          expectTypeOf(euros).toEqualTypeOf<number>();
+          return { cents: euros * 100 };
+        },
+        result(cents: number) {
           if (cents < 0) throw new Error("version 1 has no debts");
           return cents / 100;
         },
@@ -264,10 +266,10 @@ test("the types refuse a declaration that does not fit both versions", () => {
   });
   // @ts-expect-error the argument has another type
   defineService({ ...common, commands, fromPrevious: { calls: { sell: "unchanged" } } });
-  // @ts-expect-error the conversion gives no text
   defineService({
     ...common,
-    commands,
-    fromPrevious: { calls: { sell: { argument: (euros: number) => euros } } },
+    commands: { sell: (state, euros: string) => Object.keys(state).length + Number(euros) },
+    // @ts-expect-error the conversion gives no text
+    fromPrevious: { calls: { sell: { argument: (euros) => euros } } },
   });
 });

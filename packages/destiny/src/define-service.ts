@@ -155,7 +155,7 @@ const REVERSION_NAMES: OptionNames<Reversion<never, never>> = {
  */
 export function revertTo<Commands, Queries, Events, State, Old, Before = unknown>(
   earlier: Service<Commands, Queries, Events, State>,
-  reversion: Reversion<Old, State, Before, Signatures<Commands & Queries, Events>>,
+  reversion: Reversion<Old, State, Before, Signatures<Commands, Queries, Events>>,
 ): Service<Commands, Queries, Events, State> {
   checkOptionNames(reversion, REVERSION_NAMES, (message) => new TypeError(`revertTo: ${message}`));
   const { version, previous, convert, convertEach, repairEach, fromPrevious, unversioned } = reversion;

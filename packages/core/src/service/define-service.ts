@@ -39,7 +39,7 @@ export interface Holding<State, Types = unknown> extends ServiceVersion {
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
 interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before>
-  extends Compatibility<Before, Signatures<Commands & Queries, EventsOf<Events, "output">>> {
+  extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
    * The version of the service's rules, `1` if absent. Raise the version when the same commands would lead to
@@ -146,7 +146,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
  * results with it. `Events` maps each type of event to the type of its data.
  */
 export interface DefinedService<Commands, Queries, Events = AnyEvents, State = unknown>
-  extends Holding<State, Signatures<Commands & Queries, Events>> {
+  extends Holding<State, Signatures<Commands, Queries, Events>> {
   /**
    * Creates the state machine for one replica, in the initial state. It behaves as at the newest feature
    * level until the replica sets a level.

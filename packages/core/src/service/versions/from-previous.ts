@@ -1,8 +1,9 @@
 import type { Answer, Arguments } from "../call-types.ts";
 
 /** The types of one version's functions and events. */
-export interface Signatures<Functions = unknown, Events = unknown> {
-  readonly functions: Functions;
+export interface Signatures<Commands = unknown, Queries = unknown, Events = unknown> {
+  readonly commands: Commands;
+  readonly queries: Queries;
   readonly events: Events;
 }
 
@@ -10,7 +11,7 @@ export interface Signatures<Functions = unknown, Events = unknown> {
 export interface Compatibility<Old, New extends Signatures> {
   /**
    * How this version takes the calls and scheduled commands of `previous`, and how its readers take the events of `previous`. Whatever
-   * is not declared is refused with `OTHER_VERSION`. Put this member after `commands` and `queries`, or TypeScript cannot infer its types.
+   * is not declared is refused with `OTHER_VERSION`. Annotate the parameter of `result`, which TypeScript can check but not infer.
    */
   readonly fromPrevious?: "unchanged" | NoInfer<FromPrevious<Old extends Signatures ? Old : Signatures, New>>;
   /**
@@ -22,9 +23,8 @@ export interface Compatibility<Old, New extends Signatures> {
 
 interface FromPrevious<Old extends Signatures, New extends Signatures> {
   /** By the name of the command or query in the previous version. */
-  readonly calls?: {
-    readonly [Name in keyof Old["functions"]]?: Conversion<Old["functions"][Name], Name, New["functions"]>;
-  };
+  readonly calls?: Conversions<Old["commands"], New["commands"]> &
+    Conversions<Old["queries"], New["queries"]>;
   /** By the type of the event in the previous version. */
   readonly events?: {
     readonly [Type in keyof Old["events"]]?: EventConversion<Old["events"][Type], Type, New["events"]>;
@@ -32,6 +32,27 @@ interface FromPrevious<Old extends Signatures, New extends Signatures> {
   /** Takes the calls and events that are not listed, if this version has them too. */
   readonly others?: "unchanged";
 }
+
+type Conversions<Old, New> = {
+  readonly [Name in keyof Old]?: Entry<Old[Name], Name, New>;
+};
+
+/** TypeScript gives the conversions their parameter types before it has inferred the new functions, and checks them again afterwards. */
+type Provisional<Old> =
+  | "unchanged"
+  | {
+      readonly name?: string;
+      readonly argument?: (value: ArgumentOf<Old>) => unknown;
+      // biome-ignore lint/suspicious/noExplicitAny: the new function's result type is not known yet.
+      readonly result?: (value: any) => Answer<Old>;
+    };
+
+/** `infer` defers the evaluation until both types are known. Without it, TypeScript runs out of memory on the overloads of `defineService`. */
+type Entry<Old, Name, New> = [Old, New] extends [infer O, infer N]
+  ? [keyof N] extends [never]
+    ? Provisional<O>
+    : Conversion<O, Name, N>
+  : never;
 
 type Conversion<Old, Name, Functions> =
   | (Name extends keyof Functions ? UnderSameName<CallMembers<Old, Functions[Name]>, "name"> : never)
@@ -49,7 +70,8 @@ type UnderSameName<Members, Rename extends string> =
 type CallMembers<Old, New> = Converter<"argument", ArgumentOf<Old>, ArgumentOf<New>> &
   Converter<"result", Answer<New>, Answer<Old>>;
 
-type ArgumentOf<Function> = [...Arguments<Function>, undefined][0];
+type ArgumentOf<Function> = FirstOf<Arguments<Function>>;
+type FirstOf<List> = List extends readonly [] ? undefined : List extends readonly unknown[] ? List[0] : never;
 
 /** A member that holds a function from `From` to `To`. The member is optional if the types fit without the function. */
 type Converter<Key extends string, From, To> = [From] extends [To]
