@@ -29,7 +29,7 @@ describe("a service of one's own", () => {
     const receipt = join(cluster.local.directory, "receipt.json");
     const proven = () => verifyReceipt(JSON.parse(readFileSync(receipt, "utf8")), cluster.local.directory);
     const all = await run("call", "all", "--json", "--receipt", receipt);
-    expect(JSON.parse(all.stdout)).toEqual({ result: ["a\u001b[2J"], version: "1" });
+    expect(JSON.parse(all.stdout)).toEqual({ result: ["a\u001b[2J"], version: "3" });
     expect(await proven()).toMatchObject({ name: "all", outcome: { ok: true } });
 
     const refused = await run("call", "add", `@${file}`, "--json", "--receipt", receipt);
