@@ -18,7 +18,7 @@ export interface ClusterPlan {
   readonly hasExternalSigners?: boolean | undefined;
   /** The built checkout whose `destiny` makes and runs the cluster; this checkout if absent. */
   readonly checkout?: string | undefined;
-  /** Options of Node for the replicas, which run in {@link BenchCluster.folder}. */
+  /** Options of Node for the replicas and `destiny gateway`, which run in {@link BenchCluster.folder}. */
   readonly nodeOptions?: readonly string[];
 }
 
@@ -41,13 +41,17 @@ export class BenchCluster {
   replicaPids: readonly number[] = [];
   /** The process ids of the replicas and of their signers. */
   serverPids: readonly number[] = [];
+  /** The process id of `destiny gateway`, once that runs. */
+  gatewayPid: number | undefined;
+  readonly #nodeOptions: readonly string[] | undefined;
   readonly #program: string;
   readonly #ids: readonly number[];
   readonly #servers: ChildProcess[] = [];
   #replicaFolders: readonly string[] = [];
   #standaloneGateway: Promise<StandaloneGateway> | undefined;
 
-  private constructor({ checkout = join(import.meta.dirname, "../.."), replicas }: ClusterPlan) {
+  private constructor({ checkout = join(import.meta.dirname, "../.."), replicas, nodeOptions }: ClusterPlan) {
+    this.#nodeOptions = nodeOptions;
     this.#program = resolve(checkout, "packages/cli/dist/main.js");
     this.#ids = Array.from({ length: replicas }, (_, id) => id);
     process.on("exit", this.stop);
@@ -110,7 +114,9 @@ export class BenchCluster {
     await this.#run("key new gateway.key");
     const pid = await this.#serve(
       `gateway --dir cluster --key gateway.key --coordinator 0 --listen ${address} --etcd ${etcd}`,
+      this.#nodeOptions,
     );
+    this.gatewayPid = pid;
     return { url: `http://${address}`, etcdUrl: `http://${etcd}`, pid };
   }
 

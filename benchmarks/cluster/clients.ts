@@ -52,10 +52,15 @@ export async function signingClients(cluster: BenchCluster, count: number, bundl
   };
 }
 
-/** Clients of the gateway, each with one HTTP/1.1 connection. */
-export async function httpClients(cluster: BenchCluster, count: number, call: HttpCall): Promise<Clients> {
+/** Clients of replica 0's gateway or of `destiny gateway`, each with one HTTP/1.1 connection. */
+export async function httpClients(
+  cluster: BenchCluster,
+  count: number,
+  call: HttpCall,
+  isVerified = false,
+): Promise<Clients> {
   await writeHttpKey(cluster);
-  const { gateway } = cluster;
+  const gateway = isVerified ? (await cluster.standaloneGateway()).url : cluster.gateway;
   const agent = new Agent({ keepAlive: true });
   return {
     senders: Array.from({ length: count }, () => () => callGateway(gateway, call, agent)),

@@ -35,6 +35,8 @@ export interface Counts {
   readonly coordinator: readonly FunctionCalls[];
   /** The calls for one command at the last replica. */
   readonly backup: readonly FunctionCalls[];
+  /** The calls for one command at `destiny gateway`, if a load has started it. */
+  readonly gateway: readonly FunctionCalls[];
   /** How many different functions the backup calls in at least every second round of the clients. */
   readonly backupFunctions: number;
 }
@@ -43,12 +45,13 @@ export interface Counts {
 export interface CountsRecord {
   readonly node: string;
   readonly idlePerSecond: Work;
-  readonly loads: readonly (Omit<Counts, "coordinator" | "backup"> & { readonly load: string })[];
+  readonly loads: readonly (Omit<Counts, "coordinator" | "backup" | "gateway"> & { readonly load: string })[];
 }
 
 interface Period {
   readonly seconds: number;
   readonly work: Work;
+  /** The calls of each replica, and then of `destiny gateway`. */
   readonly replicas: readonly (readonly FunctionCalls[])[];
 }
 
@@ -87,7 +90,8 @@ export class CountedCluster {
       const { seconds, work, replicas } = await this.#during(() => send(clients, rounds));
       const slots = (await this.#cluster.status()).executed - before.executed;
       const commands = clients.senders.length * rounds * load.bundle;
-      const [coordinator = [], backup = []] = [replicas[0], replicas.at(-1)];
+      const [coordinator = [], backup = []] = [replicas[0], replicas[this.#cluster.replicaPids.length - 1]];
+      const gateway = replicas[this.#cluster.replicaPids.length] ?? [];
       const perCommand = (each: FunctionCalls): FunctionCalls => ({ ...each, calls: each.calls / commands });
       return {
         ...{ commands, seconds, slots },
@@ -95,6 +99,7 @@ export class CountedCluster {
         withoutIdle: workOf((count) => (work[count] - idle[count] * seconds) / commands),
         coordinator: coordinator.map(perCommand),
         backup: backup.map(perCommand),
+        gateway: gateway.map(perCommand),
         backupFunctions: backup.filter(({ calls }) => calls >= rounds / 2).length,
       };
     } finally {
@@ -117,8 +122,12 @@ export class CountedCluster {
   }
 
   async #during(action: () => Promise<void>): Promise<Period> {
-    const { replicaPids, serverPids } = this.#cluster;
-    const takeCalls = () => Promise.all(replicaPids.map((pid) => this.#takeCalls(pid)));
+    const gateway = this.#cluster.gatewayPid ?? [];
+    const [counted, serverPids] = [
+      this.#cluster.replicaPids.concat(gateway),
+      this.#cluster.serverPids.concat(gateway),
+    ];
+    const takeCalls = () => Promise.all(counted.map((pid) => this.#takeCalls(pid)));
     await takeCalls();
     const [start, before] = [performance.now(), inputOutputOf(serverPids)];
     await action();

@@ -11,7 +11,7 @@ export interface Load {
   connect(cluster: BenchCluster): Promise<Clients>;
 }
 
-/** Parses `CLIENTSxBUNDLE`, such as `16x200`, or `CALL-CONNECTIONS` for the gateway, such as `put-64`. */
+/** Parses `CLIENTSxBUNDLE`, such as `16x200`, or `CALL-CONNECTIONS` for the gateway, such as `put-64`. `gateway-put-64` uses `destiny gateway`. */
 export function parseLoad(name: string): Load {
   const [, clients, commands] = /^([1-9]\d*)x([1-9]\d*)$/.exec(name) ?? [];
   if (clients !== undefined) {
@@ -19,11 +19,12 @@ export function parseLoad(name: string): Load {
     const rounds = roundsOf(count * bundle);
     return { name, bundle, rounds, connect: (cluster) => signingClients(cluster, count, bundle) };
   }
-  const [, call = "", connections] = /^(.+)-([1-9]\d*)$/.exec(name) ?? [];
+  const [, verified, call = "", connections] = /^(gateway-)?(.+)-([1-9]\d*)$/.exec(name) ?? [];
   if (!Object.hasOwn(HTTP_CALLS, call))
     throw new Error(`${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1`);
   const count = Number(connections);
-  const connect: Load["connect"] = (cluster) => httpClients(cluster, count, call as HttpCall);
+  const connect: Load["connect"] = (cluster) =>
+    httpClients(cluster, count, call as HttpCall, verified !== undefined);
   return { name, bundle: 1, rounds: roundsOf(count), connect };
 }
 

@@ -14,6 +14,7 @@ import { parseLoad } from "./loads.ts";
 
 const ABOUT = `
 A load is CLIENTSxBUNDLE, or CALL-CONNECTIONS for the gateway: 1x1, 64x1, 16x200, put-64, get-64, local-get-1. Values have 512 bytes.
+gateway-put-64 and gateway-get-64 go through destiny gateway, whose work is counted too.
 The loads run one after the other on one new cluster. Counts are for one command, and for all replicas together.
 Calls are those of the replicas' main threads. Reads, writes and bytes include all threads and the signers' processes.
 Timers and status messages add more to each command on a slower machine, so each load also has a row without them.
@@ -59,7 +60,10 @@ async function run(names: readonly string[], options: Options): Promise<void> {
 }
 
 function recordOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): CountsRecord {
-  const loads = [...counted].map(([load, { coordinator: _, backup: __, ...sums }]) => ({ load, ...sums }));
+  const loads = [...counted].map(([load, { coordinator: _, backup: __, gateway: ___, ...sums }]) => ({
+    load,
+    ...sums,
+  }));
   return { node: process.version, idlePerSecond, loads };
 }
 
@@ -72,9 +76,9 @@ function summaryOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): s
   work.push(["an idle second", ...cellsOf(idlePerSecond)]);
   const details = [...counted].map(([name, counts]) => [
     ...[name, counts.commands, counts.slots, rounded(counts.seconds)],
-    ...[callsOf(counts.coordinator), callsOf(counts.backup), counts.backupFunctions],
+    ...[callsOf(counts.coordinator), callsOf(counts.backup), counts.backupFunctions, callsOf(counts.gateway)],
   ]);
-  const replicas = ["coordinator's calls", "backup's calls", "backup's functions"];
+  const replicas = ["coordinator's calls", "backup's calls", "backup's functions", "gateway's calls"];
   return [
     formatTable(["load", "commands", "slots", "seconds", ...replicas], details),
     formatTable(["for one command", "calls", "reads", "writes", "bytes written"], work),
@@ -86,7 +90,8 @@ function printCallers(load: string, counts: Counts, top: number): void {
     file: ({ file }: FunctionCalls) => file,
     function: ({ file, name }: FunctionCalls) => `${file} ${name || "(anonymous)"}`,
   };
-  for (const role of ["coordinator", "backup"] as const) {
+  for (const role of ["coordinator", "backup", "gateway"] as const) {
+    if (counts[role].length === 0) continue;
     for (const [grouping, keyOf] of Object.entries(groupings)) {
       const sums = new Map<string, number>();
       for (const each of counts[role]) sums.set(keyOf(each), (sums.get(keyOf(each)) ?? 0) + each.calls);

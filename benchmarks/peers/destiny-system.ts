@@ -53,10 +53,10 @@ async function httpTurn(
   seconds: number,
 ): Promise<Figures> {
   const { method, path } = HTTP_CALLS[call];
-  const gateway = load.isVerified && (await cluster.standaloneGateway());
-  const servers = gateway ? [...cluster.serverPids, gateway.pid] : cluster.serverPids;
+  const gateway = load.isVerified ? (await cluster.standaloneGateway()).url : cluster.gateway;
+  const servers = cluster.serverPids.concat(cluster.gatewayPid ?? []);
   const calls = {
-    url: (gateway?.url ?? cluster.gateway) + path,
+    url: gateway + path,
     body: isRead(load) ? undefined : randomBytes(VALUE_BYTES),
     options: ["--h1", "-c", `${load.clients}`, "-H", `:method: ${method}`],
     answerBytes: isRead(load) ? VALUE_BYTES : 0,

@@ -25,7 +25,7 @@ export const LOADS: readonly Load[] = [
   { name: "get-64", title: "HTTP GET, 64 connections", way: "get", clients: 64, bundle: 1 },
   {
     name: "gateway-put-64",
-    title: "`destiny gateway` PUT, 64 connections",
+    title: "verified HTTP PUT, 64 connections",
     way: "put",
     isVerified: true,
     clients: 64,
@@ -33,7 +33,7 @@ export const LOADS: readonly Load[] = [
   },
   {
     name: "gateway-get-64",
-    title: "`destiny gateway` GET, 64 connections",
+    title: "verified HTTP GET, 64 connections",
     way: "get",
     isVerified: true,
     clients: 64,
@@ -41,7 +41,7 @@ export const LOADS: readonly Load[] = [
   },
   {
     name: "grpc-put-64",
-    title: "`destiny gateway --etcd` Put, 64 calls",
+    title: "verified gRPC Put, 64 calls",
     way: "grpc-put",
     isVerified: true,
     clients: 64,

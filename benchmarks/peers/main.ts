@@ -25,6 +25,7 @@ Servers and clients run on this machine (Linux), with values of 512 bytes. The w
   skeleton  TLS, syncs, signatures, hashes and signer processes, and nothing else
 Each cluster starts once and is warmed up once, half of the time by one client, because V8 optimises the code of a slot
 only after thousands of slots. Under each load the systems take turns, so that all see the same machine.
+The loads gateway-put-64 and gateway-get-64 go through destiny gateway, whose processor time counts among the servers'.
 The native client h2load calls etcd and the gateways. Figures are medians over the rounds, and a ratio is the median of the rounds' ratios.
 A turn that fails is reported and left out, and the exit status is then 1.`;
 
