@@ -90,7 +90,7 @@ test("a wrong flag or file ends the gateway with status 2 and the cause", { time
     ["--listen", taken, "change --listen"],
     ["--token-file", file, "one line of ASCII"],
     ["--idempotency-file", file, "no file of idempotency keys"],
-    ["--idempotency-file", directory, "is a folder"],
+    ["--idempotency-file", directory, "cannot be read (EISDIR)"],
     ["--program", "missing.ts", "is missing"],
     ["--coordinator", "3", "no replica 3"],
   ] as const;

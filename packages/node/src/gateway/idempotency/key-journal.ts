@@ -2,7 +2,6 @@ import { constants, createReadStream } from "node:fs";
 import { appendFile, rm, writeFile } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { isThere, readBytes } from "@destiny/system/files/read-text";
 import { renameDurably } from "@destiny/system/files/replace-file";
 
 const FIRST_LINE = "Destiny idempotency keys, format 1";
@@ -44,10 +43,19 @@ export class KeyJournal {
     this.#path = path;
   }
 
-  /** Reads the file, if there is one. Rejects with {@link ConfigurationError} if the file is no journal. */
+  /** Reads the file, if there is one. Rejects with {@link ConfigurationError} if the file is unreadable, or is no journal. */
   static async open(path: string, warn: (message: string) => void): Promise<KeyJournal> {
     const journal = new KeyJournal(path);
-    if (isThere(path) && readBytes(path, "restore it", 0) === null) await journal.#read(warn);
+    try {
+      await journal.#read(warn);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === undefined) throw error;
+      if (code !== "ENOENT")
+        throw new ConfigurationError(
+          `${path} cannot be read (${code}): name a file that this user may read and write`,
+        );
+    }
     return journal;
   }
 
@@ -108,7 +116,7 @@ export class KeyJournal {
     }
     // A crash can tear only the last write, for which no command was sent and no answer was given.
     if (damaged > 0) warn(`${this.#path} has ${damaged} incomplete lines, which are ignored`);
-    else this.#fileBytes = bytes;
+    else if (bytes > 0) this.#fileBytes = bytes;
   }
 
   /** Applies a line of the file. Returns false if the line is no record. */
