@@ -6,10 +6,10 @@ import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
 import { verifyReceipt } from "destiny";
 import { connect } from "destiny/browser";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "./support/command.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
-import notes, { NOTES_FILE } from "./support/notes-service.ts";
+import { NOTES_FILE } from "./support/notes-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 // `destiny gateway` in front of a service. gateway-reads.test.ts has it in front of the store.
@@ -104,11 +104,9 @@ test("both kinds of gateway demand the token, and give receipts also for refused
 test("a page uses a relay with the token", async () => {
   const description = JSON.parse(readFileSync(pathOf("client.json"), "utf8"));
   const db = await connect(description, { gateways: replicaUrl(), token: TOKEN });
-  expect(
-    await notes(db)
-      .all()
-      .finally(() => db.close()),
-  ).toContain("first");
+  onTestFinished(() => db.close());
+  for await (const { data } of db.events(null)) return expect(data).toMatchObject({ text: "first" });
+  expect.unreachable("the stream has ended");
 });
 
 test("an answer to an idempotency key survives a kill of the gateway, and calls go on when the coordinator dies", async () => {

@@ -1,5 +1,7 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createClientKey } from "@destiny/node/configuration/key-files";
 import { verifyReceipt } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
@@ -51,6 +53,40 @@ test("at feature level 3 the gateway needs the program, and follows the cluster 
   expect(JSON.parse(readFileSync(copy, "utf8"))).toMatchObject({ epoch: 1 });
   const [, receipt] = await ask("POST /receipts/call/all");
   expect(await verifyReceipt(JSON.parse(receipt), first)).toMatchObject({ outcome: { value: ["one"] } });
+});
+
+test("the gateway describes a new version of the service, and answers 403 once its key is removed", {
+  timeout,
+}, async () => {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-gateway-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [module, key] = [join(folder, "versions.mjs"), join(folder, "org.key")];
+  const caller = createClientKey(key);
+  writeFileSync(
+    module,
+    `import { defineService } from "${new URL("../../packages/destiny/dist/index.js", import.meta.url)}";
+const previous = defineService({ name: "s", initial: () => ({}), commands: { one: () => 1 } });
+export default defineService({ name: "s", version: 2, previous, initial: () => ({}), commands: { two: () => 2 } });`,
+  );
+  const { directory, open } = await started({
+    module,
+    service: { name: "s", version: "1" },
+    admission: [caller],
+  });
+  const { ask } = await open("--key", key);
+  expect(await ask("POST /call/one")).toEqual([200, "1\n"]);
+  expect(await destiny("upgrade", "--dir", directory, "--service", "2")).toMatchObject({ code: 0 });
+  await until("version 2 is described", async () =>
+    (await ask("GET /openapi.json"))[1].includes("/call/two"),
+  );
+  const two = () => ask("POST /call/two", "", { "Destiny-Version": "2" });
+  expect(await two()).toEqual([200, "2\n"]);
+
+  expect(await destiny("clients", "remove", caller, "--dir", directory)).toMatchObject({ code: 0 });
+  await until("the gateway is refused", async () => (await two())[0] === 403);
+  await until("the gateway is not ready", async () =>
+    (await ask("GET /readyz"))[1].includes("may not submit"),
+  );
 });
 
 test.each<[string, TestPlan, number]>([

@@ -7,7 +7,7 @@ import { encodeHeartbeat, HEARTBEAT_MILLIS } from "@destiny/core/wire/relayed";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { HttpGateway } from "../http-gateway.ts";
 import { route } from "../routes.ts";
-import type { GatewayBackend } from "./backend.ts";
+import type { ReplicaBackend } from "./backend.ts";
 import { ClientRelays } from "./client-relays.ts";
 
 const cluster = { cluster: "a".repeat(32), replicas: [] } as unknown as ClusterDescription;
@@ -21,7 +21,7 @@ const OPEN = Buffer.concat([
 let gateway: HttpGateway;
 
 beforeEach(async () => {
-  const backend = { relays: new ClientRelays(cluster) } as unknown as GatewayBackend;
+  const backend = { relays: new ClientRelays(cluster) } as unknown as ReplicaBackend;
   gateway = await HttpGateway.open({
     listen: { host: "127.0.0.1", port: 0 },
     setting: "listen.http",
