@@ -54,13 +54,12 @@ test("the Python example prints what its README says, and its receipt is valid",
 test("a generated client writes and reads the store", { timeout: HANG_MILLIS }, async () => {
   const { url } = await generateFor({});
   const script = `
-import io
-from destiny_client import AuthenticatedClient
-from destiny_client.api.default import get, put, range_
-from destiny_client.types import File
-client = AuthenticatedClient(base_url="${url}", token="a-token-of-some-length")
-print(int(put.sync_detailed("a/b", client=client, body=File(io.BytesIO(b"one"))).status_code))
-print(get.sync("a/b", client=client).payload.read(), range_.sync(client=client, prefix="a/").entries[0].key)
+from destiny_client import ApiClient, Configuration, DefaultApi
+configuration = Configuration(host="${url}")
+configuration.access_token = "a-token-of-some-length"
+store = DefaultApi(ApiClient(configuration))
+print(store.put_with_http_info("a/b", body=b"one")[1])
+print(store.get("a/b", _preload_content=False).data, store.range(prefix="a/").entries[0].key)
 `;
   expect(await python.run("-c", script)).toBe("201\nb'one' a/b\n");
 });

@@ -5,11 +5,11 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-const REQUIREMENTS = fileURLToPath(new URL("../../examples/python/requirements.txt", import.meta.url));
+const EXAMPLE = fileURLToPath(new URL("../../examples/python", import.meta.url));
 
 /**
- * A temporary Python environment with the generator of examples/python. pip takes its settings from the environment, so
- * without a registry set `PIP_NO_INDEX=1`, and `PIP_FIND_LINKS` to a folder that `pip download` has filled.
+ * A temporary Python environment in which a client is generated as in examples/python. It needs Python and Java. pip and npx
+ * fetch packages, so without a network their caches or local indexes must have them.
  */
 export class PythonClient {
   readonly #folder = mkdtempSync(join(tmpdir(), "destiny-python-"));
@@ -18,7 +18,14 @@ export class PythonClient {
     const python = new PythonClient();
     try {
       await python.#run("python3", "-m", "venv", "venv");
-      await python.#run("pip", "install", "--quiet", "--no-compile", "--requirement", REQUIREMENTS);
+      await python.#run(
+        "pip",
+        "install",
+        "--quiet",
+        "--no-compile",
+        "--requirement",
+        join(EXAMPLE, "requirements.txt"),
+      );
       return python;
     } catch (error) {
       python.close();
@@ -26,10 +33,10 @@ export class PythonClient {
     }
   }
 
-  /** Generates the package `destiny_client` for the gateway at this URL. Rejects if the generator warns of anything. */
+  /** Generates the package `destiny_client` for the gateway at this URL, in place of an earlier one. */
   async generate(url: string): Promise<void> {
-    const output = ["--meta", "none", "--output-path", "destiny_client", "--overwrite", "--fail-on-warning"];
-    await this.#run("openapi-python-client", "generate", "--url", `${url}/openapi.json`, ...output);
+    rmSync(join(this.#folder, "destiny_client"), { recursive: true, force: true });
+    await this.#run("sh", join(EXAMPLE, "generate.sh"), url);
   }
 
   /** Runs Python, which can import `destiny_client`, with a script and its arguments. Gives the standard output. */

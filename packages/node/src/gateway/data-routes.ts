@@ -7,8 +7,9 @@ import { eventsRoute } from "./event-routes.ts";
 import { helpText } from "./help-text.ts";
 import { type Answer, answerIfRead, json, TEXT_TYPE } from "./http/answer.ts";
 import { HttpError } from "./http/http-error.ts";
-import { keyOf, pathOf, refuseQuery } from "./http/target.ts";
+import { badQuery, keyOf, pathOf, queryOf, refuseQuery } from "./http/target.ts";
 import { openApiDocument } from "./openapi/document.ts";
+import { toOlderDocument } from "./openapi/older-document.ts";
 import { hasReceipts, RECEIPTS_PATH } from "./openapi/receipt-paths.ts";
 import { STATUS_HANDLERS } from "./status-routes.ts";
 import { isStorePath, storeRoute } from "./store/store-routes.ts";
@@ -49,6 +50,7 @@ async function otherRoute(request: IncomingMessage, path: string, context: Route
   if (path.startsWith(CALL_PREFIX)) return callRoute(request, keyOf(path, CALL_PREFIX), context);
   if (path.startsWith(`${RECEIPTS_PATH}/`))
     return receiptRoute(request, path.slice(RECEIPTS_PATH.length), context);
+  if (path === "/openapi.json") return answerIfRead(request, json(documentFor(request, backend)));
   refuseQuery(request);
   const answer = STATUS_HANDLERS.get(path);
   return answerIfRead(
@@ -76,13 +78,20 @@ async function receiptRoute(request: IncomingMessage, path: string, context: Rou
   return json(reply.receipt, headersOf(reply, context));
 }
 
+/** The document of `GET /openapi.json`, in OpenAPI 3.1 or, with `?openapi=3.0`, in OpenAPI 3.0. */
+function documentFor(request: IncomingMessage, backend: GatewayBackend): object {
+  const { openapi = "3.1" } = queryOf(request, ["openapi"]);
+  if (openapi !== "3.0" && openapi !== "3.1") throw badQuery("The parameter openapi must be 3.0 or 3.1.");
+  const document = openApiDocument(backend.service(), backend);
+  return openapi === "3.0" ? toOlderDocument(document) : document;
+}
+
 /** Answers the routes that describe the gateway and its service. */
 function descriptionRoute(path: string, backend: GatewayBackend): Answer {
   const service = backend.service();
   if (path === "/")
     return { status: 200, headers: { ...TEXT_TYPE, Vary: "Accept" }, body: helpText(service, backend) };
   if (path === "/call") return json(service);
-  if (path === "/openapi.json") return json(openApiDocument(service, backend));
   const own =
     service.kind === "store" ? "/kv/KEY, /kv, /txn, /watch, /leases, /locks/NAME" : "/call/NAME, /events";
   throw new HttpError(
