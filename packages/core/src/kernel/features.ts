@@ -61,6 +61,8 @@ const FIRST_LEVEL = {
   shareCertificates: 4,
   /** The store takes the requests of etcd's API, and keeps a history of changes from the first such request on. */
   etcdRequests: 4,
+  /** Short events share entries of the state tree. */
+  groupedEvents: 4,
   /** A service checks the version of each call, and tags results, events and scheduled commands with a version. */
   serviceVersions: 4,
   /** The text of a failed outcome ends with the code and data of a refusal, or with the versions that do not fit. */

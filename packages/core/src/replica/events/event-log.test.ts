@@ -83,6 +83,25 @@ test("the retention by bytes counts the encoded events, and continues after the 
   expect([again.count, again.expired, again.deleted]).toEqual([21, 13, 12]);
 });
 
+test("from feature level 4 short events share entries, and the log answers as before, also after a raise and a restore", () => {
+  const plain = open({ eventsKept: 24 });
+  const { tree, emit } = open({ eventsKept: 24 });
+  for (const each of [plain.emit, emit]) each(11, "older");
+  const log = new EventLog({ eventsKept: 24, featureLevel: 4 });
+  log.open(tree);
+  const stored = (of: EventLog): string[] =>
+    Array.from({ length: of.count - of.deleted }, (_, i) => String(hash(of.read(of.deleted + 1 + i))));
+  for (let i = 0; i < 90; i += 1) {
+    const data = bytes(i % 7 === 3 && i < 50 ? 70_000 : i, i);
+    for (const each of [plain.log, log]) {
+      if (i === 30) each.renumberAfter(1_003);
+      each.append({ type: "t", key: encodeUtf8("key"), data });
+    }
+    expect([log.expired, ...stored(log)]).toEqual([plain.log.expired, ...stored(plain.log)]);
+  }
+  expect([[...plain.tree.entries()].length, [...tree.entries()].length]).toEqual([27 + 1, 4 + 1]);
+});
+
 test("a page is bounded in count and in bytes, also when a peer asks for more", () => {
   const { emit, resolve, page } = open();
   emit(1_100);

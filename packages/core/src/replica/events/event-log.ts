@@ -1,3 +1,4 @@
+import { hasFeature } from "../../kernel/features.ts";
 import { present } from "../../kernel/invariant.ts";
 import { DEFAULT_RETENTION, type Parameters } from "../../parameters.ts";
 import type { ServiceEvent } from "../../service/invocation.ts";
@@ -6,12 +7,11 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
+import { EventRecords } from "./event-records.ts";
 
 /** Number of the newest events whose keys are also in memory, where many filters can be tried cheaply. */
 export const RECENT_KEYS = 1_024;
-/** An event is split into entries of at most this size. */
-const PIECE_BYTES = 65_536;
-/** An event's first entry begins with the log's size before and after the event. */
+/** An event's record begins with the log's size before and after the event. */
 const HEADER_BYTES = 12;
 /**
  * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore also
@@ -39,6 +39,8 @@ export class EventLog implements DirectPart {
   readonly #storageLimit: Mark;
   /** The log's entries in the state tree; null while the state is not a tree. */
   #entries: Entries | null = null;
+  #records: EventRecords | null = null;
+  readonly #groupsEvents: boolean;
   #end = LOG_START;
   #expiredUpTo = LOG_START;
   #deletedUpTo = LOG_START;
@@ -53,7 +55,8 @@ export class EventLog implements DirectPart {
   /** The number of events when the log was opened. `#recentKeys` has no keys of those events. */
   #openedAt = 0;
 
-  constructor(parameters: Pick<Parameters, "eventsKept" | "eventBytesKept">) {
+  constructor(parameters: Pick<Parameters, "eventsKept" | "eventBytesKept" | "featureLevel">) {
+    this.#groupsEvents = hasFeature(parameters, "groupedEvents");
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
     const { eventBytesKept: bytes = DEFAULT_RETENTION.eventBytesKept } = parameters;
     this.#retentionLimit = { count, bytes };
@@ -94,6 +97,7 @@ export class EventLog implements DirectPart {
 
   open(entries: Entries): void {
     this.#entries = entries;
+    this.#records = new EventRecords(entries, this.#groupsEvents);
     const marks = entries.get(MARKS_KEY);
     const input = marks === undefined ? null : new Reader(marks);
     const read = (): Mark => (input === null ? LOG_START : { count: input.u48(), bytes: input.u48() });
@@ -124,13 +128,10 @@ export class EventLog implements DirectPart {
     const encoded = encodeEvent(event);
     const before = this.#end;
     this.#end = { count: before.count + 1, bytes: before.bytes + encoded.length };
-    const out = new Writer(HEADER_BYTES + encoded.length).u48(before.bytes).u48(this.#end.bytes);
-    const record = out.raw(encoded).finish();
-    for (let at = 0; at < record.length; at += PIECE_BYTES) {
-      entries.put(this.#keyOf(this.count, at / PIECE_BYTES), record.subarray(at, at + PIECE_BYTES));
-    }
+    const out = Writer.pooled(HEADER_BYTES + encoded.length).u48(before.bytes).u48(this.#end.bytes);
+    this.#stored.add(this.count - this.#shift, out.raw(encoded).finish());
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
-    this.#trim(entries);
+    this.#trim();
     this.#writeMarks(entries);
   }
 
@@ -147,30 +148,30 @@ export class EventLog implements DirectPart {
 
   /** A stored event, encoded. The bytes are valid until the log changes. */
   read(number: number): Uint8Array {
-    const first = this.#readPiece(number, 0);
-    if (first.length < PIECE_BYTES) return first.subarray(HEADER_BYTES);
-    const { start, end } = this.#header(number);
-    const out = new Writer(end - start).raw(first.subarray(HEADER_BYTES));
-    for (let piece = 1; out.length < end - start; piece += 1) out.raw(this.#readPiece(number, piece));
-    return out.finish();
+    const first = this.#stored.start(number - this.#shift);
+    const { start, end } = headerOf(first);
+    return this.#stored.whole(number - this.#shift, first, HEADER_BYTES + end - start).subarray(HEADER_BYTES);
+  }
+
+  get #stored(): EventRecords {
+    return present(this.#records ?? undefined, "a log with events is open");
   }
 
   #writeMarks(entries: Entries): void {
-    const marks = new Writer(48);
+    const marks = Writer.pooled(48);
     for (const { count, bytes } of [this.#end, this.#expiredUpTo, this.#deletedUpTo])
       marks.u48(count).u48(bytes);
     if (this.#restoreMark > 0) marks.u48(this.#shift).u48(this.#restoreMark);
     entries.put(MARKS_KEY, marks.finish());
   }
 
-  #trim(entries: Entries): void {
+  #trim(): void {
     while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit))
       this.#expiredUpTo = this.#markAfter(this.#expiredUpTo);
     while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) {
       const next = this.#markAfter(this.#deletedUpTo);
       const length = HEADER_BYTES + next.bytes - this.#deletedUpTo.bytes;
-      for (let at = 0; at < length; at += PIECE_BYTES)
-        entries.delete(this.#keyOf(next.count, at / PIECE_BYTES));
+      this.#stored.deleteOldest(next.count - this.#shift, length);
       this.#deletedUpTo = next;
     }
   }
@@ -188,18 +189,11 @@ export class EventLog implements DirectPart {
   }
 
   #header(number: number): { readonly start: number; readonly end: number } {
-    const input = new Reader(this.#readPiece(number, 0));
-    return { start: input.u48(), end: input.u48() };
+    return headerOf(this.#stored.start(number - this.#shift));
   }
+}
 
-  #readPiece(number: number, piece: number): Uint8Array {
-    return present(this.#entries?.get(this.#keyOf(number, piece)), "an event that the log stores");
-  }
-
-  #keyOf(number: number, piece: number): Uint8Array {
-    return new Writer(7)
-      .u48(number - this.#shift)
-      .u8(piece)
-      .finish();
-  }
+function headerOf(record: Uint8Array): { readonly start: number; readonly end: number } {
+  const input = new Reader(record);
+  return { start: input.u48(), end: input.u48() };
 }

@@ -89,7 +89,7 @@ export function readRevisions(input: Reader): Revisions {
 
 export function encodeChange({ revision, stored }: Change): Uint8Array {
   return writeOptional(
-    new Writer(7 + (stored === null ? 0 : 28 + stored.value.length)).u48(revision),
+    Writer.pooled(7 + (stored === null ? 0 : 28 + stored.value.length)).u48(revision),
     stored,
   ).finish();
 }

@@ -209,7 +209,7 @@ export class StoreDraft {
     }
     for (const event of this.#events) invocation.emit(event);
     if (this.#events.length > 0 || this.#hasNewHeader) {
-      const header = new Writer(40).u48(this.revision).u8(Number(this.isIndexed));
+      const header = Writer.pooled(40).u48(this.revision).u8(Number(this.isIndexed));
       this.#history?.commit(header);
       this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
     }

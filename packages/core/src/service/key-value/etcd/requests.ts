@@ -104,7 +104,7 @@ export function isEtcdQuery(request: EtcdRequest): boolean {
 
 /** Encodes a request. The caller must keep the limits, as the store takes a request above them as malformed. */
 export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
-  const out = new Writer().u8(ETCD_TAG).u8(REQUESTS.indexOf(request.type));
+  const out = Writer.pooled(1024).u8(ETCD_TAG).u8(REQUESTS.indexOf(request.type));
   if (request.type === "transaction") writeTransaction(out, request);
   else if (request.type === "lease") out.raw(encodeRequest(request.request));
   else if (request.type === "compact") out.u48(request.revision);

@@ -74,7 +74,7 @@ export interface EtcdResult<Answer extends EtcdAnswer = EtcdAnswer> {
 }
 
 export function encodeEtcdResult({ revision, answer }: EtcdResult): Uint8Array {
-  const out = new Writer(48).u48(revision).u8(RESULTS.indexOf(answer.type));
+  const out = Writer.pooled(48).u48(revision).u8(RESULTS.indexOf(answer.type));
   if (answer.type === "transaction") writeBranch(out, answer);
   else if (answer.type === "lease") out.raw(encodeResult(answer.result));
   else if (answer.type === "leases") writeList(out, answer.leases, (id) => out.u48(id));
