@@ -128,7 +128,9 @@ export class EventLog implements DirectPart {
     const encoded = encodeEvent(event);
     const before = this.#end;
     this.#end = { count: before.count + 1, bytes: before.bytes + encoded.length };
-    const out = Writer.pooled(HEADER_BYTES + encoded.length).u48(before.bytes).u48(this.#end.bytes);
+    const out = Writer.pooled(HEADER_BYTES + encoded.length)
+      .u48(before.bytes)
+      .u48(this.#end.bytes);
     this.#stored.add(this.count - this.#shift, out.raw(encoded).finish());
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
     this.#trim();

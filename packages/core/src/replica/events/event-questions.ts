@@ -93,7 +93,11 @@ export function decodeLogFacts(bytes: Uint8Array): LogFacts {
 /** Encodes an event as the log stores it. */
 export function encodeEvent({ type, key, data }: ServiceEvent): Uint8Array {
   const name = encodeUtf8(type);
-  return Writer.pooled(12 + name.length + key.length + data.length).bytes(key).bytes(name).bytes(data).finish();
+  return Writer.pooled(12 + name.length + key.length + data.length)
+    .bytes(key)
+    .bytes(name)
+    .bytes(data)
+    .finish();
 }
 
 /** The key of an encoded event. */

@@ -31,7 +31,14 @@ export class EventRecords {
       const key = keyOfGroup(number);
       const group = this.#entries.get(key) ?? NOTHING;
       const out = Writer.pooled(group.length + 3 + record.length).raw(group);
-      this.#entries.put(key, out.u8(number % GROUP_RECORDS).u16(record.length).raw(record).finish());
+      this.#entries.put(
+        key,
+        out
+          .u8(number % GROUP_RECORDS)
+          .u16(record.length)
+          .raw(record)
+          .finish(),
+      );
       return;
     }
     for (let at = 0; at < record.length; at += PIECE_BYTES) {

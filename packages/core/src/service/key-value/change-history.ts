@@ -147,7 +147,12 @@ export class ChangeHistory {
       marks.lastChunk += 1;
       chunk = NO_BYTES;
     }
-    const out = writeReplaced(Writer.pooled(chunk.length + bytesMax).raw(chunk).bytes(change.key), change);
+    const out = writeReplaced(
+      Writer.pooled(chunk.length + bytesMax)
+        .raw(chunk)
+        .bytes(change.key),
+      change,
+    );
     marks.changes += 1;
     marks.bytes += out.length - chunk.length;
     this.#writes.set(keyOfChunk(marks.lastChunk), out.finish());

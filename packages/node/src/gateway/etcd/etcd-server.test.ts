@@ -22,6 +22,8 @@ const TYPES: Readonly<Record<string, readonly [string, string]>> = {
   "Watch/Watch": ["WatchRequest", "WatchResponse"],
   "Lease/LeaseGrant": ["GrantRequest", "LeaseResponse"],
   "Lease/LeaseKeepAlive": ["LeaseRequest", "LeaseResponse"],
+  "Lock/Lock": ["LockRequest", "LockResponse"],
+  "Lock/Unlock": ["UnlockRequest", "HeaderResponse"],
   "Cluster/MemberList": ["Empty", "MembersResponse"],
   "Auth/Authenticate": ["AuthenticateRequest", "AuthenticateResponse"],
 };
@@ -85,7 +87,7 @@ class Call {
     this.#method = method;
     const usual = {
       ":method": "POST",
-      ":path": `/etcdserverpb.${method}`,
+      ":path": `/${method.startsWith("Lock/") ? "v3lockpb" : "etcdserverpb"}.${method}`,
       "content-type": "application/grpc",
     };
     this.stream = session.request({ ...usual, ...headers }).on("data", (chunk: Buffer) => this.#read(chunk));
@@ -349,4 +351,27 @@ test("a quiet watch gets the revision if it has asked, and a watch whose events 
   const late = new Call("Watch/Watch");
   await late.ask({ create: { key: b("a"), startRevision: 2 } });
   await expect.poll(() => late.responses[1]).toMatchObject({ canceled: true, compactRevision: 2 });
+});
+
+test("the service Lock admits contenders in their order, and drops those who have gone or lost their lease", async () => {
+  await open();
+  const count = (): Promise<unknown> => ask("KV/Range", { ...ALL, countOnly: true });
+  const calls: Call[] = [];
+  for (const [index, ttl] of [60, 60, 2, 60].entries()) {
+    await ask("Lease/LeaseGrant", { ttl });
+    const call = new Call("Lock/Lock");
+    call.stream.end(encode("Lock/Lock", { name: b("m"), lease: index + 1 }));
+    calls.push(call);
+    await expect.poll(count).toMatchObject({ count: index + 1 });
+  }
+  calls[1]?.stream.destroy();
+  store.advance(2000);
+  await expect.poll(count).toMatchObject({ count: 2 });
+  expect(await calls[2]?.status).toBe("2 mutex: session is expired");
+  expect(calls.map(({ responses }) => responses)).toMatchObject([[{ key: b("m/1") }], [], [], []]);
+  await ask("Lock/Unlock", { key: b("m/1") });
+  await calls[3]?.status;
+  expect(calls[3]?.responses).toMatchObject([{ key: b("m/4") }]);
+  expect(await ask("Lock/Lock", { name: b("n") })).toMatchObject({ key: b("n/5") });
+  expect(await ask("Lock/Lock", { name: b("n"), lease: 99 })).toMatch(/lease not found/);
 });

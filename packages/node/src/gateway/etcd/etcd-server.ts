@@ -8,6 +8,7 @@ import { type CallStream, type GrpcMethod, GrpcServer, type GrpcServerOptions } 
 import { KvService } from "./kv-service.ts";
 import { LeaseService } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
+import { LockService } from "./lock-service.ts";
 import type { WatchRequest } from "./messages.ts";
 import { messageType } from "./schema.ts";
 import { WatchStream } from "./watch-stream.ts";
@@ -30,7 +31,9 @@ export interface EtcdServerOptions extends EtcdContext, Omit<GrpcServerOptions, 
 export function openEtcdServer(options: EtcdServerOptions): Promise<GrpcServer> {
   const store = new EtcdStore(options);
   const named = Object.entries({ ...dataMethods(store, options), ...clusterMethods(store, options) });
-  const methods = new Map(named.map(([name, method]) => [PACKAGE + name, method]));
+  const methods = new Map(
+    named.map(([name, method]) => [name.startsWith("/") ? name : PACKAGE + name, method]),
+  );
   const route = (call: GrpcCall): GrpcMethod => {
     const path = call.headers[":path"] ?? "";
     if (options.token !== undefined && !OPEN_PATHS.includes(path)) checkToken(call, options.token);
@@ -49,7 +52,10 @@ function dataMethods(
   const [kv, leases] = [new KvService(store), new LeaseService(store)];
   const watching = { store, places: new AddressShares(GRPC_LIMITS.watchesMax), progressMillis, unexpected };
   const watch = (stream: CallStream<WatchRequest>): Promise<void> => new WatchStream(stream, watching).run();
+  const locks = new LockService(watching);
   return {
+    "/v3lockpb.Lock/Lock": unary("LockRequest", "LockResponse", locks.lock.bind(locks)),
+    "/v3lockpb.Lock/Unlock": unary("UnlockRequest", "HeaderResponse", locks.unlock.bind(locks)),
     "KV/Range": unary("RangeRequest", "RangeResponse", kv.range.bind(kv)),
     "KV/Put": unary("PutRequest", "PutResponse", kv.put.bind(kv)),
     "KV/DeleteRange": unary("DeleteRequest", "DeleteResponse", kv.deleteRange.bind(kv)),

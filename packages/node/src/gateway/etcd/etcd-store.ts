@@ -8,6 +8,7 @@ import {
   decodeEtcdResult,
   type EtcdAnswer,
   type EtcdResult,
+  type KeysResult,
 } from "@destiny/core/service/key-value/etcd/results";
 import { SHORT_RESULT_BYTES } from "@destiny/core/service/key-value/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -53,6 +54,15 @@ export class EtcdStore {
   /** The newest revision. */
   async revision(): Promise<number> {
     return (await this.ask(NOTHING, "transaction")).revision;
+  }
+
+  /** Executes a transaction of one range, put or delete. */
+  async runAlone(step: EtcdStep): Promise<KeysResult> {
+    const { answer } = await this.ask(
+      { type: "transaction", compare: [], success: [step], failure: [] },
+      "transaction",
+    );
+    return answer.results[0] as KeysResult;
   }
 
   /** Executes a request, and rejects with etcd's error if the request has failed. */

@@ -10,7 +10,6 @@ import {
   numberOf,
   type PutRequest,
   type RangeRequest,
-  type RequestOp,
   type TxnRequest,
 } from "./messages.ts";
 import { RangeResponses } from "./range-response.ts";
@@ -26,7 +25,7 @@ export class KvService {
 
   async range(range: RangeRequest, call: GrpcCall): Promise<object> {
     openEmptyEnds([range]);
-    const result = await this.#runAlone({ range });
+    const result = await this.#store.runAlone(stepOf({ range }));
     const response = await new RangeResponses(this.#store, call).complete(range, result);
     return { ...response, header: this.#store.header(result.revision) };
   }
@@ -39,12 +38,12 @@ export class KvService {
         "lease",
       );
     }
-    const result = await this.#runAlone({ put });
+    const result = await this.#store.runAlone(stepOf({ put }));
     return writeResponseOf(result, this.#store.header(result.revision));
   }
 
   async deleteRange(request: DeleteRequest): Promise<object> {
-    const result = await this.#runAlone({ delete: request });
+    const result = await this.#store.runAlone(stepOf({ delete: request }));
     return writeResponseOf(result, this.#store.header(result.revision));
   }
 
@@ -61,15 +60,6 @@ export class KvService {
     return {
       header: this.#store.header((await this.#store.ask({ type: "compact", revision }, "done")).revision),
     };
-  }
-
-  async #runAlone(operation: RequestOp): Promise<KeysResult> {
-    const success = [stepOf(operation)];
-    const { answer } = await this.#store.ask(
-      { type: "transaction", compare: [], success, failure: [] },
-      "transaction",
-    );
-    return answer.results[0] as KeysResult;
   }
 }
 

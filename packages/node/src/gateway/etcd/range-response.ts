@@ -1,7 +1,6 @@
 import { compareBytes, NO_BYTES } from "@destiny/core/service/key-value/bytes";
 import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import type { Listed } from "@destiny/core/service/key-value/results";
-import { ofType } from "../store/ask-store.ts";
 import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { GrpcCall } from "./grpc-call.ts";
@@ -46,12 +45,12 @@ export class RangeResponses {
     let { count, next } = first;
     while (next !== null && !this.#call.isOver) {
       const keys = { start: next.length === 0 ? step.keys.start : next, end: step.keys.end };
-      const success = [{ ...step, keys, revision, take: Math.max(0, step.take - count) }];
-      const { answer } = await this.#store.ask(
-        { type: "transaction", compare: [], success, failure: [] },
-        "transaction",
-      );
-      const page = ofType(answer.results[0], "range");
+      const page = await this.#store.runAlone({
+        ...step,
+        keys,
+        revision,
+        take: Math.max(0, step.take - count),
+      });
       this.#hold(page.entries);
       entries.push(...page.entries);
       [count, next] = [count + page.count, page.next];

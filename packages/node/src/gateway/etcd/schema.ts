@@ -53,6 +53,10 @@ message LeaseResponse { Header header = 1; int64 id = 2; int64 ttl = 3; int64 gr
 message LeaseStatus { int64 id = 1; }
 message LeasesResponse { Header header = 1; repeated LeaseStatus leases = 2; }
 
+message LockRequest { bytes name = 1; int64 lease = 2; }
+message LockResponse { Header header = 1; bytes key = 2; }
+message UnlockRequest { bytes key = 1; }
+
 message Member { uint64 id = 1; string name = 2; repeated string clientUrls = 4; }
 message MembersResponse { Header header = 1; repeated Member members = 2; }
 message StatusResponse {

@@ -107,12 +107,11 @@ export function rangeOf(request: RangeRequest): EtcdRange {
 }
 
 function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): EtcdPut {
-  checkKey(key);
+  checkedKeyToPut(key);
   const hasLease = numberOf(lease) !== 0;
   if (ignoreValue && value.length > 0) throw etcdError("value provided");
   if (ignoreLease && hasLease) throw etcdError("lease provided");
   if (key.length + value.length > ETCD_LIMITS.entryBytesMax) throw etcdError("too large");
-  if (!isUtf8(key)) throw etcdError("not capable", "a key must be text in UTF-8");
   const id = hasLease ? leaseIdOf(lease) : 0;
   return {
     type: "put",
@@ -177,6 +176,12 @@ function writesOf(branch: readonly RequestOp[]): Writes {
 /** Gives a zero byte as the end of a range no special meaning, like etcd's search for duplicates. */
 function literalIntervalOf({ key, rangeEnd }: KeyRange): Interval {
   return { start: key, end: rangeEnd === null || rangeEnd.length === 0 ? joinBytes(key, [0]) : rangeEnd };
+}
+
+export function checkedKeyToPut<Key extends Uint8Array>(key: Key): Key {
+  checkKey(key);
+  if (!isUtf8(key)) throw etcdError("not capable", "a key must be text in UTF-8");
+  return key;
 }
 
 function checkKey(key: Uint8Array): void {
