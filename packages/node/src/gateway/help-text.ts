@@ -53,7 +53,7 @@ export function helpText(service: ServiceFacts, { isStandalone, token }: Traits)
 ${routes}
 ${isStandalone ? STANDALONE_HELP : REPLICA_HELP}
 ${access}
-The caller of every command sent here is the gateway's key: ${service.caller}
+The caller of every command sent here is the gateway's ${isStandalone ? "key" : "own key, not yours"}: ${service.caller}
 `;
 }
 
