@@ -199,6 +199,27 @@ test("etcd3's lock, election and software transactions work", async () => {
   expect([await client.get("from"), await client.get("to")]).toEqual(["60", "40"]);
 });
 
+test.runIf(IS_FULL_RUN)(
+  "a watch misses nothing under load while a replica dies, and a long range comes whole",
+  async () => {
+    const revisions: number[] = [];
+    const watcher = await client.watch().prefix("load/").withPreviousKV().create();
+    watcher.on("put", (kv) => revisions.push(Number(kv.mod_revision)));
+    const write = async (writer: number): Promise<void> => {
+      for (let i = 0; i < 60; i += 1) {
+        if (writer === 0 && i === 20) await cluster.local.kill(0);
+        await client.put(`load/${writer}/${i}`).value(Buffer.alloc(1_000));
+      }
+    };
+    await Promise.all(Array.from({ length: 32 }, (_, writer) => write(writer)));
+    const { header, kvs } = await client.getAll().prefix("load/").exec();
+    expect(kvs).toHaveLength(32 * 60);
+    await until("the watch has the last event", () => revisions.at(-1) === Number(header.revision));
+    expect(revisions.length).toBeGreaterThanOrEqual(kvs.length);
+    expect(revisions).toEqual(revisions.map((_, index) => (revisions[0] ?? 0) + index));
+  },
+);
+
 test("the gateway stops while watches are open, and has logged no error", async () => {
   const { code, stderr } = await gateway.command.interrupt();
   expect(stderr).not.toContain("unexpected");

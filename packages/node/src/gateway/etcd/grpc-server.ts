@@ -165,12 +165,16 @@ export class GrpcServer {
   }
 
   async #serveStream(call: GrpcCall, method: Extract<GrpcMethod, { streaming: unknown }>): Promise<void> {
-    call.onClose(this.#take("streams", call));
+    const free = this.#take("streams", call);
     this.#streamingCalls.add(call);
-    call.onClose(() => this.#streamingCalls.delete(call));
-    const requests = call.receiveAll(method.request) as AsyncIterable<never>;
-    await method.streaming({ call, requests, send: (response) => call.send(method.response, response) });
-    call.end();
+    try {
+      const requests = call.receiveAll(method.request) as AsyncIterable<never>;
+      await method.streaming({ call, requests, send: (response) => call.send(method.response, response) });
+      call.end();
+    } finally {
+      this.#streamingCalls.delete(call);
+      call.onClose(free);
+    }
   }
 
   #take(kind: "calls" | "streams", { address }: GrpcCall): () => void {

@@ -107,6 +107,14 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace: "request.compare.slice(0, 1).every((comparison) =>",
     oracle: "S18 transactions",
   },
+  "applications-old-revision-shows-newest": {
+    title: "answers a read at an old etcd revision with the newest keys",
+    source: "docs/adr/etcd-api.md",
+    file: "packages/core/src/service/key-value/etcd/key-reader.ts",
+    find: "if (!first.has(name)) first.set(name, change);",
+    replace: "",
+    oracle: "S11 reply",
+  },
   "applications-half-a-transaction": {
     title: "keeps the first steps of a transaction whose later step is refused",
     source: STORE,

@@ -89,7 +89,7 @@ export function isEtcdRequest(operation: Uint8Array): boolean {
 }
 
 /** Whether `test` holds for a step of either branch, at any depth. */
-export function hasStep({ success, failure }: EtcdTransaction, test: (step: EtcdStep) => boolean): boolean {
+function hasStep({ success, failure }: EtcdTransaction, test: (step: EtcdStep) => boolean): boolean {
   const holds = (step: EtcdStep): boolean =>
     test(step) || (step.type === "transaction" && hasStep(step, test));
   return success.some(holds) || failure.some(holds);
