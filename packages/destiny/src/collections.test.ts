@@ -379,3 +379,8 @@ describe("convertEach", () => {
     defineService({ ...next, previous: euros, convertEach: { prices: (old) => old } });
   });
 });
+
+test("a client's long prefix of the highest character takes linear time", { timeout: 3_000 }, async () => {
+  const calls = await withTasks();
+  expect(await calls.page({ prefix: `${"\uffff".repeat(100_000)}a` })).toEqual({ entries: [], more: false });
+});

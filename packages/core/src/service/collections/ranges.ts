@@ -110,7 +110,7 @@ function lower(one: string | undefined, other: string | undefined): string | und
 
 /** The smallest string above all strings that begin with `prefix`; undefined if there is none. */
 function afterPrefix(prefix: string): string | undefined {
-  const kept = prefix.replace(/\uffff+$/, "");
-  if (kept === "") return undefined;
-  return kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1);
+  let last = prefix.length - 1;
+  while (prefix[last] === "\uffff") last -= 1;
+  return last < 0 ? undefined : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }
