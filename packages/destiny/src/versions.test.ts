@@ -118,6 +118,21 @@ test("collections are added, converted and removed", async () => {
   expect(await before.upgrade(people).as("a").find("2")).toEqual({ first: "Ada", last: "2" });
 });
 
+test("convert gets the earlier version's collections first, as in the logs of version 0.3.0", () => {
+  const common = { name: "order", commands: {} };
+  const first = defineService({ ...common, collections: { kept: collection(), dropped: collection() } });
+  let names: string[] = [];
+  const second = defineService({
+    ...{ ...common, version: 2, previous: first },
+    collections: { added: collection(), kept: collection() },
+    convert(state) {
+      names = Object.keys(state);
+    },
+  });
+  testService(first).upgrade(second);
+  expect(names).toEqual(["kept", "dropped", "added"]);
+});
+
 test("a collection that is left out must be empty", async () => {
   const forgetful = defineService({
     ...{ name: "users", version: 2, commands: {} },

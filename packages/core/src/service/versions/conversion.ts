@@ -90,14 +90,14 @@ export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrad
   type Named = Readonly<Record<string, Collection<unknown>>>;
   const { from, to, convert, featureLevel = 1 } = upgrade;
   const rules = setupRulesAt(featureLevel);
-  const lacking = [...from].filter(([name]) => !to.has(name));
-  const both = new Map([...lacking.map(([name, each]) => [name, withoutIndexes(each)] as const), ...to]);
+  // The rules of `to` replace those of `from`. `convert` can see the order of the names, so that order must stay.
+  const both = new Map([...[...from].map(([name, each]) => [name, withoutIndexes(each)] as const), ...to]);
   const before = new CollectionsState<Named>(from, rules, { entries });
   const after = new CollectionsState<Named>(both, rules, { entries, upgrade });
   for (const each of [before, after]) each.setFeatureLevel(featureLevel);
   after.upgrade((state) => {
     before.read((unconverted) => synchronous(convert?.(state as never, unconverted as never), "convert"));
-    const [lost] = lacking.find(([name]) => state[name]?.size !== 0) ?? [];
+    const lost = [...from.keys()].find((name) => !to.has(name) && state[name]?.size !== 0);
     if (lost === undefined) return;
     throw new Error(
       `the new version lacks the collection ${lost}, which is not empty: declare the collection, or delete its keys in convert`,
