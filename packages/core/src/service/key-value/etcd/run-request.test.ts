@@ -143,6 +143,14 @@ test("a long range ends early if it can be continued, and is refused between wri
   expect(store.dump()).toEqual(before);
 });
 
+test("puts that keep a large value are refused before a small request has copied the value many times", () => {
+  const store = new StoreInMemory();
+  ask(store, steps(put("a", LARGE)));
+  const keep = (count: number) => ask(store, steps(...Array.from({ length: count }, () => put("a", null))));
+  expect(keep(4).answer).toMatchObject({ succeeded: true });
+  expect(() => keep(1000)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1048576 bytes/);
+});
+
 test("a count stops after the limit of visited keys", () => {
   const store = new StoreInMemory();
   for (let i = 0; i <= ETCD_LIMITS.visitedKeysMax; i += 1) store.apply(encodePut(`${100_000 + i}`, VALUE));

@@ -56,6 +56,7 @@ export class EtcdTransactionRun {
   /** The chosen steps in their order, without the nesting. */
   readonly #steps: KeyStep[] = [];
   #bytesLeft: number = LIMITS.resultBytesMax - HEAD_BYTES;
+  #keptBytes = 0;
 
   constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction) {
     this.#draft = draft;
@@ -137,10 +138,18 @@ export class EtcdTransactionRun {
     if (!entries.every((entry) => this.#takeRoom(entry))) throw tooMuch();
     this.#draft.put(
       key,
-      value ?? new Uint8Array(present(before, "a kept value").value),
+      value ?? this.#copyOfKept(present(before, "a kept value").value),
       lease ?? before?.revisions.lease ?? 0,
     );
     return { type: "put", revision: this.#history.revision, count: 0, entries, next: null };
+  }
+
+  /** The draft checks its limit on bytes only at the end, and the size of a request does not bound the values that its puts keep. */
+  #copyOfKept(value: Uint8Array): Uint8Array {
+    this.#keptBytes += value.length;
+    if (this.#keptBytes <= STORE_LIMITS.changeBytesMax) return new Uint8Array(value);
+    const limit = `the puts of one transaction may keep ${STORE_LIMITS.changeBytesMax} bytes of values`;
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: divide the transaction`);
   }
 
   #delete({ keys, withPrevious }: EtcdDelete): KeysResult {
