@@ -200,7 +200,10 @@ export function defineService(
   return buildService(definition);
 }
 
-/** Makes a service from either form of definition, without inferring its types. `sameAs` is an earlier version with the same functions. Throws a TypeError for a definition that contradicts itself. */
+/**
+ * Makes a service from either form of definition, without inferring its types. `sameAs` is an earlier version with the same functions.
+ * Throws a TypeError for a definition that contradicts itself.
+ */
 export function buildService(
   definition: AnyDefinition,
   sameAs?: Contract,

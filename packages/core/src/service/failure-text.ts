@@ -1,8 +1,8 @@
 import { PlainDataError } from "./canonical-json.ts";
 
-/** Longest text that a client gets, in UTF-16 code units. */
+/** Longest message that a client gets, in UTF-16 code units. */
 const TEXT_MAX = 1_000;
-/** Longest text that a client gets, in bytes of UTF-8. */
+/** The same in bytes of UTF-8. The details of a refusal come in addition (`failure-details.ts`). */
 export const FAILURE_TEXT_BYTES_MAX: number = 3 * TEXT_MAX;
 /** Error classes that the JavaScript runtime itself also throws. */
 const RUNTIME_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;

@@ -52,7 +52,7 @@ export function checkProgram(tables: Iterable<Table>): void {
   }
 }
 
-/** Throws if the first entries of a collection are outdated, and none of them can be brought up to date. */
+/** Throws if the first entries of a collection are all outdated, and none of them can be brought up to date. */
 export function checkSample(table: Table, layout: Layout): void {
   const failures: string[] = [];
   for (const [key, entry] of table.entriesFrom("")) {

@@ -129,7 +129,7 @@ function expire(
 }
 
 /**
- * Schedules the next check of a lease's expiry. A scheduled command cannot be cancelled, so the check of a
+ * Schedules the next check of a lease's expiry. The store does not cancel checks, so the check of a
  * revoked lease counts against the limits until it runs. A long lease is therefore checked early, each time
  * its age has doubled.
  */
