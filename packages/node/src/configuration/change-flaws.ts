@@ -29,16 +29,18 @@ export function flawOfChange(present: Genesis, next: Genesis, required: readonly
   const { n, available } = faultsOfGenesis(next);
   if (required.length < available)
     return `the change requires ${required.length} of ${n} members to be ready, and must require at least ${available}`;
-  return flawOfFeatureLevel(next) ?? flawOfMembers(present, next);
+  return flawOfFeatureLevel(present, next) ?? flawOfMembers(present, next);
 }
 
-function flawOfFeatureLevel(next: Genesis): string | null {
+function flawOfFeatureLevel(present: Genesis, next: Genesis): string | null {
   const parameters = parametersOf(next);
   const level = parameters.featureLevel;
   if (level > NEWEST_FEATURE_LEVEL)
     return `the description needs feature level ${level}, and this version of Destiny has ${NEWEST_FEATURE_LEVEL}`;
   if (!hasFeature(parameters, "applications") || parameters.treeFrom !== 0)
     return "a later epoch needs feature level 3 and the state as a tree: run destiny upgrade first";
+  if (level < parametersOf(present).featureLevel)
+    return `the description lowers the feature level to ${level}, at which the state cannot be read`;
   return null;
 }
 
