@@ -87,41 +87,44 @@ function objectsIn(value: unknown): unknown[] {
     : [];
 }
 
-test.each([false, true])("a command does what it does on a plain object, or changes nothing (drops undefined: %s)", (drops) => {
-  const outcomes = { committed: 0, refused: 0, thrown: 0 };
-  fc.assert(
-    fc.property(fc.array(fc.tuple(program, fc.nat(4)), { minLength: 1, maxLength: 4 }), (commands) => {
-      const root = copyOf(INITIAL);
-      for (const [statements, dice] of commands) {
-        const before = copyOf(root);
-        const plain = copyOf(root);
-        const expected = run(plain, statements);
-        let after = before;
-        let outcome: keyof typeof outcomes = "thrown";
-        try {
-          if (dice > 0) [after, outcome] = [decodeJson(encodeJson(plain, drops)), "committed"];
-        } catch {
-          outcome = "refused";
+test.each([false, true])(
+  "a command does what it does on a plain object, or changes nothing (drops undefined: %s)",
+  (drops) => {
+    const outcomes = { committed: 0, refused: 0, thrown: 0 };
+    fc.assert(
+      fc.property(fc.array(fc.tuple(program, fc.nat(4)), { minLength: 1, maxLength: 4 }), (commands) => {
+        const root = copyOf(INITIAL);
+        for (const [statements, dice] of commands) {
+          const before = copyOf(root);
+          const plain = copyOf(root);
+          const expected = run(plain, statements);
+          let after = before;
+          let outcome: keyof typeof outcomes = "thrown";
+          try {
+            if (dice > 0) [after, outcome] = [decodeJson(encodeJson(plain, drops)), "committed"];
+          } catch {
+            outcome = "refused";
+          }
+          let observed: unknown;
+          const command = (): void =>
+            new Transaction(drops).change(root, (state) => {
+              observed = run(state, statements);
+              if (dice === 0) throw new RangeError("the command fails");
+            });
+          if (outcome === "committed") command();
+          else expect(command).toThrow(outcome === "thrown" ? RangeError : PlainDataError);
+          outcomes[outcome] += 1;
+          expect(textOf(observed)).toBe(textOf(expected));
+          expect(textOf(copyOf(root))).toBe(textOf(after));
+          const objects = objectsIn(root);
+          expect(new Set(objects).size, "no object is stored in two places").toBe(objects.length);
         }
-        let observed: unknown;
-        const command = (): void =>
-          new Transaction(drops).change(root, (state) => {
-            observed = run(state, statements);
-            if (dice === 0) throw new RangeError("the command fails");
-          });
-        if (outcome === "committed") command();
-        else expect(command).toThrow(outcome === "thrown" ? RangeError : PlainDataError);
-        outcomes[outcome] += 1;
-        expect(textOf(observed)).toBe(textOf(expected));
-        expect(textOf(copyOf(root))).toBe(textOf(after));
-        const objects = objectsIn(root);
-        expect(new Set(objects).size, "no object is stored in two places").toBe(objects.length);
-      }
-    }),
-    { seed: 1, numRuns: 1_500 },
-  );
-  for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(300);
-});
+      }),
+      { seed: 1, numRuns: 1_500 },
+    );
+    for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(300);
+  },
+);
 
 test("a reference that a command kept cannot change the state", () => {
   const root = { list: [{ n: 1 }] };
