@@ -6,8 +6,9 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "./call.ts";
+import type { EmittedEvent } from "./emitted-event.ts";
 import { DestinyError } from "./errors.ts";
-import { type EmittedEvent, type EventOptions, eventStream, serviceEvents } from "./events.ts";
+import { type EventOptions, eventStream, serviceEvents } from "./events.ts";
 import { bytesOf } from "./store/arguments.ts";
 import { CALL_NAMES } from "./store/option-names.ts";
 import { Store } from "./store/store.ts";

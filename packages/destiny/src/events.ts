@@ -6,8 +6,8 @@ import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import { type Contract, contractsUpTo } from "@destiny/core/service/versions/contract";
 import { versionOf } from "@destiny/core/service/versions/version-tag";
 import { unlessMalformed } from "@destiny/core/wire/reader";
+import { type EmittedEvent, inVersionOf } from "./emitted-event.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";
-import { inVersionOf } from "./event-versions.ts";
 import type { EventAccess, Transport } from "./transport.ts";
 
 /** Options of `db.events`. */
@@ -19,18 +19,6 @@ export interface EventOptions {
   /** The version that events without a version are taken to have. Clusters below feature level 4 emit such events. */
   readonly unversioned?: string | number | undefined;
 }
-
-/** One event of a service. `Events` has the data of the events by their type. */
-export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
-  readonly [Type in keyof Events & string]: {
-    readonly type: Type;
-    readonly data: Events[Type];
-    /** Names this event. Store it with the event's effects, and pass it as `after` to continue. */
-    readonly cursor: string;
-    /** The version of the service that has emitted the event; undefined below feature level 4. Not enumerable, so JSON leaves it out. */
-    readonly version?: string | undefined;
-  };
-}[keyof Events & string];
 
 const EVENT_OPTIONS: OptionNames<EventOptions> = { after: true, signal: true, unversioned: true };
 

@@ -3,6 +3,7 @@ import type { Digest, SequenceNumber } from "../kernel/ids.ts";
 import type { InstanceStatus } from "../ordering/orderer.ts";
 import type { CollectionProgress } from "../service/background-work.ts";
 import type { EpochStatus } from "./epochs/epochs.ts";
+import type { ExecutionState } from "./execution-state.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import type { PeerProgress } from "./status-exchange.ts";
 import type { TimeStatus } from "./time/clock-reader.ts";
@@ -37,4 +38,18 @@ export interface ReplicaStatus {
   readonly conversions?: readonly CollectionProgress[] | undefined;
   readonly epoch: EpochStatus;
   readonly instances: readonly InstanceStatus[];
+}
+
+/** The members of a status that describe the replicated state. */
+export function statusOfState(
+  state: ExecutionState,
+): Pick<ReplicaStatus, "commands" | "clients" | "configuration" | "admittedWith" | "conversions"> {
+  const { executed, ownSince } = state.roster;
+  return {
+    commands: state.executor.commands,
+    clients: state.clients.size,
+    configuration: executed,
+    admittedWith: Number.isFinite(ownSince) ? ownSince : null,
+    conversions: state.background()?.progress(),
+  };
 }

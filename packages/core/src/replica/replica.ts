@@ -40,7 +40,7 @@ import { Readmission } from "./readmission.ts";
 import { CertifiedReads } from "./reads/certified-reads.ts";
 import { StateQueries } from "./reads/state-queries.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
-import type { ReplicaStatus } from "./replica-status.ts";
+import { type ReplicaStatus, statusOfState } from "./replica-status.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { dispatchRoot, enablesNothingElse, type RootHandlers, rootChecks } from "./root-messages.ts";
 import {
@@ -281,19 +281,15 @@ export class Replica {
   status(): ReplicaStatus {
     return {
       executed: this.#orderer.executed,
-      commands: this.#state.executor.commands,
+      ...statusOfState(this.#state),
       stable: this.#checkpointer.settled,
       checkpoint: this.#checkpointer.checkpoint,
-      clients: this.#state.clients.size,
       queuedBytes: this.#handler.queuedBytes,
       lag: this.#memory?.withholds === true ? null : this.#status.lag,
       peers: this.#status.peers,
       transfer: this.#checkpointer.transfer,
       transfers: this.#transferCount,
-      configuration: this.#state.roster.executed,
-      admittedWith: Number.isFinite(this.#state.roster.ownSince) ? this.#state.roster.ownSince : null,
       time: this.#clock.status,
-      conversions: this.#state.background()?.progress(),
       epoch: this.#epochs.status,
       instances: this.#orderer.status(),
     };

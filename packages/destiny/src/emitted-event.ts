@@ -1,7 +1,18 @@
 import type { Contract } from "@destiny/core/service/versions/contract";
 import { convertForward, routeOf, routeWithoutVersion } from "@destiny/core/service/versions/routes";
 import { DestinyError } from "./errors.ts";
-import type { EmittedEvent } from "./events.ts";
+
+/** One event of a service. `Events` has the data of the events by their type. */
+export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
+  readonly [Type in keyof Events & string]: {
+    readonly type: Type;
+    readonly data: Events[Type];
+    /** Names this event. Store it with the event's effects, and pass it as `after` to continue. */
+    readonly cursor: string;
+    /** The version of the service that has emitted the event; undefined below feature level 4. Not enumerable, so JSON leaves it out. */
+    readonly version?: string | undefined;
+  };
+}[keyof Events & string];
 
 /**
  * An event as a definition's version has it. `version` is the version that has emitted the event, if that is known. Throws a
