@@ -14,7 +14,8 @@ import { hasReceipts, RECEIPTS_PATH } from "./openapi/receipt-paths.ts";
 import { STATUS_HANDLERS } from "./status-routes.ts";
 import { isStorePath, storeRoute } from "./store/store-routes.ts";
 
-const CALL_PREFIX = "/call/";
+export const CALL_PREFIX = "/call/";
+export const OPENAPI_PATH = "/openapi.json";
 const EVENTS_PATH = "/events";
 
 /** Whether the path is one at which every gateway reads or writes the service's data. */
@@ -50,7 +51,7 @@ async function otherRoute(request: IncomingMessage, path: string, context: Route
   if (path.startsWith(CALL_PREFIX)) return callRoute(request, keyOf(path, CALL_PREFIX), context);
   if (path.startsWith(`${RECEIPTS_PATH}/`))
     return receiptRoute(request, path.slice(RECEIPTS_PATH.length), context);
-  if (path === "/openapi.json") return answerIfRead(request, json(documentFor(request, backend)));
+  if (path === OPENAPI_PATH) return answerIfRead(request, json(documentFor(request, backend)));
   refuseQuery(request);
   const answer = STATUS_HANDLERS.get(path);
   return answerIfRead(

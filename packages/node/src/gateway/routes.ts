@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { encodeProvenEntry } from "@destiny/core/replica/proven-entry";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ReplicaBackend, ReplicaContext } from "./backend/backend.ts";
-import { dataRoute, isDataPath } from "./data-routes.ts";
+import { CALL_PREFIX, dataRoute, isDataPath, OPENAPI_PATH } from "./data-routes.ts";
 import { EPOCHS_PATH, epochsRoute } from "./epochs-route.ts";
 import {
   type Answer,
@@ -30,7 +30,8 @@ const SLOT_PREFIX = "/batches/";
  */
 export function route(request: IncomingMessage, context: ReplicaContext): Promise<Answer> {
   const path = pathOf(request);
-  if (isDataPath(path) || path.startsWith("/call/")) return dataRoute(request, context);
+  if (isDataPath(path) || path.startsWith(CALL_PREFIX) || path === OPENAPI_PATH)
+    return dataRoute(request, context);
   return replicaRoute(request, path, context.backend).then((answer) => answer ?? dataRoute(request, context));
 }
 

@@ -157,6 +157,12 @@ test("the OpenAPI document does not require a member that is optional or has a d
   expect(components.schemas["run.argument"].required).toEqual(["needed"]);
 });
 
+test("a replica's gateway also gives the document in OpenAPI 3.0", async () => {
+  await open();
+  expect((await bed.ask("GET /openapi.json?openapi=3.0")).body).toMatchObject({ openapi: "3.0.3" });
+  expect(await bed.ask("GET /openapi.json?openapi=2")).toMatchObject({ code: "bad-query" });
+});
+
 test("events come from the oldest, from now on, or after Last-Event-ID", async () => {
   await open();
   await add(1);
