@@ -1,3 +1,4 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import {
   ALL_EVENTS,
   decodeEventPage,
@@ -33,11 +34,13 @@ export async function readLogFacts(
   reader: Reader,
   filter: EventFilter = ALL_EVENTS,
   signal?: AbortSignal,
+  first?: ReplicaId,
 ): Promise<LogFacts & { readonly newest: number }> {
   const accepts = (question: Uint8Array): boolean => decodeEventQuestion(question).type === "facts";
   const read = await reader.read(ReadTopic.Events, encodeEventRequest({ filter, after: null }), {
     signal,
     accepts,
+    first,
   });
   return { ...decodeLogFacts(read.answer), newest: decodeEventQuestion(read.question).last };
 }

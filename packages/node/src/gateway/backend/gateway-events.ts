@@ -12,7 +12,7 @@ export interface GatewayEvents {
   /** The cluster's identity, which is part of every cursor. */
   readonly cluster: Digest;
   read<T>(options: EventStreamOptions<T>): AsyncIterable<T>;
-  /** The number of the newest event that some replica has. Rejects with an error of the client library. */
+  /** The number of the newest event that any replica has. Rejects with an error of the client library. */
   newest(deadlineMillis: number): Promise<number>;
 }
 
@@ -24,7 +24,11 @@ export function gatewayEvents(client: Client, cluster: Digest): GatewayEvents {
     newest: async (deadlineMillis) => {
       const signal = AbortSignal.timeout(deadlineMillis);
       try {
-        return (await readLogFacts(client.reader, undefined, signal)).newest;
+        // A faulty replica can get an old number certified, but no number that is too high.
+        const reads = client.cluster.replicas.map(({ id }) =>
+          readLogFacts(client.reader, undefined, signal, id),
+        );
+        return Math.max(...(await Promise.all(reads)).map(({ newest }) => newest));
       } catch (error) {
         throw signal.aborted ? new DeadlineError("no replica answered in time", false) : error;
       }
