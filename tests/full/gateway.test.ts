@@ -120,13 +120,15 @@ test("a repeat gets the outcome of a command that was sent during an outage", { 
 test("a wrong flag or file ends the gateway with status 2 and the cause", { timeout }, async () => {
   const { directory, flags, open } = await started({});
   const file = join(directory, "genesis.json");
-  const taken = new URL((await open()).url).host;
+  const locked = join(directory, "locked");
+  const taken = new URL((await open("--idempotency-file", locked)).url).host;
   const cases = [
     ["--listen", "7080", "HOST:PORT"],
     ["--listen", taken, "change --listen"],
     ["--token-file", file, "one line of ASCII"],
     ["--idempotency-file", file, "no file of idempotency keys"],
-    ["--idempotency-file", directory, "cannot be read (EISDIR)"],
+    ["--idempotency-file", directory, "no regular file"],
+    ["--idempotency-file", locked, "another gateway uses"],
     ["--program", "missing.ts", "is missing"],
     ["--coordinator", "3", "no replica 3"],
   ] as const;

@@ -19,6 +19,7 @@ import {
 } from "../cluster/find-cluster.ts";
 import { keepClientFile } from "../cluster/keep-client-file.ts";
 import { checkExposure, parseListenAddress } from "../gateway/listen-address.ts";
+import { lockIdempotencyFile } from "../gateway/lock-idempotency-file.ts";
 import { UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { printLine } from "../output/print.ts";
@@ -119,6 +120,7 @@ async function gateway(options: GatewayOptions): Promise<void> {
   const settings = await settingsOf(options);
   const stopping = interruption();
   const log = openLog({ level: "info" });
+  lockIdempotencyFile(settings.idempotency.file, (message) => log.logger.warn(message));
   const running = await StandaloneGateway.open({ ...settings, etcd: options.etcd, logger: log.logger });
   try {
     printLine(`the gateway listens on http://${formatAddress({ ...options.listen, port: running.port })}`);
