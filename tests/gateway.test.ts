@@ -117,7 +117,9 @@ test("an answer to an idempotency key survives a kill of the gateway, and calls 
   await untilReady(gateway);
   expect([first.status, await add("once", { "Idempotency-Key": "three" })]).toEqual([200, first]);
   await cluster.local.kill(((await get("/status")) as { coordinator: number }).coordinator);
+  const fresh = await fetch(`${gateway.url}/events?after=now`, { headers: AUTHORIZATION });
   expect((await add("after the failure")).status).toBe(200);
+  expect(await takeEvents(fresh, 1)).toMatchObject([{ data: { text: "after the failure" } }]);
 });
 
 test("a stop ends the open streams, and the process ends with status 0", async () => {
