@@ -314,6 +314,15 @@ test.each([0, 1] as const)(
   },
 );
 
+test("a stream that waits for another key's page ends with its permission, although no event follows", async () => {
+  const cluster = new ScriptedEvents();
+  const { allowed, denied, rules } = await followTwice(cluster, 0);
+  cluster.upgrade(rules);
+  await pass(2_000);
+  expect(allowed).toMatchObject({ end: undefined });
+  expect(denied).toMatchObject({ end: { code: "ACCESS_DENIED" } });
+});
+
 test("a replica that repeats that the events are public cannot end a stream with the refusal of another key", async () => {
   const cluster = new ScriptedEvents();
   const { allowed, rules } = await followTwice(cluster, 1);

@@ -12,9 +12,9 @@ import {
   ReadRefusedError,
 } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import type { CertifiedReader } from "../reads/certified-reader.ts";
+import { type CertifiedReader, EpochEndedError } from "../reads/certified-reader.ts";
 import type { EventPage } from "./read-log.ts";
-import { EpochEndedError, type NamedFilter, SharedPages } from "./shared-pages.ts";
+import { type NamedFilter, SharedPages } from "./shared-pages.ts";
 import type { Waiter } from "./shared-work.ts";
 import type { EventStreamOptions } from "./stream-options.ts";
 

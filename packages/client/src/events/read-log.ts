@@ -12,7 +12,7 @@ import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import type { EventFilter } from "@destiny/core/service/invocation";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { sameBytes } from "@destiny/core/wire/reply";
-import type { CertifiedReader } from "../reads/certified-reader.ts";
+import type { CertifiedReader, ReadOptions } from "../reads/certified-reader.ts";
 
 type Reader = Pick<CertifiedReader, "read">;
 
@@ -58,10 +58,10 @@ interface PageRequest {
 export async function readEventPage(
   reader: Reader,
   request: PageRequest,
-  signal: AbortSignal,
+  options: Pick<ReadOptions, "signal" | "within">,
 ): Promise<EventPage> {
   const accepts = (question: Uint8Array): boolean => isQuestionFor(request, question);
-  const read = await reader.read(ReadTopic.Events, encodeEventRequest(request), { signal, accepts });
+  const read = await reader.read(ReadTopic.Events, encodeEventRequest(request), { ...options, accepts });
   return eventPageOf(request.after, read);
 }
 

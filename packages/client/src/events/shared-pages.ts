@@ -25,11 +25,6 @@ interface CachedPage {
 /** The service's name, whether its events are public, and the number of the newest event. */
 type EventLogFacts = Awaited<ReturnType<typeof readLogFacts>>;
 
-/** A fetch has outlasted the epoch in which the events were known to be public. */
-export class EpochEndedError extends Error {
-  override readonly name = "EpochEndedError";
-}
-
 const cachesByReader = new WeakMap<CertifiedReader, SharedPages>();
 const cachesByCluster = new Map<string, WeakRef<SharedPages>>();
 
@@ -87,7 +82,7 @@ export class SharedPages {
   /**
    * Fetches the page after an event through this reader, or joins a fetch of the same page that is already
    * running. Returns the function that cancels this waiter's wait. A fetch for several keys fails with
-   * {@link EpochEndedError} if its epoch has ended, because the next epoch may have other access rules.
+   * `EpochEndedError` when its epoch ends, because the next epoch may have other clients and access rules.
    */
   awaitPage(
     reader: CertifiedReader,
@@ -95,15 +90,14 @@ export class SharedPages {
     after: number,
     waiter: Waiter<EventPage>,
   ): () => void {
-    const { cluster } = reader;
+    const within = this.#isAmongKeys ? reader.cluster : undefined;
     const fetch = async (signal: AbortSignal): Promise<EventPage> => {
       const before = this.#cache.find((kept) => kept.filter === filter.name && kept.page.last === after);
       const early =
         before === undefined || isLarge(before.page) ? 0 : before.askedAt + PACE_MILLIS - performance.now();
       if (early > 0) await new Promise<void>((resolve) => setTimeout(resolve, early));
       const askedAt = performance.now();
-      const page = await readEventPage(reader, { filter, after }, signal);
-      if (this.#isAmongKeys && reader.cluster !== cluster) throw new EpochEndedError();
+      const page = await readEventPage(reader, { filter, after }, { signal, within });
       if (page.events !== null) this.#addToCache({ filter: filter.name, page, askedAt });
       return page;
     };

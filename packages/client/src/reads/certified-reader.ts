@@ -57,6 +57,13 @@ export interface ReadOptions {
   readonly first?: ReplicaId | undefined;
   /** Called with each `ReadRefusal` of a replica. A single refusal has no proof, so the read continues. */
   readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
+  /** Limits the read to this epoch: the read rejects with {@link EpochEndedError} as soon as the reader is in another. */
+  readonly within?: ClusterDescription | undefined;
+}
+
+/** A read has outlasted the epoch to which it was limited. */
+export class EpochEndedError extends Error {
+  override readonly name = "EpochEndedError";
 }
 
 /**
@@ -135,7 +142,7 @@ export class CertifiedReader {
   read(
     topic: number,
     request: Uint8Array,
-    { signal, accepts, first, onRefusal }: ReadOptions,
+    { signal, accepts, first, onRefusal, within }: ReadOptions,
   ): Promise<CertifiedRead> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -152,6 +159,7 @@ export class CertifiedReader {
       };
       const abort = (): void => fail(signal?.reason);
       const start = (position: ReplicaId): void => {
+        if (within !== undefined && within !== this.#cluster) return fail(new EpochEndedError());
         running = new RunningRead({
           faults: this.cluster.faults,
           first: position,
@@ -168,9 +176,9 @@ export class CertifiedReader {
         });
       };
       const reading = { start, stop: () => running?.stop(), fail };
-      start(first ?? this.#chooseFirstReplica());
       signal?.addEventListener("abort", abort);
       this.#pendingReads.add(reading);
+      start(first ?? this.#chooseFirstReplica());
     });
   }
 
