@@ -96,7 +96,11 @@ function allowPacking() {
   writeFileSync(join(lib, ".npmignore"), "");
 }
 
-if (process.env.npm_package_resolved !== undefined) {
+/** `npx destiny` in the top folder of a checkout also runs "prepare", and needs nothing if the checkout is built. */
+const runsBuiltCheckout =
+  process.env.npm_command === "exec" && existsSync(join(root, "packages/cli/dist/main.js"));
+
+if (process.env.npm_package_resolved !== undefined && !runsBuiltCheckout) {
   compile();
   rmSync(lib, { recursive: true, force: true });
   for (const name of SHIPPED) {
