@@ -1,5 +1,5 @@
 // The parts that versions 1 and 2 share. An audit executes version 1 again, so a change to these rules belongs in a new version.
-import { type Collection, type Context, command, refusal } from "destiny";
+import { type Collection, type CommandContext, command, refusal } from "destiny";
 import { z } from "zod";
 
 /** A shipment without its weight. An organisation is its public key, as `db.id` and `destiny key show` give it. */
@@ -44,7 +44,7 @@ export function find<Shipment>(shipments: Collection<Shipment>, id: string): Shi
 }
 
 /** The carrier reports the delivery, which cancels the deadline. */
-export const deliver = command(byId, ({ shipments }: State, { id }, context: Context<Events>) => {
+export const deliver = command(byId, ({ shipments }: State, { id }, context: CommandContext<Events>) => {
   const shipment = find(shipments, id);
   const { carrier, status, deadline } = shipment;
   if (context.caller !== carrier) throw notCarrier({ carrier }, `only its carrier delivers ${id}`);
@@ -55,7 +55,7 @@ export const deliver = command(byId, ({ shipments }: State, { id }, context: Con
 });
 
 /** Runs at a shipment's deadline. */
-export const expire = command(byId, ({ shipments }: State, { id }, context: Context<Events>) => {
+export const expire = command(byId, ({ shipments }: State, { id }, context: CommandContext<Events>) => {
   if (!context.scheduled) throw new Error("a deadline expires by itself");
   find(shipments, id).status = "overdue";
   context.emit("overdue", { id });

@@ -6,6 +6,7 @@ import { expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import {
   type Collection,
+  type CommandContext,
   type Context,
   collection,
   command,
@@ -100,6 +101,25 @@ test("the state is inferred from an initial that takes founding data, and a serv
     founding: z.array(z.string()),
     initial: ({ owners }, keys) => owners.set("count", keys.length),
     commands: { count: command(z.string(), ({ owners }, key) => owners.get(key)) },
+  });
+});
+
+test("a context that a test has built for version 0.3.0 is a Context, and a CommandContext can cancel", () => {
+  type Events = { rang: number };
+  const own: Context<Events> = {
+    ...{ caller: "", now: 0, id: "", scheduled: false, random: () => 0 },
+    ...{ emit: () => undefined, schedule: () => undefined },
+  };
+  const ring = command(z.int(), (_: object, at, context: Context<Events>) => context.emit("rang", at));
+  ring({}, 1, own);
+  const undo = command(z.int(), (_: object, at, { schedule, cancel }: CommandContext<Events>) =>
+    cancel(schedule(at, "ring")),
+  );
+  defineService({
+    name: "bell",
+    initial: () => ({}),
+    events: { rang: event<number>() },
+    commands: { ring, undo },
   });
 });
 

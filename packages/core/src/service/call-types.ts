@@ -1,10 +1,10 @@
-import type { Context, QueryContext } from "./context.ts";
+import type { CommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import type { Refusal } from "./refusal.ts";
 
 /** Commands by name. Each command receives the state, the client's arguments and a context. */
 export type CommandsOver<State, Events = AnyEvents> = Readonly<
-  Record<string, (state: State, args: never, context: Context<Events>) => unknown>
+  Record<string, (state: State, args: never, context: CommandContext<Events>) => unknown>
 >;
 
 /** Queries by name. */

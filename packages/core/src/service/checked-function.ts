@@ -1,4 +1,4 @@
-import type { Context, QueryContext } from "./context.ts";
+import type { CommandContext, Context, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { applySchema, checkSchema, type StandardSchema } from "./standard-schema.ts";
 
@@ -18,8 +18,8 @@ export interface FunctionParts {
  */
 const PARTS = Symbol.for("destiny.function-parts");
 
-/** Tests that were written for version 0.3.0 call a command directly, with a context of their own that lacks `cancel`. */
-type PassedContext<Events> = Context<Events> | Omit<Context<Events>, "cancel">;
+/** A test may call a command with a `Context`. TypeScript infers a service's events only from the other member of this union. */
+type PassedContext<Events> = CommandContext<Events> | Context<Events>;
 
 /**
  * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's input, and `run` gets the
@@ -27,7 +27,7 @@ type PassedContext<Events> = Context<Events> | Omit<Context<Events>, "cancel">;
  */
 export function command<Input, Output, State, Result, Events = AnyEvents>(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: Context<Events>) => Result,
+  run: (state: State, args: Output, context: CommandContext<Events>) => Result,
 ): (state: State, args: Input, context: PassedContext<Events>) => Result {
   return checked("command", schema, run) as never;
 }

@@ -1,4 +1,4 @@
-import type { JsonInput } from "./canonical-json.ts";
+import type { Json, JsonInput } from "./canonical-json.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
 /** The third parameter of a query. Its values are equal at all replicas, and can be read only until the query returns. */
@@ -9,7 +9,7 @@ export interface QueryContext {
   readonly now: number;
 }
 
-/** The third parameter of a command. Events, scheduled commands and cancellations take effect only if the command returns. */
+/** A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build objects of this type, so it gains no members. */
 export interface Context<Events = AnyEvents> extends QueryContext {
   /** 64 hexadecimal digits that no other call of this cluster has. */
   readonly id: string;
@@ -19,6 +19,14 @@ export interface Context<Events = AnyEvents> extends QueryContext {
   random(): number;
   /** Adds an event with plain data to the service's events. */
   emit<K extends keyof Events>(type: K, data: Events[K]): void;
+  /** Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since 1970). */
+  schedule(at: number, command: string, args?: Json): void;
+}
+
+/** The third parameter of a command. Events, scheduled commands and cancellations take effect only if the command returns. */
+export type CommandContext<Events = AnyEvents> = Cancellation & Context<Events>;
+
+interface Cancellation {
   /**
    * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
    * 1970). Returns an id for `cancel`, which the state can keep. Below feature level 4 it returns nothing.

@@ -1,7 +1,7 @@
 import { INVOCATION_LIMITS } from "@destiny/core/replica/operations/limits";
 import { TIME_LIMITS } from "@destiny/core/replica/time/limits";
 import { encodeJson } from "@destiny/core/service/canonical-json";
-import type { Context } from "@destiny/core/service/context";
+import type { CommandContext } from "@destiny/core/service/context";
 import { defineService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { expect, test } from "vitest";
@@ -12,7 +12,7 @@ let timestamp = 0;
 
 /** A replica's execution with a service whose command `run` executes the function that a test passes. */
 function start(featureLevel = 4, options: Options = {}) {
-  let body: (context: Context) => unknown;
+  let body: (context: CommandContext) => unknown;
   const rung: unknown[] = [];
   const service = defineService({
     name: "bell",
@@ -81,7 +81,7 @@ test("cancelling frees the client's share, also for the rest of the same command
   const { run } = start();
   // The call's name and version take a few bytes more, and the share still holds only 1,024 such commands.
   const large = "x".repeat(INVOCATION_LIMITS.scheduledBytesMax - 48);
-  const one = ({ schedule }: Context) => schedule(1_000, "ring", large);
+  const one = ({ schedule }: CommandContext) => schedule(1_000, "ring", large);
   const ids: string[] = [];
   while (ids.length < TIME_LIMITS.scheduledBytesMax / INVOCATION_LIMITS.scheduledBytesMax)
     ids.push(...run((context) => Array.from({ length: 256 }, () => one(context))));
