@@ -22,7 +22,7 @@ const CONNECTIONS = 4;
 export async function startDestiny(plan: ClusterPlan, warmupSeconds = 4): Promise<System> {
   const cluster = await BenchCluster.start(plan);
   await writeHttpKey(cluster);
-  const etcdApi = new EtcdApiTurns(plan, warmupSeconds / 4);
+  const etcdApi = new EtcdApiTurns(plan, warmupSeconds);
   return {
     takes: ({ isVerified }) => !isVerified || plan.checkout === undefined,
     turn: (load, seconds) =>
