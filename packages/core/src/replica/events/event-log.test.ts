@@ -99,8 +99,35 @@ test("from feature level 4 short events share entries, and the log answers as be
     }
     expect([log.expired, ...stored(log)]).toEqual([plain.log.expired, ...stored(plain.log)]);
   }
-  expect([[...plain.tree.entries()].length, [...tree.entries()].length]).toEqual([27 + 1, 4 + 1]);
+  log.flush();
+  expect([[...plain.tree.entries()].length, [...tree.entries()].length]).toEqual([27 + 1, 2 + 1]);
 });
+
+test.each([1, 3, 40])(
+  "with %i events kept, the entries do not depend on earlier flushes and restarts",
+  (eventsKept) => {
+    const logs = [1, 5, 35].map((period) => ({ period, ...open({ eventsKept, featureLevel: 4 }) }));
+    for (let i = 1; i <= 140; i += 1) {
+      for (const { period, log, tree, emit } of logs) {
+        emit(1, "key", bytes(i % 11 === 3 ? 2_000 : i, i));
+        if (i % period !== 0) continue;
+        log.flush();
+        // A state transfer discards what the log has buffered since the checkpoint.
+        const { root } = tree.capture();
+        emit(3, "discarded");
+        tree.adopt(root);
+        log.open(tree);
+        log.flush();
+        expect(log.count).toBe(i);
+      }
+      if (i % 35 !== 0) continue;
+      const [first, ...others] = logs.map(({ tree }) =>
+        [...tree.entries()].map(({ key, value }) => `${key}=${value}`),
+      );
+      expect(others).toEqual([first, first]);
+    }
+  },
+);
 
 test("a page is bounded in count and in bytes, also when a peer asks for more", () => {
   const { emit, resolve, page } = open();

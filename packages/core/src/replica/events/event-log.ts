@@ -41,6 +41,7 @@ export class EventLog implements DirectPart {
   #entries: Entries | null = null;
   #records: EventRecords | null = null;
   readonly #groupsEvents: boolean;
+  #hasUnwrittenMarks = false;
   #end = LOG_START;
   #expiredUpTo = LOG_START;
   #deletedUpTo = LOG_START;
@@ -98,6 +99,7 @@ export class EventLog implements DirectPart {
   open(entries: Entries): void {
     this.#entries = entries;
     this.#records = new EventRecords(entries, this.#groupsEvents);
+    this.#hasUnwrittenMarks = false;
     const marks = entries.get(MARKS_KEY);
     const input = marks === undefined ? null : new Reader(marks);
     const read = (): Mark => (input === null ? LOG_START : { count: input.u48(), bytes: input.u48() });
@@ -134,7 +136,16 @@ export class EventLog implements DirectPart {
     this.#stored.add(this.count - this.#shift, out.raw(encoded).finish());
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
     this.#trim();
-    this.#writeMarks(entries);
+    if (this.#groupsEvents) this.#hasUnwrittenMarks = true;
+    else this.#writeMarks(entries);
+  }
+
+  /** Writes the marks and the newest group of events, which the log keeps in memory between checkpoints if it groups events. */
+  flush(): void {
+    if (!this.#hasUnwrittenMarks) return;
+    this.#stored.flush();
+    this.#writeMarks(present(this.#entries, "a log with events is open"));
+    this.#hasUnwrittenMarks = false;
   }
 
   /** The key of an event, if the key is in memory. */

@@ -1,6 +1,7 @@
 import { hasFeature } from "../../kernel/features.ts";
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
 import { type Invocation, type ServiceEvent, TimeNeeded } from "../../service/invocation.ts";
+import { pooledBytes } from "../../wire/pooled-bytes.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -159,7 +160,9 @@ export class RunningInvocation implements Invocation {
       throw new Error(`the events of a command can have at most ${eventsBytesMax} bytes together`);
 
     this.#eventBytes = bytes;
-    this.#events.push({ type, key: new Uint8Array(key), data: new Uint8Array(data) });
+    const copy = pooledBytes(data.length);
+    copy.set(data);
+    this.#events.push({ type, key: new Uint8Array(key), data: copy });
   }
 
   schedule(at: number, command: Uint8Array): number | undefined {
