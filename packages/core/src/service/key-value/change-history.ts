@@ -33,8 +33,10 @@ interface Marks {
   bytes: number;
 }
 
-/** Changes are stored in chunks that fit into a page of the state tree, so that most puts change no further page. */
-const CHUNK_BYTES_MAX = 3800;
+/** An operation continues the last chunk if its first change fits into this size, so that most puts change no further page. */
+const CONTINUED_BYTES_MAX = 3800;
+/** The further changes of an operation fill a chunk up to this size, because each chunk costs a page and its branches. */
+const CHUNK_BYTES_MAX = 32_000;
 /** The size of an encoded {@link Replaced} without its value. */
 export const REPLACED_BYTES = 41;
 const Before = { Absent: 0, Whole: 1, WithoutValue: 2 } as const;
@@ -46,8 +48,9 @@ const Before = { Absent: 0, Whole: 1, WithoutValue: 2 } as const;
 export class ChangeHistory {
   readonly #writes: PendingWrites;
   readonly #marks: Marks;
-  /** The changes of the running operation. */
-  readonly #pending: PastChange[] = [];
+  /** The changes of the running operation: those of its ended revisions, and those of its newest revision. */
+  readonly #ended: PastChange[] = [];
+  #pending: PastChange[] = [];
 
   private constructor(writes: PendingWrites, marks: Marks) {
     this.#writes = writes;
@@ -120,18 +123,25 @@ export class ChangeHistory {
       else low = probe;
     }
     for (let chunk = low; chunk <= lastChunk; chunk += 1) yield* this.#changesOf(chunk).filter(isWanted);
-    yield* this.#pending.filter(isWanted);
+    yield* [...this.#ended, ...this.#pending].filter(isWanted);
+  }
+
+  /** Ends the revision of the changes that were noted since the last call, if there are any. */
+  endRevision(): void {
+    const replacedBytes = this.#pending.reduce((sum, { before }) => sum + (before?.value.length ?? 0), 0);
+    // The end of a lease cannot be refused, so a revision that replaces too much compacts the history.
+    const lacksValue = replacedBytes > ETCD_LIMITS.replacedBytesMax;
+    this.#marks.revision = this.revision;
+    if (lacksValue) this.compact(this.#marks.revision);
+    for (const change of this.#pending) this.#ended.push(lacksValue ? { ...change, lacksValue } : change);
+    this.#pending = [];
   }
 
   /** Stores the changes of the running operation, drops the oldest changes, and appends the marks to the store's header. */
   commit(header: Writer): void {
     const marks = this.#marks;
-    const replacedBytes = this.#pending.reduce((sum, { before }) => sum + (before?.value.length ?? 0), 0);
-    // The end of a lease cannot be refused, so an operation that replaces too much compacts the history.
-    const lacksValue = replacedBytes > ETCD_LIMITS.replacedBytesMax;
-    marks.revision = this.revision;
-    if (lacksValue) this.compact(marks.revision);
-    for (const change of this.#pending) this.#append(lacksValue ? { ...change, lacksValue } : change);
+    this.endRevision();
+    if (this.#ended.length > 0) this.#append(this.#ended);
     while (marks.changes > ETCD_LIMITS.historyChangesMax || marks.bytes > ETCD_LIMITS.historyBytesMax) {
       this.#dropFirstChunk();
     }
@@ -139,23 +149,28 @@ export class ChangeHistory {
     header.u32(marks.changes).u32(marks.bytes);
   }
 
-  #append(change: PastChange): void {
+  /** Appends changes to the last chunk and to new chunks. Each chunk is built once. */
+  #append(changes: readonly PastChange[]): void {
     const marks = this.#marks;
-    const bytesMax = 4 + change.key.length + REPLACED_BYTES + (change.before?.value.length ?? 0);
-    let chunk = this.#bytesOf(marks.lastChunk);
-    if (chunk.length > 0 && chunk.length + bytesMax > CHUNK_BYTES_MAX) {
+    let last = this.#bytesOf(marks.lastChunk);
+    if (last.length > 0 && last.length + bytesMaxOf(changes[0] as PastChange) > CONTINUED_BYTES_MAX) {
       marks.lastChunk += 1;
-      chunk = NO_BYTES;
+      last = NO_BYTES;
     }
-    const out = writeReplaced(
-      Writer.pooled(chunk.length + bytesMax)
-        .raw(chunk)
-        .bytes(change.key),
-      change,
-    );
-    marks.changes += 1;
-    marks.bytes += out.length - chunk.length;
-    this.#writes.set(keyOfChunk(marks.lastChunk), out.finish());
+    const room = changes.reduce((sum, change) => sum + bytesMaxOf(change), last.length);
+    const out = Writer.pooled(room).raw(last);
+    const starts = [0];
+    for (const change of changes) {
+      const filled = out.length - (starts.at(-1) as number);
+      if (filled > 0 && filled + bytesMaxOf(change) > CHUNK_BYTES_MAX) starts.push(out.length);
+      writeReplaced(out.bytes(change.key), change);
+    }
+    const bytes = out.finish();
+    for (const [index, start] of starts.entries())
+      this.#writes.set(keyOfChunk(marks.lastChunk + index), bytes.subarray(start, starts[index + 1]));
+    marks.lastChunk += starts.length - 1;
+    marks.changes += changes.length;
+    marks.bytes += bytes.length - last.length;
   }
 
   #dropFirstChunk(): void {
@@ -196,6 +211,10 @@ export function readReplaced(input: Reader): Replaced {
   const before =
     kind === Before.Absent ? null : { revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
   return { number, revision, before, lacksValue: kind === Before.WithoutValue };
+}
+
+function bytesMaxOf({ key, before, lacksValue }: PastChange): number {
+  return 4 + key.length + REPLACED_BYTES + (before === null || lacksValue ? 0 : before.value.length);
 }
 
 function readChange(input: Reader): PastChange {

@@ -40,6 +40,8 @@ export const ETCD_LIMITS = {
   entryBytesMax: 260_000,
   /** The maximum number of comparisons and steps in a transaction, with all nested transactions. */
   partsMax: 1024,
+  /** The maximum number of independent puts in one operation. */
+  putsMax: 128,
   /** The maximum depth of nested transactions. */
   depthMax: 16,
   /** The maximum number of keys that the comparisons and ranges of one transaction visit. */

@@ -112,6 +112,13 @@ export class StoreDraft {
     this.#hasNewHeader = true;
   }
 
+  /** Gives the following changes a revision of their own. Every revision of an operation must have the expected number of changes. */
+  beginRevision(): void {
+    present(this.#history, "a history for several revisions").endRevision();
+    this.#baseRevision += this.#changes;
+    this.#changes = 0;
+  }
+
   /** Forbids reads of the history below an etcd revision. */
   compact(revision: number): void {
     present(this.#history, "a history to compact").compact(revision);

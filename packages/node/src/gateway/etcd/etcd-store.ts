@@ -65,6 +65,11 @@ export class EtcdStore {
     return answer.results[0] as KeysResult;
   }
 
+  /** The time, by `performance.now()`, at which a request that begins now times out. */
+  deadline(): number {
+    return performance.now() + this.#context.deadlineMillis;
+  }
+
   /** Executes a request, and rejects with etcd's error if the request has failed. */
   async ask<Type extends EtcdAnswer["type"]>(request: EtcdRequest, type: Type): Promise<Result<Type>> {
     const { revision, answer } = await this.execute(request);
@@ -73,9 +78,8 @@ export class EtcdStore {
   }
 
   /** Executes a request. While the store builds its index, the request is repeated as a command, which extends the index. */
-  async execute(request: EtcdRequest): Promise<EtcdResult> {
-    const { backend, deadlineMillis, learning } = this.#context;
-    const deadline = performance.now() + deadlineMillis;
+  async execute(request: EtcdRequest, deadline: number = this.deadline()): Promise<EtcdResult> {
+    const { backend, learning } = this.#context;
     const learned = learning?.();
     if (learned !== undefined) await learned;
     if (backend.service().kind !== "store")

@@ -12,15 +12,18 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from "./messages.ts";
+import { PutBatcher } from "./put-batcher.ts";
 import { RangeResponses } from "./range-response.ts";
-import { openEmptyEnds, stepOf, transactionOf } from "./store-steps.ts";
+import { openEmptyEnds, putOf, stepOf, transactionOf } from "./store-steps.ts";
 
 /** The methods of etcd's service `KV`. Every read is linearizable, also if the client would take a serializable one. */
 export class KvService {
   readonly #store: EtcdStore;
+  readonly #puts: PutBatcher;
 
   constructor(store: EtcdStore) {
     this.#store = store;
+    this.#puts = new PutBatcher(store);
   }
 
   async range(range: RangeRequest, call: GrpcCall): Promise<object> {
@@ -38,7 +41,11 @@ export class KvService {
         "lease",
       );
     }
-    const result = await this.#store.runAlone(stepOf({ put }));
+    const step = putOf(put);
+    const { key, value, lease, withPrevious } = step;
+    if (value !== null && lease !== null && !withPrevious)
+      return { header: this.#store.header(await this.#puts.put({ key, value, lease })) };
+    const result = await this.#store.runAlone(step);
     return writeResponseOf(result, this.#store.header(result.revision));
   }
 

@@ -106,7 +106,7 @@ export function rangeOf(request: RangeRequest): EtcdRange {
   };
 }
 
-function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): EtcdPut {
+export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): EtcdPut {
   checkedKeyToPut(key);
   const hasLease = numberOf(lease) !== 0;
   if (ignoreValue && value.length > 0) throw etcdError("value provided");

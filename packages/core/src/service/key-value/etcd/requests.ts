@@ -14,11 +14,13 @@ import {
 
 /** The first byte of every request of etcd's API. The tags below it are for the store's own requests. */
 const ETCD_TAG = 32;
-const REQUESTS = ["transaction", "lease", "leases", "compact", "locate", "changes"] as const;
+const REQUESTS = ["transaction", "lease", "leases", "compact", "locate", "changes", "puts"] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
 /** An interval's end has one byte more than the longest key, if the interval holds only that key. */
 const BOUND_BYTES_MAX = KEY_BYTES_MAX + 1;
+/** The size of an encoded {@link BlindPut} without its key and value. */
+const BLIND_PUT_BYTES = 14;
 
 /** The highest number in a request. No revision, version or lease id reaches this number. */
 export const NUMBER_MAX: number = 2 ** 48 - 2;
@@ -49,6 +51,14 @@ export interface EtcdPut {
   readonly withPrevious: boolean;
 }
 
+/** A put that neither keeps nor returns a part of what it replaces. */
+export interface BlindPut {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** 0 for no lease. */
+  readonly lease: number;
+}
+
 export interface EtcdDelete {
   readonly type: "delete";
   readonly keys: Interval;
@@ -70,6 +80,8 @@ export type LeaseRequest = Exclude<StoreRequest, { readonly type: "transaction" 
 /** A request of etcd's API to the store. All revisions in requests and results are etcd revisions. */
 export type EtcdRequest =
   | EtcdTransaction
+  /** Executes each put at a revision of its own, the last at the result's revision. If one put is refused, none executes. */
+  | { readonly type: "puts"; readonly puts: readonly BlindPut[] }
   | { readonly type: "lease"; readonly request: LeaseRequest }
   | { readonly type: "leases" }
   | { readonly type: "compact"; readonly revision: number }
@@ -99,13 +111,15 @@ function hasStep({ success, failure }: EtcdTransaction, test: (step: EtcdStep) =
 export function isEtcdQuery(request: EtcdRequest): boolean {
   if (request.type === "transaction")
     return !hasStep(request, ({ type }) => type === "put" || type === "delete");
-  return request.type === "lease" ? request.request.type === "timeToLive" : request.type !== "compact";
+  if (request.type === "lease") return request.request.type === "timeToLive";
+  return request.type !== "compact" && request.type !== "puts";
 }
 
 /** Encodes a request. The caller must keep the limits, as the store takes a request above them as malformed. */
 export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
   const out = Writer.pooled(1024).u8(ETCD_TAG).u8(REQUESTS.indexOf(request.type));
   if (request.type === "transaction") writeTransaction(out, request);
+  else if (request.type === "puts") writePuts(out, request.puts);
   else if (request.type === "lease") out.raw(encodeRequest(request.request));
   else if (request.type === "compact") out.u48(request.revision);
   else if (request.type === "locate") writeInterval(out, request.keys).u48(request.revision);
@@ -135,6 +149,12 @@ function writeTransaction(out: Writer, { compare, success, failure }: EtcdTransa
   }
 }
 
+function writePuts(out: Writer, puts: readonly BlindPut[]): void {
+  out.reserve(puts.reduce((sum, { key, value }) => sum + BLIND_PUT_BYTES + key.length + value.length, 4));
+  out.u32(puts.length);
+  for (const { key, value, lease } of puts) out.bytes(key).bytes(value).u48(lease);
+}
+
 function writeStep(out: Writer, step: EtcdStep): void {
   if (step.type === "transaction") writeTransaction(out, step);
   else if (step.type === "delete") writeInterval(out, step.keys).u8(Number(step.withPrevious));
@@ -160,6 +180,10 @@ function readRequest(input: Reader): EtcdRequest {
   switch (type) {
     case "transaction":
       return readTransaction(input, { parts: ETCD_LIMITS.partsMax }, 0);
+    case "puts": {
+      const length = input.count(ETCD_LIMITS.putsMax, BLIND_PUT_BYTES);
+      return { type, puts: Array.from({ length }, () => readBlindPut(input)) };
+    }
     case "lease": {
       const request = decodeRequest(input.raw(input.remaining));
       if (request.type === "transaction" || isLeaseCheck(request))
@@ -215,6 +239,12 @@ function readPut(input: Reader): EtcdPut {
   const lease = input.flag() ? input.u48() : null;
   const value = input.flag() ? input.bytes(ETCD_LIMITS.entryBytesMax - key.length) : null;
   return { type: "put", key, value, lease, withPrevious };
+}
+
+function readBlindPut(input: Reader): BlindPut {
+  const key = input.bytes(KEY_BYTES_MAX);
+  checkUtf8(key);
+  return { key, value: input.bytes(ETCD_LIMITS.entryBytesMax - key.length), lease: input.u48() };
 }
 
 function readInterval(input: Reader): Interval {

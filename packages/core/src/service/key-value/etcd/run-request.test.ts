@@ -1,5 +1,7 @@
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
+import { Random } from "../../../kernel/random.ts";
 import { encodeUtf8 } from "../../../wire/utf8.ts";
 import { encodePut, VALUE_BYTES_MAX } from "../../key-value.ts";
 import { MalformedOperation } from "../../service.ts";
@@ -184,6 +186,61 @@ test("the end of a lease with very large values compacts the history, and is lis
   expect(ask(store, steps(range("0", 18))).answer).toMatchObject({ failure: "compacted", compacted: 19 });
   const ended = Array.from({ length: 17 }, () => ({ revision: 19, lacksValue: true }));
   expect(ask(store, changes(18)).answer).toMatchObject({ changes: ended });
+});
+
+test("a batch of puts leaves the same keys, history and events as single puts, also when they replace more than 4 MiB", () => {
+  const [batched, single] = [new StoreInMemory(), new StoreInMemory()];
+  for (const store of [batched, single]) {
+    ask(store, GRANT);
+    for (let i = 0; i < 18; i += 1) ask(store, steps(put(`${i}`, LARGE)));
+  }
+  const random = new Random(1);
+  for (const length of [ETCD_LIMITS.putsMax, 1, 0, 2, 40, 7]) {
+    const puts = Array.from({ length }, (_, i) => ({
+      key: encodeUtf8(`${i < 18 ? i : random.below(90)}`),
+      value: new Uint8Array(random.below(random.chance(0.1) ? 5000 : 200)).fill(i),
+      lease: random.below(2),
+    }));
+    for (const each of puts) ask(single, steps({ type: "put", ...each, withPrevious: false }));
+    const { revision } = ask(single, steps());
+    expect(ask(batched, { type: "puts", puts })).toEqual({ revision, answer: { type: "done" } });
+  }
+  const questions: EtcdRequest[] = [
+    { type: "lease", request: { type: "timeToLive", lease: 1 } },
+    ...single.events.map((_, after) => changes(after + 1)),
+    ...single.events.map((_, revision) => steps(range("2", revision))),
+  ];
+  const digests = (store: StoreInMemory): string[] => [
+    ...questions.map((question) => digestOf(store.query(encodeEtcdRequest(question)))),
+    ...store.events.map(({ type, key, data }) => type + digestOf(key) + digestOf(data)),
+  ];
+  expect(digests(batched)).toEqual(digests(single));
+});
+
+test("a batch with one put that is refused or malformed changes nothing", () => {
+  const store = new StoreInMemory();
+  store.service.restrict([{ clients: [ANN, BOB], read: [], write: ["a"] }]);
+  ask(store, GRANT, BOB);
+  const before = [store.dump(), store.events.length];
+  const good = { key: encodeUtf8("a"), value: VALUE, lease: 0 };
+  const batchWith =
+    (other: Partial<typeof good>, length = 1) =>
+    () =>
+      ask(
+        store,
+        { type: "puts", puts: [good, ...Array.from({ length }, () => ({ ...good, ...other }))] },
+        ANN,
+      );
+  expect(batchWith({ key: encodeUtf8("b") })).toThrow(/ACCESS_DENIED/);
+  expect(batchWith({ lease: 1 })).toThrow(/ACCESS_DENIED/);
+  expect(batchWith({ lease: 2 })).toThrow(/LEASE_NOT_FOUND/);
+  expect(batchWith({ key: Uint8Array.of(0xff, 0) })).toThrow(MalformedOperation);
+  expect(batchWith({ value: new Uint8Array(ETCD_LIMITS.entryBytesMax) })).toThrow(MalformedOperation);
+  expect(batchWith({}, ETCD_LIMITS.putsMax)).toThrow(MalformedOperation);
+  expect(() => store.query(encodeEtcdRequest({ type: "puts", puts: [good] }), ANN)).toThrow(
+    MalformedOperation,
+  );
+  expect([store.dump(), store.events.length]).toEqual(before);
 });
 
 test("a receipt shows a request and its result as plain data", () => {

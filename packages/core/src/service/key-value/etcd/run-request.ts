@@ -7,7 +7,7 @@ import { type ChangeHistory, REPLACED_BYTES, type Replaced } from "../change-his
 import { ETCD_LIMITS } from "../limits.ts";
 import { atomically, type RequestContext, runOnDraft } from "../run-request.ts";
 import type { StoreDraft } from "../store-draft.ts";
-import { type EtcdRequest, isEtcdQuery } from "./requests.ts";
+import { type BlindPut, type EtcdRequest, isEtcdQuery } from "./requests.ts";
 import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.ts";
 import { checkEtcdAccess, EtcdTransactionRun } from "./run-transaction.ts";
 
@@ -19,9 +19,7 @@ export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: 
   if (context.isQuery && !isEtcdQuery(request))
     throw new MalformedOperation("a question that would change the state");
   checkAccess(request, context.rights);
-  const puts =
-    request.type === "transaction" ? request.success.filter(({ type }) => type === "put").length : 0;
-  return atomically(entries, context.invocation, puts, (draft) => {
+  return atomically(entries, context.invocation, expectedChanges(request), (draft) => {
     if (draft.history === null && !context.isQuery) prepare(draft);
     const { history } = draft;
     if (history === null) return encodeEtcdResult({ revision: 0, answer: { type: "indexing" } });
@@ -34,8 +32,15 @@ export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: 
   });
 }
 
+/** Guesses how many keys change at one revision. */
+function expectedChanges(request: EtcdRequest): number {
+  if (request.type === "puts") return Math.min(request.puts.length, 1);
+  return request.type === "transaction" ? request.success.filter(({ type }) => type === "put").length : 0;
+}
+
 function checkAccess(request: EtcdRequest, rights: Rights): void {
   if (request.type === "transaction") checkEtcdAccess(request, rights);
+  else if (request.type === "puts") for (const { key } of request.puts) rights.checkKey("write", key);
   else if (request.type === "compact") rights.checkInterval("write", intervalOfPrefix(NO_BYTES));
   else if ("keys" in request) rights.checkInterval("read", request.keys);
   rights.checkAny("read", "read the store's revision");
@@ -56,6 +61,8 @@ function run(
   switch (request.type) {
     case "transaction":
       return new EtcdTransactionRun(draft, history, request).run(context.caller);
+    case "puts":
+      return putEach(draft, request.puts, context);
     case "lease": {
       const result = runOnDraft(draft, request.request, context);
       if (request.request.type === "grant" && result.type === "lease") draft.leases.addToList(result.lease);
@@ -75,6 +82,15 @@ function run(
         ? "compacted"
         : listChanges(history, request, draft.revision);
   }
+}
+
+function putEach(draft: StoreDraft, puts: readonly BlindPut[], { caller }: RequestContext): EtcdAnswer {
+  for (const { key, value, lease } of puts) {
+    if (lease !== 0) draft.leases.get(lease, caller);
+    draft.beginRevision();
+    draft.put(key, value, lease);
+  }
+  return { type: "done" };
 }
 
 /** `newest` is the number of the store's newest event. */
