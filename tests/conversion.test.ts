@@ -7,7 +7,7 @@ import inCents, { BAD_PRICE, inEuros, PRICES_FILE } from "./support/prices-servi
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
-test("entries convert in the background, status names the one that fails, and an audit replays the steps", async () => {
+test("entries convert in the background, only the log names the one that fails, and an audit replays the steps", async () => {
   const cluster = await TestCluster.start({
     replicas: 3,
     service: { name: "prices", version: "1" },
@@ -30,7 +30,8 @@ test("entries convert in the background, status names the one that fails, and an
   );
   const { stdout } = await destiny("status", "--dir", local.directory);
   expect(stdout).toContain("Collection prices: 1 entry has failed");
-  expect(stdout).toContain(failure);
+  expect(JSON.stringify(await cluster.statuses())).not.toContain(bad);
+  await until("the log names the entry", () => /item 77.*an entry has failed/.test(cluster.log(0)));
   const metrics = await fetch(`${urlOf(local.genesis.replicas[0]?.http ?? { host: "", port: 0 })}/metrics`);
   expect(await metrics.text()).toMatch(/^destiny_conversion_failed_entries\S* 1$/m);
   await expect(prices.dearest()).rejects.toThrow("incomplete until all failed entries are repaired");

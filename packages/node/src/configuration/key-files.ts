@@ -59,8 +59,9 @@ export function writeClientKey(path: string, seedHex: string): void {
 
 /** A client's Ed25519 seed, 32 bytes. Throws {@link ConfigurationError} as {@link readReplicaKey} does. */
 export function readClientKey(path: string): Uint8Array {
-  checkSecretFile(path, REMEDY);
-  return fromHex(readJsonFile(path, clientKeyShape, REMEDY).seed);
+  const remedy = "name a file that `destiny key new` or `destiny init` wrote";
+  checkSecretFile(path, remedy);
+  return fromHex(readJsonFile(path, clientKeyShape, remedy).seed);
 }
 
 /** The id of a client key in a file that others may be able to read, such as a copy of a leaked key. */

@@ -131,10 +131,13 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   /** The agreed time, and what waits for it. Absent before version 0.3.0. */
   readonly time?: TimeStatus;
   /** The collections whose conversions or indexes are unfinished. Absent before version 0.4.0. */
-  readonly conversions?: readonly CollectionProgress[];
+  readonly conversions?: readonly ConversionReport[];
   /** Whether the native addon is in use. Absent before version 0.3.0. */
   readonly nativeCode?: boolean;
 }
+
+/** Anybody who reaches the status port may read a report, so it lacks the keys and errors of failed entries. */
+export type ConversionReport = Omit<CollectionProgress, "failures">;
 
 /** The fields of a status report that do not come from the replica's `NodeStatus`. */
 export interface StatusSurroundings {
@@ -188,7 +191,7 @@ export function statusReport(
     clients,
     queuedBytes,
     time: core.time,
-    conversions: core.conversions ?? [],
+    conversions: (core.conversions ?? []).map(({ failures: _, ...counts }) => counts),
     instances,
     refused: Object.fromEntries(misbehaviour),
     ...more,

@@ -4,6 +4,7 @@ import { unreadinessOf } from "../gateway/live/cluster-view.ts";
 import type { LiveView } from "../gateway/live/live-view.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { Role, RunningReplica } from "../host/running-replica.ts";
+import type { HostLog } from "../observability/host-log.ts";
 import type { Metrics } from "../observability/metrics.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import { ProgressWatch } from "../observability/progress-watch.ts";
@@ -19,6 +20,7 @@ const UNREADY_REASONS_BY_ROLE: Record<Exclude<Role, "member">, string> = {
 export interface OwnStatusParts {
   readonly metrics: Metrics;
   readonly live: LiveView;
+  readonly log: HostLog;
   /** Whether the service is the built-in key-value store. */
   readonly keyValue: boolean;
 }
@@ -27,6 +29,8 @@ export interface OwnStatusParts {
 export class OwnStatus implements StatusBackend {
   readonly #parts: OwnStatusParts;
   readonly #progress = new ProgressWatch(runningMillis);
+  /** The errors of the failed entries in the last sample. */
+  #failures: readonly string[] = [];
   #replica: RunningReplica | null = null;
   #ports: { readonly http?: number | undefined; readonly status?: number | undefined } = {};
 
@@ -62,7 +66,15 @@ export class OwnStatus implements StatusBackend {
   sample(replica: RunningReplica): NodeStatus {
     const status = replica.status();
     this.#progress.observe(status);
+    this.#logNewFailures(status);
     return status;
+  }
+
+  #logNewFailures({ core: { conversions = [] } }: NodeStatus): void {
+    const errors = conversions.flatMap(({ failures }) => failures.map(({ error }) => error));
+    for (const error of errors)
+      if (!this.#failures.includes(error)) this.#parts.log("warn", "an entry has failed", { error });
+    this.#failures = errors;
   }
 
   status(): StatusReport | null {

@@ -89,7 +89,8 @@ async function serveWith(
   const { services, stopping, openSocket } = executing;
   const metrics = createMetrics({ processMetrics: true });
   const live = new LiveView(createBatchTrace(configuration));
-  const own = new OwnStatus({ metrics, live, keyValue: services.versions[0]?.name === KEY_VALUE.name });
+  const keyValue = services.versions[0]?.name === KEY_VALUE.name;
+  const own = new OwnStatus({ metrics, live, log: hostLog(log), keyValue });
   const parts = new StopList();
   const statusListener = new MovingListener("status");
   parts.onStop(() => statusListener.close());

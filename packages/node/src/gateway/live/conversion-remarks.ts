@@ -1,5 +1,4 @@
-import type { CollectionProgress } from "@destiny/core/service/background-work";
-import type { StatusReport } from "../../observability/status-report.ts";
+import type { ConversionReport, StatusReport } from "../../observability/status-report.ts";
 
 /** Sentences about unfinished conversions and indexes, as the replica that has executed most reports them. */
 export function conversionRemarksOf(statuses: readonly StatusReport[]): string[] {
@@ -8,11 +7,11 @@ export function conversionRemarksOf(statuses: readonly StatusReport[]): string[]
     ...progressOf(each),
     ...failuresOf(each),
   ]);
-  // Keys and errors come from clients and from other machines, and must not control a terminal.
+  // Names come from other machines, and must not control a terminal.
   return sentences.map((sentence) => sentence.replaceAll(/\p{C}/gu, " "));
 }
 
-function progressOf(progress: CollectionProgress): string[] {
+function progressOf(progress: ConversionReport): string[] {
   const { collection, total, remaining, failed, versions, building, dropping } = progress;
   if (remaining === failed)
     return dropping.length === 0
@@ -27,14 +26,13 @@ function progressOf(progress: CollectionProgress): string[] {
   return [`Collection ${collection}: ${tasks.join(" and ") || "updating"}, ${share} done.`];
 }
 
-function failuresOf({ collection, failed, failures, building }: CollectionProgress): string[] {
+function failuresOf({ collection, failed, building }: ConversionReport): string[] {
   if (failed === 0) return [];
   const blocked =
     building.length === 0 ? "" : ` Until then, lookups in the ${indexes(building)} are refused.`;
   return [
-    `Collection ${collection}: ${count(failed)} ${failed === 1 ? "entry has" : "entries have"} failed. Let a command set or delete ` +
-      `each, or upgrade to a version with repairEach or a corrected index (docs/upgrades.md).${blocked}`,
-    ...failures.map(({ error }) => `  ${error}`),
+    `Collection ${collection}: ${count(failed)} ${failed === 1 ? "entry has" : "entries have"} failed: see the replicas' logs. ` +
+      `Let a command set or delete each, or upgrade to a version with repairEach or a corrected index (docs/upgrades.md).${blocked}`,
   ];
 }
 
