@@ -1,4 +1,4 @@
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { hash } from "node:crypto";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
@@ -211,8 +211,8 @@ test("a batch of puts leaves the same keys, history and events as single puts, a
     ...single.events.map((_, revision) => steps(range("2", revision))),
   ];
   const digests = (store: StoreInMemory): string[] => [
-    ...questions.map((question) => digestOf(store.query(encodeEtcdRequest(question)))),
-    ...store.events.map(({ type, key, data }) => type + digestOf(key) + digestOf(data)),
+    ...questions.map((question) => hash("sha256", store.query(encodeEtcdRequest(question)))),
+    ...store.events.map(({ type, key, data }) => type + hash("sha256", key) + hash("sha256", data)),
   ];
   expect(digests(batched)).toEqual(digests(single));
 });
