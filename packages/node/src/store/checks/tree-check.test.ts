@@ -71,6 +71,13 @@ test("a list that was freed by a transaction yet to come is refused", async () =
   expect(await subject.flip(first + NODE_BYTES + 3, 0)).toBe("refused");
 });
 
+test("a list that was freed by transaction 0 is refused: no write would succeed", async () => {
+  const key = (nodesAt(freeRoot())[0] ?? 0) + NODE_BYTES;
+  const bit = Math.log2(Number(subject.sound.readBigUInt64LE(key)));
+  expect(Number.isInteger(bit), "one flipped bit makes the key 0").toBe(true);
+  expect(await subject.flip(key, bit)).toBe("refused");
+});
+
 test("a page that says it was written after those above it is refused: LMDB would write into it", async () => {
   const [leaf = 0] = nodesAt(mainRoot()).map((node) => subject.sound.readUInt32LE(node) * PAGE_BYTES);
   for (const page of [leaf, freeRoot()]) expect(await subject.flip(page + 8, 5)).toBe("refused");

@@ -125,8 +125,9 @@ export class TreeCheck {
 
   /** Checks that the key of a free-list record is the number of a transaction that has already committed. */
   #checkFreed(number: number, { key }: Node): void {
-    const isNumber = key.length === 8;
-    if (!isNumber || key.readBigUInt64LE(0) > this.#file.transaction) this.#refusePage(number);
+    const freedBy = key.length === 8 ? key.readBigUInt64LE(0) : 0n;
+    // Transactions count from 1. With a key of 0, every write of LMDB fails.
+    if (freedBy === 0n || freedBy > this.#file.transaction) this.#refusePage(number);
   }
 
   #markFree(number: number, record: Buffer): void {
