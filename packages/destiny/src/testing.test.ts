@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { installDeterminismGuard, removeDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { type Context, command, defineService, event } from "./index.ts";
@@ -103,7 +104,11 @@ test("Date and Math.random give the agreed values in UTC, and the runner keeps i
   vi.unstubAllEnvs();
 });
 
-test("the runner's fake timers neither reach the service nor get lost", async () => {
+test.each([
+  ["without a guard of the process", removeDeterminismGuard],
+  ["after other code has guarded the process", installDeterminismGuard],
+])("the runner's fake timers neither reach the service nor get lost, %s", async (_, prepare) => {
+  prepare();
   vi.useFakeTimers({ now: 7 });
   try {
     expect(await running(() => [Date.now() + Date.UTC(1970), new Date().toISOString()])).toEqual([
@@ -113,6 +118,7 @@ test("the runner's fake timers neither reach the service nor get lost", async ()
     expect(Date.now()).toBe(7);
   } finally {
     vi.useRealTimers();
+    removeDeterminismGuard();
   }
 });
 

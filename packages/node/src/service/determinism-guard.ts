@@ -50,9 +50,14 @@ export function installDeterminismGuard(): void {
 
 /** Restores the built-in functions that {@link installDeterminismGuard} has replaced. */
 export function removeDeterminismGuard(): void {
-  for (const restore of restorers.splice(0).reverse()) restore();
-  syncBuiltinESMExports();
+  restoreFrom(0);
   isInstalled = false;
+}
+
+/** Undoes the replacements from the one with this index on. */
+function restoreFrom(first: number): void {
+  for (const restore of restorers.splice(first).reverse()) restore();
+  syncBuiltinESMExports();
 }
 
 /**
@@ -60,15 +65,21 @@ export function removeDeterminismGuard(): void {
  * zone.
  */
 export function withDeterminismGuard<Result>(run: () => Result): Result {
-  const wasInstalled = isInstalled;
+  const [wasInstalled, replaced] = [isInstalled, restorers.length];
   const zone = process.env["TZ"];
   try {
     // A worker thread cannot change its time zone, and then keeps the machine's.
     process.env["TZ"] = "UTC";
     installDeterminismGuard();
+    if (wasInstalled) {
+      // A test runner's fake timers may have replaced the guard's functions since the installation.
+      guardClock();
+      guardTimers();
+    }
     return run();
   } finally {
-    if (!wasInstalled) removeDeterminismGuard();
+    restoreFrom(replaced);
+    isInstalled = wasInstalled;
     if (zone === undefined) delete process.env["TZ"];
     else process.env["TZ"] = zone;
   }
