@@ -1,3 +1,5 @@
+import { COLLECTION_LIMITS } from "../service/collections/limits.ts";
+
 /** A command counts as at least this many bytes, because small commands take about as long to execute as commands of this size. */
 const COMMAND_BYTES_MIN = 512;
 
@@ -19,9 +21,13 @@ export class CheckpointWork {
     return this.#bytes >= this.#bytesMax;
   }
 
-  /** Counts an executed entry: the size of its batch, and the number of commands that it ran. */
-  add(batchBytes: number, commands: number): void {
-    this.#bytes += Math.max(batchBytes, commands * COMMAND_BYTES_MIN);
+  /**
+   * Counts an executed entry: the size of its batch, and the numbers of commands and background steps that it ran. A step counts with the
+   * bytes that it may read and write, because the next checkpoint must hash and store the changed pages.
+   */
+  add(batchBytes: number, commands: number, steps: number): void {
+    this.#bytes +=
+      Math.max(batchBytes, commands * COMMAND_BYTES_MIN) + steps * COLLECTION_LIMITS.stepBytesMax;
   }
 
   /** Called when this replica takes a checkpoint, or installs the state of one. */

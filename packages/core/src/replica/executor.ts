@@ -116,6 +116,11 @@ export class Executor {
     return this.#commands;
   }
 
+  /** Background steps run since the start. */
+  get steps(): number {
+    return this.#runner.steps;
+  }
+
   /** Whether the client may submit, as long as the client table has room. */
   admits(client: Digest): boolean {
     return isAdmitted(this.#options.clientPolicy, client);

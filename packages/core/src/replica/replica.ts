@@ -360,9 +360,9 @@ export class Replica {
     this.#pump.onExecuted();
     const delivery = fromGenesis(ordered, this.#epoch);
     const { executor } = this.#state;
-    const { commands } = executor;
+    const { commands, steps } = executor;
     const execution = executor.execute(delivery);
-    this.#work.add(delivery.value.bytes.length, executor.commands - commands);
+    this.#work.add(delivery.value.bytes.length, executor.commands - commands, executor.steps - steps);
     this.#history?.onExecuted(ordered, execution?.root ?? null);
     if (execution !== null) {
       const waiting = this.#handler.onExecuted(execution.answered);

@@ -62,10 +62,16 @@ const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 export class RequestRunner {
   readonly #options: RequestRunnerOptions;
   readonly #operations: OperationRunner;
+  #steps = 0;
 
   constructor(options: RequestRunnerOptions) {
     this.#options = options;
     this.#operations = new OperationRunner(options);
+  }
+
+  /** Background steps run since the start. */
+  get steps(): number {
+    return this.#steps;
   }
 
   /** Executes the request if it is a reading of a replica's clock. Returns whether it is one. */
@@ -121,7 +127,10 @@ export class RequestRunner {
     const { time, epoch } = this.#options;
     if (epoch?.hasEnded === true) return this.#endEpoch(epoch.clientChange, entry);
     if (time?.endEntry() !== true) return;
-    if (time.hasBackgroundWork) this.#options.service.state.background?.step();
+    if (time.hasBackgroundWork) {
+      this.#options.service.state.background?.step();
+      this.#steps += 1;
+    }
     for (let count = 0; time.hasDueCommand; count += 1) {
       if (count === TIME_LIMITS.scheduledPerEntryMax) return;
       this.#runScheduled(time, entry.delivery);
