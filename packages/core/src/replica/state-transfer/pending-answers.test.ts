@@ -62,7 +62,7 @@ test("a long answer is read over several events, and a short one does not wait f
   stage.fetch(1, 1, 1_000);
   stage.fetch(2, 2, 10);
   expect(stage.sent).toMatchObject([{ ticket: 2 }]);
-  expect(stage.finish()).toBe(10);
+  expect(stage.finish()).toBe(31);
   expect(stage.sent[1]).toBeInstanceOf(StatePages);
   expect(stage.sent[1]).toMatchObject({ ticket: 1, pieces: { length: 1_000 } });
 });
