@@ -10,8 +10,8 @@ test("small commands count as 512 bytes each, and batches without commands by th
   expect(work.isCheckpointDue).toBe(true);
 });
 
-test("a background step counts as 1 MiB, however small the entry is that runs the step", () => {
-  const work = new CheckpointWork(2 * 1_048_576);
+test("a background step counts as 4 MiB, however small the entry is that runs the step", () => {
+  const work = new CheckpointWork(8 * 1_048_576);
 
   work.add(100, 0, 1);
   expect(work.isCheckpointDue).toBe(false);

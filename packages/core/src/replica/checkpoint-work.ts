@@ -1,7 +1,7 @@
-import { COLLECTION_LIMITS } from "../service/collections/limits.ts";
-
 /** A command counts as at least this many bytes, because small commands take about as long to execute as commands of this size. */
 const COMMAND_BYTES_MIN = 512;
+/** A background step counts as 4 MiB. A checkpoint hashes the pages that the steps have changed, and clients wait meanwhile. */
+const STEP_BYTES = 4_194_304;
 
 /**
  * Measures the work that has executed since the last checkpoint, so that a busy cluster takes the next checkpoint before the period
@@ -21,13 +21,9 @@ export class CheckpointWork {
     return this.#bytes >= this.#bytesMax;
   }
 
-  /**
-   * Counts an executed entry: the size of its batch, and the numbers of commands and background steps that it ran. A step counts with the
-   * bytes that it may read and write, because the next checkpoint must hash and store the changed pages.
-   */
+  /** Counts an executed entry: the size of its batch, and the numbers of commands and background steps that it ran. */
   add(batchBytes: number, commands: number, steps: number): void {
-    this.#bytes +=
-      Math.max(batchBytes, commands * COMMAND_BYTES_MIN) + steps * COLLECTION_LIMITS.stepBytesMax;
+    this.#bytes += Math.max(batchBytes, commands * COMMAND_BYTES_MIN) + steps * STEP_BYTES;
   }
 
   /** Called when this replica takes a checkpoint, or installs the state of one. */
