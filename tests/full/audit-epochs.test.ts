@@ -100,8 +100,9 @@ test("a follower goes through an addition, an upgrade and the replacement of all
   expect(report.commands).toBeGreaterThanOrEqual(added + changes.length);
 
   const late = ["--dir", local.directory, "--out", join(folder, "late"), "--once"];
-  const refused = await destiny("follow", ...late);
-  expect(refused.stderr).toMatch(/no longer have the start.*4 of its 4 members have joined/s);
+  // Every member has joined later, and has fetched this short history from the members before.
+  await succeeds("follow", "--dir", local.directory, "--out", join(folder, "whole"), "--once");
+  await succeeds("audit", join(folder, "whole"), "--connect", first, "--program", module);
   const exported = join(folder, "late.export");
   await succeeds("export", "--dir", local.directory, "--out", exported);
   for (let i = 0; i < 20; i += 1) await add();
