@@ -77,17 +77,29 @@ export function openDatabase(dir: string, readOnly = false): SealedDatabase {
 
 /** Zeroes that preallocate LMDB's lock file (its memory-mapped table of readers), with room to spare. */
 const READER_TABLE: Uint8Array = new Uint8Array(16_384);
+/** LMDB begins a new file with two pages, and a page has up to 64 KiB. */
+const NEW_FILE_BYTES = 131_072;
 
 /**
- * Allocates the lock file and checks the address space before LMDB maps anything. A full disk or too little
+ * Allocates the lock file, and checks the room for a new file and the address space, before LMDB maps anything. A full disk or too little
  * address space then causes an error here instead of a crash inside LMDB.
  */
 function openFile(path: string, readOnly = false): SealedDatabase {
   return withAdvice(path, () => {
     writeFileSync(`${path}-lock`, READER_TABLE, { mode: 0o600 });
     const fileBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+    if (fileBytes === 0 && !readOnly) checkRoom(path);
     return new SealedDatabase(path, { readOnly, mapBytes: mapBytesFor(fileBytes) });
   });
+}
+
+/** Throws the system's error if the disk has no room for a new LMDB file. */
+function checkRoom(path: string): void {
+  try {
+    writeFileSync(path, new Uint8Array(NEW_FILE_BYTES));
+  } finally {
+    rmSync(path, { force: true });
+  }
 }
 
 /**
