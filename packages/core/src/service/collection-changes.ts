@@ -1,4 +1,5 @@
-import { decodeJson, encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
+import { decodeUtf8 } from "../wire/utf8.ts";
+import { encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { OpenValues } from "./open-values.ts";
 
 /** The map that stores the encoded entries of all collections, by entry name. */
@@ -70,7 +71,7 @@ export class CollectionChanges {
     const record = this.#records.get(name);
     if (record !== undefined) return record.value as Json;
     const bytes = this.bytes(name);
-    return bytes === undefined ? undefined : decodeJson(bytes);
+    return bytes === undefined ? undefined : decodeRecord(bytes);
   }
 
   /** A record that stays decoded until the running command ends. Its value is `absent` if it is not stored. */
@@ -79,7 +80,11 @@ export class CollectionChanges {
     let record = this.#records.get(name);
     if (record === undefined) {
       const bytes = this.bytes(name);
-      record = { value: bytes ? decodeJson(bytes) : absent, bytes: bytes?.length ?? null, isChanged: false };
+      record = {
+        value: bytes ? decodeRecord(bytes) : absent,
+        bytes: bytes?.length ?? null,
+        isChanged: false,
+      };
       this.#records.set(name, record);
     }
     return record as DecodedRecord<Value>;
@@ -112,4 +117,9 @@ export class CollectionChanges {
   checkWritable(): void {
     if (!this.#writable) throw new PlainDataError("a query does not change the state");
   }
+}
+
+/** Only the engine writes records, and checks them when it encodes them. Checking again would take most of the time of a change to an index. */
+function decodeRecord(bytes: Uint8Array): Json {
+  return JSON.parse(decodeUtf8(bytes));
 }
