@@ -149,7 +149,7 @@ test.for([
     const calls = service(sample.db);
     expect(await calls[query]()).toEqual(expected);
 
-    await upgrade(directory, "--service", `${version}`);
+    await upgrade(directory, "--service", `${version}`, "--features", `${NEWEST_FEATURE_LEVEL}`);
     const audit = await beginAudit(directory, "--program", program);
     const begun = Date.now();
     expect(await calls.stamp()).toBeGreaterThan(begun - STEP_MILLIS);
