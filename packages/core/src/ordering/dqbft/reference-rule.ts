@@ -47,10 +47,9 @@ export class ReferenceRule {
   admits(reference: Reference): boolean {
     const taken = this.#referenceCounts[reference.instance];
     if (taken === undefined) return false; // A D-instance that does not exist (dqbft.md H12).
+    const hadRoom = this.hasRoom(reference.instance);
     this.#referenceCounts[reference.instance] = taken + 1;
-    return (
-      taken < this.#limits.referencesPerInstanceMax && reference.seq - 1 === this.cut[reference.instance]
-    );
+    return hadRoom && reference.seq - 1 === this.cut[reference.instance];
   }
 
   /** Records that a reference which {@link admits} accepted has been taken. */

@@ -46,6 +46,19 @@ test("hotstuff.md 11.2: blocks that follow each other with a view between commit
   expect(chain.committed.seq).toBe(0);
 });
 
+test("a peer that is behind gets the proof of a commit that the highest certificate does not show", () => {
+  const chain = new Chain();
+  const first = blockOn(null, 1);
+  const second = blockOn(first, 2);
+  const third = blockOn(second, 3);
+  for (const block of [first, second, third]) certify(chain, block);
+  expect(chain.commitProofFor(0), "the highest certificate is the proof").toBeNull();
+
+  certify(chain, blockOn(second, 5));
+  expect(chain.commitProofFor(0)).toEqual(certificateOf(third));
+  expect(chain.commitProofFor(first.seq), "the peer is not behind").toBeNull();
+});
+
 test("a block without its parent is not taken", () => {
   expect(new Chain().add(blockOn(blockOn(null, 1), 2))).toBeNull();
 });

@@ -40,6 +40,6 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/ordering/hotstuff/chain.ts",
     find: "return isHidden && committed",
     replace: "return false && committed",
-    test: [STORED_PLANS, "hidden-commit"],
+    test: ["packages/core/src/ordering/hotstuff/chain.test.ts", "the proof of a commit"],
   },
 });
