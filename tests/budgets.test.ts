@@ -10,7 +10,7 @@ import { PAGE, renewedPage } from "../benchmarks/page/speed-page.ts";
 const BUDGETS = [
   { load: "1x1", rounds: 64, calls: 9_800, readsAndWrites: 32, bytesWritten: 17_000 },
   { load: "64x1", rounds: 24, calls: 1_300, readsAndWrites: 3, bytesWritten: 8_000 },
-  { load: "put-64", rounds: 16, calls: 1_800, readsAndWrites: 6, bytesWritten: 13_000 },
+  { load: "put-64", rounds: 16, calls: 1_800, readsAndWrites: 6, bytesWritten: 11_000 },
   { load: "get-64", rounds: 16, calls: 1_300, readsAndWrites: 5, bytesWritten: 1_500 },
 ];
 

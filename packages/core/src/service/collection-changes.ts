@@ -119,7 +119,7 @@ export class CollectionChanges {
   }
 }
 
-/** Only the engine writes records, and checks them when it encodes them. Checking again would take most of the time of a change to an index. */
+/** Decodes a record without the checks of `decodeJson`, which slow down indexes. `encodeJson` has checked every stored record. */
 function decodeRecord(bytes: Uint8Array): Json {
   return JSON.parse(decodeUtf8(bytes));
 }

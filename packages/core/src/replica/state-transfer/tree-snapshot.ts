@@ -7,7 +7,7 @@ import { FetchNodes, NODES_BYTES_MAX, type NodePlace, StatePages } from "../../w
 import type { Request, Snapshot } from "./snapshots.ts";
 
 /**
- * Nodes that are read and verified in one slice of an answer, which takes about a millisecond. A command needs about ten consecutive events
+ * Nodes that are read and verified in one slice of an answer. A command needs about ten consecutive events
  * at a replica, and a slice can delay each of them.
  */
 const SLICE_NODES = 32;
