@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { changeCluster } from "@destiny/node/operator/changes/change-cluster";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { type Connection, connect } from "destiny";

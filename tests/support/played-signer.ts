@@ -1,5 +1,5 @@
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { openBls } from "@destiny/crypto/bls/open";
 import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
@@ -22,7 +22,7 @@ export function playSigner(cluster: TestCluster, id: ReplicaId): PlayedSigner {
   const cryptography = signerCryptographyOf(openBls(() => undefined));
   const { machine, born, identity } = openKeys(readSignerKey(signerDirectory), "T0", cryptography);
   const signer = inProcessSigner(machine, born, identity);
-  const sharesCertify = hasFeature(cluster.local.genesis.parameters, "shareCertificates");
+  const sharesCertify = rulesOf(cluster.local.genesis.parameters).shareCertificates;
   return {
     certify: async (requests) =>
       (await signer.certify(requests)).map((outcome) =>

@@ -1,6 +1,6 @@
-import { hasFeature, NEWEST_FEATURE_LEVEL } from "./kernel/features.ts";
 import type { Micros, SequenceNumber } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "./kernel/rules.ts";
 
 /**
  * The settings of a cluster. They must be equal at all replicas, because some of them determine which values
@@ -154,7 +154,7 @@ export function newClusterParameters(n: number, chosen: Partial<Parameters> = {}
   const parameters = { ...defaultParameters(n), ...chosen };
   const hasOwnSizes =
     (chosen.checkpointPeriod ?? chosen.orderWindow ?? chosen.disseminationWindow) !== undefined;
-  if (hasOwnSizes || n > LONG_PERIOD_REPLICAS_MAX || !hasFeature(parameters, "checkpointsByWork"))
+  if (hasOwnSizes || n > LONG_PERIOD_REPLICAS_MAX || !rulesOf(parameters).checkpointsByWork)
     return parameters;
   return {
     ...parameters,

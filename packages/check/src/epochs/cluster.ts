@@ -1,8 +1,8 @@
 import type { Protocol } from "@destiny/core/catalogue";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest, Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import {
   decodeHandover,
   encodeHandover,

@@ -1,5 +1,5 @@
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Decision } from "../plan/decisions.ts";
 import { movedDecision } from "../plan/move.ts";
 import type { Plan } from "../plan/plan.ts";

@@ -5,9 +5,9 @@ import { Submission } from "@destiny/client/session/submission";
 import { Timestamps } from "@destiny/client/session/timestamps";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Replica } from "@destiny/core/replica/replica";
@@ -146,7 +146,7 @@ export class SessionClient {
     const submission = new Submission(this.calls.length, operations, Number.POSITIVE_INFINITY);
     this.#unsettled.add(submission);
     this.#step((now) => {
-      const isOrdered = hasFeature(this.#cluster.parameters, "predecessors");
+      const isOrdered = rulesOf(this.#cluster.parameters).predecessors;
       this.calls.push({
         operations,
         submittedAt: now,
@@ -185,7 +185,7 @@ export class SessionClient {
       epoch: this.#epoch,
       faults,
       plainReplies,
-      namesPredecessors: hasFeature(parameters, "predecessors"),
+      namesPredecessors: rulesOf(parameters).predecessors,
       firstReplica: session.firstReplica % faults.n,
     };
   }

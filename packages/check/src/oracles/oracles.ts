@@ -1,5 +1,5 @@
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { RulebookContext } from "@destiny/core/ordering/orderer";
 import type { Approval } from "@destiny/core/wire/approval";
 import type { AssignRequest } from "@destiny/core/wire/messages";
@@ -142,7 +142,7 @@ function modelOf(
     partitioned: () => harness.partitioned,
     isGenuine: (request) => genuine.has(request),
     isRequested: (reassignment) => genuine.hasReassignment(reassignment),
-    clientsMax: hasFeature(parameters, "clientEviction") ? parameters.clientsMax : undefined,
+    clientsMax: rulesOf(parameters).clientEviction ? parameters.clientsMax : undefined,
     members,
     isApproval: (approval, replacement) => isApproval(harness, approval, replacement),
     epoch: context?.epoch,

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { type RestoredCluster, restoreCluster } from "@destiny/node/operator/export/restore";
 import type { ClusterPlan, InitialCluster } from "@destiny/node/operator/init/init-cluster";

@@ -1,5 +1,5 @@
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { SessionOptions } from "../session/session-port.ts";
@@ -19,7 +19,7 @@ export function sessionOptionsOf(
     epoch,
     faults,
     plainReplies: replyScheme.kind === "plain",
-    namesPredecessors: hasFeature(cluster, "predecessors"),
+    namesPredecessors: rulesOf(cluster).predecessors,
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,
     pipeline: Math.min(options.pipeline, pipeline),

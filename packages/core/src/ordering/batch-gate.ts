@@ -1,5 +1,5 @@
 import { type AgreementProtocol, type InstanceAddress, Verdict } from "../agreement/agreement.ts";
-import { hasFeature } from "../kernel/features.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import type { Parameters } from "../parameters.ts";
 import { isWellFormedBatch, requestsOf } from "../wire/batch.ts";
 import { Body } from "../wire/catch-up.ts";
@@ -22,7 +22,7 @@ export function judgeBatch(value: Value, { hash, parameters }: BatchRules): Verd
   if (!isWellFormedBatch(value, hash)) return Verdict.Fault;
   const requests = requestsOf(value, hash);
   // At earlier feature levels such a batch executes as a no-op, so its other requests would only seem to be served.
-  if (!hasFeature(parameters, "predecessors") && requests.some(({ predecessor }) => predecessor > 0))
+  if (!rulesOf(parameters).predecessors && requests.some(({ predecessor }) => predecessor > 0))
     return Verdict.Fault;
   return requests.every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
 }

@@ -1,7 +1,7 @@
 import type { Effect } from "../effects/effects.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
-import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import type { Parameters } from "../parameters.ts";
 import type { BackgroundWork } from "../service/background-work.ts";
 import { KEY_VALUE } from "../service/key-value.ts";
@@ -77,7 +77,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const members = new Membership({ self, hash, identities, administrators, push });
   const convert = (change: Change): boolean => options.convert?.(change, time.pendingCommands) ?? true;
   const epoch = new EpochState({ ...options, members, convert });
-  const hostKeys = hasFeature(parameters, "applications") ? (options.hostKeys ?? []) : [];
+  const hostKeys = rulesOf(parameters).applications ? (options.hostKeys ?? []) : [];
   // After the end of an epoch, the service's state may be that of the next version.
   const background = (): BackgroundWork | undefined =>
     epoch.hasEnded ? undefined : service.state.background;

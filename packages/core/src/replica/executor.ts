@@ -1,6 +1,6 @@
-import { hasFeature } from "../kernel/features.ts";
 import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import type { BatchObserver, Delivery } from "../ordering/orderer.ts";
 import { admissionOf } from "../wire/admission.ts";
 import { requestsOf } from "../wire/batch.ts";
@@ -108,7 +108,7 @@ export class Executor {
     this.#options = options;
     this.#runner = new RequestRunner(options);
     const { clientPolicy, parameters = {} } = options;
-    const evicts = clientPolicy.type === "anyone" && hasFeature(parameters, "clientEviction");
+    const evicts = clientPolicy.type === "anyone" && rulesOf(parameters).clientEviction;
     this.#evictsAbove = evicts ? clientPolicy.clientsMax : null;
   }
 
@@ -249,7 +249,7 @@ export class Executor {
   #requestsOf({ value }: Delivery): readonly Request[] {
     const { hash, parameters = {} } = this.#options;
     const requests = requestsOf(value, hash);
-    if (hasFeature(parameters, "predecessors")) return requests;
+    if (rulesOf(parameters).predecessors) return requests;
     return requests.some(({ predecessor }) => predecessor > 0) ? [] : requests;
   }
 
@@ -260,7 +260,7 @@ export class Executor {
   #isBeyondLimit(request: Request, entry: RunningEntry): boolean {
     if (entry.bytes < LIMITS.entryResultsBytesMax) return false;
     const { parameters = {}, time } = this.#options;
-    return !(hasFeature(parameters, "protectedRounds") && time?.isReading(request) === true);
+    return !(rulesOf(parameters).protectedRounds && time?.isReading(request) === true);
   }
 
   get #hasEnded(): boolean {

@@ -1,9 +1,9 @@
 import type { Effect } from "../effects/effects.ts";
 import { type Outbox, Port } from "../effects/port.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
-import { hasFeature } from "../kernel/features.ts";
 import { type ReplicaId, ROOT } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import type { Parameters } from "../parameters.ts";
 import { Milestones } from "../wire/milestones.ts";
 
@@ -77,7 +77,7 @@ export class MemoryCheck {
     this.#port = new Port(outbox, ROOT);
     this.#isDataLost = origin.lost;
     this.#newestMilestones = Array.from({ length: faults.n }, () => 0);
-    this.#statuses = hasFeature(parameters, "milestones") ? null : new Map();
+    this.#statuses = rulesOf(parameters).milestones ? null : new Map();
   }
 
   /**

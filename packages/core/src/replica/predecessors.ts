@@ -1,5 +1,5 @@
-import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Request } from "../wire/request.ts";
 import type { ClientTable } from "./client-table.ts";
@@ -31,7 +31,7 @@ export class Predecessors {
 
   /** Whether the request names a predecessor below the feature level for that. */
   isUnsupported(request: Request): boolean {
-    return request.predecessor > 0 && !hasFeature(this.#options.parameters, "predecessors");
+    return request.predecessor > 0 && !rulesOf(this.#options.parameters).predecessors;
   }
 
   /** Whether the request names a predecessor that is neither ordered nor held. */

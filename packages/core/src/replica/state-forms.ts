@@ -4,8 +4,8 @@ import type { Parameters } from "../parameters.ts";
 import type { HotNodes } from "../state-tree/hot-nodes.ts";
 import type { Anchor } from "../wire/anchor.ts";
 import type { Hash } from "../wire/value.ts";
-import { FlatForm } from "./flat-form.ts";
 import { JoinedPages } from "./joined-pages.ts";
+import { FlatForm } from "./released/flat-form.ts";
 import type { RestoredState, StateForm } from "./state-form.ts";
 import { type StateParts, TREE_LEAVES, TreeForm } from "./tree-form.ts";
 

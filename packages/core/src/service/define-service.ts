@@ -1,5 +1,5 @@
-import { NEWEST_FEATURE_LEVEL } from "../kernel/features.ts";
 import { checkOptionNames, type OptionNames } from "../kernel/options.ts";
+import { NEWEST_FEATURE_LEVEL } from "../kernel/rules.ts";
 import type {
   Answer,
   Arguments,

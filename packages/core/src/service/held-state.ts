@@ -1,9 +1,9 @@
-import { hasFeature } from "../kernel/features.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
-import { CopyingTree } from "./copying-tree.ts";
 import type { Invocation } from "./invocation.ts";
 import { copyData } from "./plain-data.ts";
+import { CopyingTree } from "./released/copying-tree.ts";
 import type { PagedState } from "./service.ts";
 import { SnapshotPages, type Snapshotted } from "./snapshot-pages.ts";
 import { Transaction } from "./transaction.ts";
@@ -38,8 +38,8 @@ export type StateRules = Required<
 export function setupRulesAt(featureLevel: number | undefined): StateRules {
   return {
     plainReferences: true,
-    checksOptions: hasFeature({ featureLevel }, "checkedOptions"),
-    dropsUndefined: hasFeature({ featureLevel }, "undefinedMembers"),
+    checksOptions: rulesOf({ featureLevel }).checkedOptions,
+    dropsUndefined: rulesOf({ featureLevel }).undefinedMembers,
   };
 }
 

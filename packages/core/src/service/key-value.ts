@@ -1,6 +1,6 @@
-import { hasFeature } from "../kernel/features.ts";
 import type { Digest } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { DecodeError } from "../wire/reader.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
@@ -104,7 +104,7 @@ export class KeyValue implements Service {
     // Below feature level 3 the request fails as malformed, as it does at replicas of earlier versions in the
     // cluster.
     if (invocation === undefined) throw new MalformedOperation("an operation of feature level 3");
-    const isOfEtcd = isEtcdRequest(operation) && hasFeature(invocation, "etcdRequests");
+    const isOfEtcd = isEtcdRequest(operation) && rulesOf(invocation).etcdRequests;
     const request = isOfEtcd
       ? { etcd: decoded(decodeEtcdRequest, operation) }
       : decoded(decodeRequest, operation);

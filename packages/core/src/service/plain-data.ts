@@ -13,30 +13,30 @@ export type Path = readonly [name: string, ...steps: Step[]];
 const KEY_SHOWN_MAX = 60;
 const STEPS_SHOWN_AT_EACH_END = 6;
 
-/** Encodes a user's value as canonical JSON. `hasFeature` says whether the cluster has `undefinedMembers`. */
-export function encodeData(value: unknown, path: Path, hasFeature = true): Uint8Array {
+/** Encodes a user's value as canonical JSON. `rulesOf` says whether the cluster has `undefinedMembers`. */
+export function encodeData(value: unknown, path: Path, rulesOf = true): Uint8Array {
   try {
-    return encodeJson(value, hasFeature);
+    return encodeJson(value, rulesOf);
   } catch (error) {
-    throw hasFeature ? withPath(error, path) : error;
+    throw rulesOf ? withPath(error, path) : error;
   }
 }
 
 /** Like {@link encodeData}, for a list that wraps a user's value, as a call wraps its argument. Errors leave the list's index out. */
-export function encodeWrapped(list: readonly unknown[], path: Path, hasFeature = true): Uint8Array {
+export function encodeWrapped(list: readonly unknown[], path: Path, rulesOf = true): Uint8Array {
   try {
-    return encodeJson(list, hasFeature);
+    return encodeJson(list, rulesOf);
   } catch (error) {
-    throw hasFeature ? withPath(error, path, 1) : error;
+    throw rulesOf ? withPath(error, path, 1) : error;
   }
 }
 
 /** Like {@link encodeData}, but makes a deep copy. */
-export function copyData(value: unknown, path: Path, hasFeature = true): Json {
+export function copyData(value: unknown, path: Path, rulesOf = true): Json {
   try {
-    return ownedCopy(value, 0, undefined, hasFeature);
+    return ownedCopy(value, 0, undefined, rulesOf);
   } catch (error) {
-    throw hasFeature ? withPath(error, path) : error;
+    throw rulesOf ? withPath(error, path) : error;
   }
 }
 

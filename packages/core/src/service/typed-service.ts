@@ -1,5 +1,5 @@
 import { ConfigurationError } from "../kernel/configuration-error.ts";
-import { hasFeature, NEWEST_FEATURE_LEVEL } from "../kernel/features.ts";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "../kernel/rules.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { CallContext, type Declarations } from "./call-context.ts";
@@ -156,12 +156,12 @@ export class TypedService<State> implements Service {
   }
 
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
-    this.#refusesPromises = hasFeature({ featureLevel }, "guardedCommands");
-    this.#hasApplicationsFeature = hasFeature({ featureLevel }, "applications");
+    this.#refusesPromises = rulesOf({ featureLevel }).guardedCommands;
+    this.#hasApplicationsFeature = rulesOf({ featureLevel }).applications;
     this.#rules = setupRulesAt(featureLevel);
     Object.assign(this.#heldState, this.#rules);
-    this.#heldState.plainReferences = hasFeature({ featureLevel }, "plainReferences");
-    const taggedVersion = hasFeature({ featureLevel }, "serviceVersions") ? this.id.version : undefined;
+    this.#heldState.plainReferences = rulesOf({ featureLevel }).plainReferences;
+    const taggedVersion = rulesOf({ featureLevel }).serviceVersions ? this.id.version : undefined;
     this.#declarations = { ...this.#parts, taggedVersion };
     this.#heldState.setFeatureLevel?.(featureLevel);
     if (this.#refusesPromises) this.#refuseAsyncFunctions();

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
@@ -37,7 +37,7 @@ function flawOfFeatureLevel(present: Genesis, next: Genesis): string | null {
   const level = parameters.featureLevel;
   if (level > NEWEST_FEATURE_LEVEL)
     return `the description needs feature level ${level}, and this version of Destiny has ${NEWEST_FEATURE_LEVEL}`;
-  if (!hasFeature(parameters, "applications") || parameters.treeFrom !== 0)
+  if (!rulesOf(parameters).applications || parameters.treeFrom !== 0)
     return "a later epoch needs feature level 3 and the state as a tree: run destiny upgrade first";
   if (level < parametersOf(present).featureLevel)
     return `the description lowers the feature level to ${level}, at which the state cannot be read`;

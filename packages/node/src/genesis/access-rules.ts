@@ -1,5 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_BYTES_MAX, KEY_VALUE, KeyValue } from "@destiny/core/service/key-value";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import type { Service } from "@destiny/core/service/service";
@@ -41,7 +41,7 @@ export function checkAccessRules(genesis: Genesis): void {
   const { access, admission, service = KEY_VALUE } = genesis;
   if (access === undefined) return;
   if (service.name !== KEY_VALUE.name) throw notKeyValueStoreError();
-  if (!hasFeature(parametersOf(genesis), "applications"))
+  if (!rulesOf(parametersOf(genesis)).applications)
     throw new ConfigurationError("access rules need a cluster of feature level 3: make a new cluster");
   const admits = admissionTestOf(admission);
   for (const client of new Set(access.flatMap(({ clients }) => clients))) {

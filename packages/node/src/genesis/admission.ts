@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Genesis, type GenesisClientPolicy, parametersOf } from "./genesis.ts";
 
 /** The keys that a policy names: the admitted keys of a list, and otherwise the removed keys. */
@@ -23,7 +23,7 @@ export function anyoneExcept(removed: readonly string[] = []): GenesisClientPoli
 export function checkRemovedClients(genesis: Genesis): void {
   const { admission, replicas } = genesis;
   if (admission.type !== "anyone" || admission.removed === undefined) return;
-  if (!hasFeature(parametersOf(genesis), "clientChanges")) {
+  if (!rulesOf(parametersOf(genesis)).clientChanges) {
     throw new ConfigurationError(
       "below feature level 4, a cluster that admits anyone cannot exclude keys: raise the level with destiny upgrade, " +
         "or list the clients with destiny clients add --only",
@@ -48,7 +48,7 @@ export function isClientChange(current: Genesis, next: Genesis): boolean {
     parametersOf(genesis).featureLevel,
   ];
   return (
-    hasFeature(parametersOf(current), "clientChanges") &&
+    rulesOf(parametersOf(current)).clientChanges &&
     isDeepStrictEqual(machinesOf(current), machinesOf(next)) &&
     clientsOf(current) !== clientsOf(next)
   );

@@ -1,6 +1,6 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { withEarlier } from "@destiny/client/epochs/vouching";
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { lastingOf } from "@destiny/core/wire/statement";
 import { faultsOfGenesis, provesReplies } from "./check-genesis.ts";
 import { administratorsOf } from "./epoch.ts";
@@ -27,7 +27,7 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
     ...(proves && faults.kind === "byzantine" && { checkpointScheme: genesis.schemes.commits }),
     ...(!proves && { handoverScheme: genesis.schemes.replies }),
     pipeline: genesis.parameters.pipeline,
-    ...(hasFeature({ featureLevel }, "predecessors") && { featureLevel }),
+    ...(rulesOf({ featureLevel }).predecessors && { featureLevel }),
   };
 }
 

@@ -1,5 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Json, PlainDataError } from "@destiny/core/service/canonical-json";
 import { encodeWrapped } from "@destiny/core/service/plain-data";
 import { readJson } from "@destiny/system/files/read-json";
@@ -22,7 +22,7 @@ export function readFoundingFile(path: string): Json {
 /** Throws a {@link ConfigurationError} if the genesis has founding data that its cluster cannot use. */
 export function checkFounding(genesis: Genesis): void {
   if (genesis.founding === undefined) return;
-  if (!hasFeature(parametersOf(genesis), "applications")) {
+  if (!rulesOf(parametersOf(genesis)).applications) {
     throw new ConfigurationError(
       '"founding" needs feature level 3, and this cluster has a lower level: drop it',
     );

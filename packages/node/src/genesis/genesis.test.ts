@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
@@ -87,7 +87,7 @@ test("a new cluster has the newest feature level, and a released cluster has the
   const second = parseGenesis(spoilt((copy) => delete copy.parameters.featureLevel));
   const parameters = [first, second, genesis].map(parametersOf);
   expect(parameters.map((each) => each.featureLevel)).toEqual([1, 2, NEWEST_FEATURE_LEVEL]);
-  expect(parameters.map((each) => hasFeature(each, "failureTexts"))).toEqual([false, true, true]);
+  expect(parameters.map((each) => rulesOf(each).failureTexts)).toEqual([false, true, true]);
 });
 
 test("replicas whose genesis files name different feature levels belong to different clusters", () => {

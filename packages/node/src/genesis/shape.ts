@@ -1,5 +1,5 @@
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { COMPOSITIONS } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";

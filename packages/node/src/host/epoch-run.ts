@@ -1,10 +1,10 @@
 import { randomInt } from "node:crypto";
 import type { EpochNews } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { Replica } from "@destiny/core/replica/replica";
@@ -316,7 +316,7 @@ export class EpochRun {
     return new ReplicaDriver({
       ...{ self, create, verifier, recorder, store: disk.store, hash: hashOf(epoch), failed: fail },
       signerSharesLog: configuration.externalSigner === undefined,
-      separateCertificates: hasFeature(parametersOf(epoch), "separateCertificates"),
+      separateCertificates: rulesOf(parametersOf(epoch)).separateCertificates,
       links: {
         send: (to, frame) => this.#mesh?.send(to, frame),
         broadcast: (frame, isUrgent) => this.#mesh?.broadcast(frame, isUrgent),

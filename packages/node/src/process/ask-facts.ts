@@ -1,5 +1,5 @@
 import type { Client } from "@destiny/client/calls/client";
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { encodeGet, KEY_VALUE } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
@@ -23,7 +23,7 @@ export async function askFacts(
   signal: AbortSignal,
 ): Promise<ServiceFacts> {
   const { cluster } = client;
-  if (hasFeature(cluster, "certifiedDescriptions") && cluster.replyScheme.kind !== "plain")
+  if (rulesOf(cluster).certifiedDescriptions && cluster.replyScheme.kind !== "plain")
     return factsOnDemand(await readDescription(client, signal), client.id, cluster)();
   // Only the store understands a get, and only from feature level 3 on is a call for a receipt understood.
   const get = encodeOperation(OperationKind.Query, encodeGet("key"));

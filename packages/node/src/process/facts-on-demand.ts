@@ -1,5 +1,5 @@
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
 import { toHex } from "@destiny/core/wire/hex";
@@ -34,11 +34,11 @@ export function factsInForce(
 export function factsOnDemand(
   service: Pick<Service, "id" | "describe">,
   caller: Digest,
-  parameters: Parameters<typeof hasFeature>[0],
+  parameters: Parameters<typeof rulesOf>[0],
 ): () => ServiceFacts {
   let facts: ServiceFacts | undefined;
   const describe = (): ServiceFacts => {
-    const common = { caller: toHex(caller), hasApplications: hasFeature(parameters, "applications") };
+    const common = { caller: toHex(caller), hasApplications: rulesOf(parameters).applications };
     if (service.describe !== undefined) return { kind: "functions", ...service.describe(), ...common };
     const { name = "unnamed service", version = "" } = service.id ?? {};
     return {

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { json } from "node:stream/consumers";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { Countdown } from "@destiny/system/time/running-time";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";

@@ -1,4 +1,4 @@
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import {
   flawOfScheduled,
   type PendingCommands,
@@ -19,7 +19,7 @@ export class CallUpgrade {
     scheduled: PendingCommands | undefined,
   ) {
     this.#line = line;
-    this.#checksVersions = hasFeature(nextParameters, "serviceVersions");
+    this.#checksVersions = rulesOf(nextParameters).serviceVersions;
     this.#scheduled = this.#checksVersions ? scheduled : undefined;
   }
 

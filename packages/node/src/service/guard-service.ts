@@ -1,4 +1,4 @@
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service } from "@destiny/core/service/service";
@@ -30,10 +30,10 @@ interface Origin {
  * Returns whether it does. From level 4 on, also selects the portable built-ins.
  */
 export function guardProcess(parameters: WithFeatureLevel): boolean {
-  const isPortable = hasFeature(parameters, "portableBuiltIns");
+  const isPortable = rulesOf(parameters).portableBuiltIns;
   setPortable(isPortable);
   if (isPortable) usePortablePowers();
-  if (!hasFeature(parameters, "guardedCommands")) return false;
+  if (!rulesOf(parameters).guardedCommands) return false;
   installDeterminismGuard();
   useUtc();
   return true;

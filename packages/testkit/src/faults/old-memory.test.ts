@@ -1,6 +1,6 @@
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import { type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { MessageKind } from "@destiny/core/wire/messages";
 import { Milestones } from "@destiny/core/wire/milestones";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { PartEntries } from "@destiny/core/replica/tree-form";
 import { Part } from "@destiny/core/replica/tree-parts";
 import { failureText } from "@destiny/core/service/failure-text";

@@ -1,5 +1,5 @@
-import { hasFeature } from "../../kernel/features.ts";
 import { present } from "../../kernel/invariant.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import { DEFAULT_RETENTION, type Parameters } from "../../parameters.ts";
 import type { ServiceEvent } from "../../service/invocation.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
@@ -57,7 +57,7 @@ export class EventLog implements DirectPart {
   #openedAt = 0;
 
   constructor(parameters: Pick<Parameters, "eventsKept" | "eventBytesKept" | "featureLevel">) {
-    this.#groupsEvents = hasFeature(parameters, "groupedEvents");
+    this.#groupsEvents = rulesOf(parameters).groupedEvents;
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
     const { eventBytesKept: bytes = DEFAULT_RETENTION.eventBytesKept } = parameters;
     this.#retentionLimit = { count, bytes };

@@ -1,5 +1,5 @@
-import { hasFeature } from "../../kernel/features.ts";
 import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import { withDetails } from "../../service/failure-details.ts";
 import { failureText } from "../../service/failure-text.ts";
 import { OperationKind } from "../../service/operation.ts";
@@ -31,7 +31,7 @@ export class OperationRunner {
 
   constructor(options: OperationRunnerOptions) {
     this.#options = options;
-    const hasInvocations = hasFeature(options.parameters ?? {}, "applications");
+    const hasInvocations = rulesOf(options.parameters).applications;
     this.#invocation = hasInvocations ? new RunningInvocation(options) : undefined;
   }
 
@@ -121,7 +121,7 @@ export class OperationRunner {
     if (error instanceof MalformedOperation) return MALFORMED;
     const { explainsFailures, parameters = {} } = this.#options;
     const message = explainsFailures === true ? failureText(error) : "";
-    const text = hasFeature(parameters, "failureDetails") ? withDetails(message, error) : message;
+    const text = rulesOf(parameters).failureDetails ? withDetails(message, error) : message;
     const code = error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
     return { ok: false, code, text };
   }

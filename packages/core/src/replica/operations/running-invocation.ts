@@ -1,5 +1,5 @@
-import { hasFeature } from "../../kernel/features.ts";
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import { type Invocation, type ServiceEvent, TimeNeeded } from "../../service/invocation.ts";
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
@@ -185,7 +185,7 @@ export class RunningInvocation implements Invocation {
   }
 
   get #canCancel(): boolean {
-    return hasFeature(this.#options.parameters ?? {}, "cancellation");
+    return rulesOf(this.#options.parameters).cancellation;
   }
 
   #changesOfSchedule(): ScheduleChanges {

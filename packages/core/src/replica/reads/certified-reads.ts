@@ -1,5 +1,5 @@
-import { hasFeature } from "../../kernel/features.ts";
 import type { ReplicaId } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Parameters } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/client-reads.ts";
 import type { ReadAsk, ReadShare } from "../../wire/read-messages.ts";
@@ -36,7 +36,7 @@ export class CertifiedReads {
   constructor(options: CertifiedReadsOptions, sources: readonly ReadSource[]) {
     this.#options = options;
     const { parameters, readSources = [] } = options;
-    const served = hasFeature(parameters, "applications") ? [...sources, ...readSources] : [];
+    const served = rulesOf(parameters).applications ? [...sources, ...readSources] : [];
     this.#sources = new Map(served.map((source) => [source.topic, source]));
     this.#collector = new ReadCollector(options);
     this.#signer = new ReadSigner({ ...options, sources: this.#sources });

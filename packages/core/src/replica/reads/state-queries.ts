@@ -1,7 +1,7 @@
 import type { Outbox, Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
-import { hasFeature } from "../../kernel/features.ts";
 import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import type { Outcome } from "../../wire/reply.ts";
 import type { Checkpointer } from "../checkpointer.ts";
@@ -61,8 +61,8 @@ export class StateQueries {
     const { parameters = {}, service, state, faults, outbox, port, runId } = options;
     this.#options = options;
     this.#runner = new OperationRunner({ ...options, events: state.events });
-    this.#keepsState = hasFeature(parameters, "plainReferences") || isKeyValue(service);
-    if (runId === undefined || !hasFeature(parameters, "polls")) return;
+    this.#keepsState = rulesOf(parameters).plainReferences || isKeyValue(service);
+    if (runId === undefined || !rulesOf(parameters).polls) return;
     this.polls = new Polls({
       ...{ faults, outbox, port, runId },
       lastEntry: () => (state.members.hasEnded ? null : this.#lastEntry),

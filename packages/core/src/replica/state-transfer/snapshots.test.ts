@@ -7,7 +7,7 @@ import { ROOT } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { DIGESTS_MAX, FetchState, type Piece, StateDigests } from "../../wire/state-transfer.ts";
-import { FlatSnapshot } from "./flat-snapshot.ts";
+import { FlatSnapshot } from "../released/flat-snapshot.ts";
 import { Manifest } from "./manifest.ts";
 import { REQUESTS_MAX, Snapshots } from "./snapshots.ts";
 

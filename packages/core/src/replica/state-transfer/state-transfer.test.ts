@@ -6,7 +6,7 @@ import { Port } from "../../effects/port.ts";
 import { ROOT } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { DIGESTS_MAX, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
-import { FlatCollecting } from "./flat-collecting.ts";
+import { FlatCollecting } from "../released/flat-collecting.ts";
 import { StateTransfer } from "./state-transfer.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");

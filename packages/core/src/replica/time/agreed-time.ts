@@ -1,7 +1,7 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
-import { hasFeature } from "../../kernel/features.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import { CLOCK_TOLERANCE, type Parameters } from "../../parameters.ts";
 import { earlyCheckOf } from "../../service/key-value/early-check.ts";
 import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
@@ -89,7 +89,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#options = options;
     this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     this.elapsed = new ElapsedTime(this.toleranceMillis);
-    this.hasElapsedTime = options.isForLeases && hasFeature(options.parameters, "elapsedTime");
+    this.hasElapsedTime = options.isForLeases && rulesOf(options.parameters).elapsedTime;
     this.#deferred = this.#noDeferredRequests();
   }
 
@@ -218,7 +218,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   /** Defers a request until the end of a round whose readings are all taken after the current entry. */
   defer(request: Request, results: readonly Uint8Array[], needsTime: boolean): void {
     // A client can empty the deferred requests at will, by exceeding its limit. If every restart were allowed, no round would end.
-    const mayRestart = !(this.#isRoundRestarted && hasFeature(this.#options.parameters, "protectedRounds"));
+    const mayRestart = !(this.#isRoundRestarted && rulesOf(this.#options.parameters).protectedRounds);
     if (this.#deferred.size === 0 && mayRestart) {
       // A new round begins, because readings taken for a scheduled command may be older than this request.
       this.#beginRound();
@@ -334,7 +334,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     const { parameters, hostKeys } = this.#options;
     if (hostKeys.length === 0) return;
     this.#entries = entries;
-    this.#schedule = new Schedule(entries, hasFeature(parameters, "clientShares"));
+    this.#schedule = new Schedule(entries, rulesOf(parameters).clientShares);
     this.#deferred = this.#noDeferredRequests();
     const record = readRecord(entries);
     // A tree without the record is from before the first use of the time, so the fields keep their initial
@@ -375,7 +375,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     writeByReplica(out, new Map(readings.map(([replica, { clock }]) => [replica, clock])));
     writeByReplica(out, this.#timestamps);
     this.#deferred.write(out);
-    if (hasFeature(this.#options.parameters, "elapsedTime")) {
+    if (rulesOf(this.#options.parameters).elapsedTime) {
       out.u8(Number(this.#isRoundRestarted)).u48(this.elapsed.now);
       writeSigned(out, this.elapsed.offset);
       for (const [, { offset }] of readings) writeSigned(out, offset);
@@ -385,7 +385,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   #noDeferredRequests(): DeferredRequests {
     const { hash, parameters } = this.#options;
-    return new DeferredRequests(hash, parameters.pipeline, hasFeature(parameters, "clientShares"));
+    return new DeferredRequests(hash, parameters.pipeline, rulesOf(parameters).clientShares);
   }
 
   /** Ends a round that only a background step waits for, so that steps also run while the clocks disagree. */

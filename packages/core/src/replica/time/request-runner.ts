@@ -1,5 +1,5 @@
-import { hasFeature } from "../../kernel/features.ts";
 import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { retryMillisOf } from "../../service/collections/errors.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
@@ -209,7 +209,7 @@ export class RequestRunner {
     const operation = encodeOperation(OperationKind.Command, scheduled.command);
     const outcome = this.#operations.runOne(operation, occasion, 0);
     if (outcome?.ok !== false) return;
-    const retryMillis = hasFeature(parameters, "largeCollections") ? retryMillisOf(outcome) : undefined;
+    const retryMillis = rulesOf(parameters).largeCollections ? retryMillisOf(outcome) : undefined;
     if (retryMillis === undefined) onScheduledFailure?.(scheduled, outcome);
     else time.postpone(scheduled, retryMillis);
   }

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
-import { hasFeature } from "../../kernel/features.ts";
 import { present } from "../../kernel/invariant.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { BackgroundWork } from "../background-work.ts";
 import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
 import type { HeldState, StateRules } from "../held-state.ts";
@@ -62,7 +62,7 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   setFeatureLevel(featureLevel: number): void {
-    this.hasPages = hasFeature({ featureLevel }, "largeCollections");
+    this.hasPages = rulesOf({ featureLevel }).largeCollections;
     if (this.hasPages) return;
     for (const { name, rules } of this.#tables.values()) {
       if (rules.indexes.size + rules.conversions.size === 0) continue;

@@ -1,4 +1,4 @@
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { type ReadSource, ReadTopic } from "@destiny/core/replica/reads/read-source";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service, ServiceId } from "@destiny/core/service/service";
@@ -26,7 +26,7 @@ export function withDescription<Options extends Pick<ReplicaOptions, "service" |
   options: Options,
   genesis: Genesis,
 ): Options {
-  if (!hasFeature(parametersOf(genesis), "certifiedDescriptions")) return options;
+  if (!rulesOf(parametersOf(genesis)).certifiedDescriptions) return options;
   const source = descriptionSource(options.service, genesis.epoch ?? 0);
   return { ...options, readSources: [...(options.readSources ?? []), source] };
 }

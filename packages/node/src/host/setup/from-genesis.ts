@@ -1,5 +1,5 @@
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ExecutionStateOptions } from "@destiny/core/replica/execution-state";
 import type { ClientPolicy } from "@destiny/core/replica/executor";
 import { hashingRequestsOnce } from "@destiny/core/wire/batch";
@@ -41,7 +41,7 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
     parameters,
     clientPolicy: clientPolicyOf(genesis),
     clientChangeOf: clientChangesAfter(genesis),
-    explainsFailures: hasFeature(parameters, "failureTexts"),
+    explainsFailures: rulesOf(parameters).failureTexts,
     hash: hashOf(genesis),
     hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(fromHex(hostKey))),
   };
@@ -49,7 +49,7 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
 
 /** The hash function with which an epoch's replicas make and decode values. */
 export function hashOf(genesis: Genesis): Hash {
-  return hasFeature(parametersOf(genesis), "batchSummaries") ? hashingRequestsOnce(digestOf) : digestOf;
+  return rulesOf(parametersOf(genesis)).batchSummaries ? hashingRequestsOnce(digestOf) : digestOf;
 }
 
 /** Who may submit, in the form that the core takes. */
@@ -79,7 +79,7 @@ export async function openVerifier(
 ): Promise<KeysAndVerifier> {
   const queue = new CheckQueue(backend);
   const { commits: tau, replies: pi, fast: sigma } = await openSchemes(genesis, backend, queue);
-  const sharesCertify = tau.kind === "list" && hasFeature(parametersOf(genesis), "shareCertificates");
+  const sharesCertify = tau.kind === "list" && rulesOf(parametersOf(genesis)).shareCertificates;
   const keys = new KeyTables({
     ...{ tau, identities: signerIdentitiesOf(genesis) },
     shareCertificates: sharesCertify ? new ShareCertificates(preambleOf(genesis)) : undefined,

@@ -1,5 +1,5 @@
-import { hasFeature } from "@destiny/core/kernel/features";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
@@ -20,7 +20,7 @@ type HistoryHooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "
  */
 export function hasHistory(genesis: Genesis): boolean {
   const parameters = parametersOf(genesis);
-  return hasFeature(parameters, "applications") && parameters.treeFrom === 0;
+  return rulesOf(parameters).applications && parameters.treeFrom === 0;
 }
 
 interface HistoryParts {

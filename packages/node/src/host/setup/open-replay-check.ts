@@ -1,4 +1,4 @@
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";
@@ -53,7 +53,7 @@ export function openReplayCheck(
     log: results,
     checksums,
     accept: acceptsChangedResults ? accept : undefined,
-    earlierVersion: hasFeature(parametersOf(genesis), "frozenBuiltIns")
+    earlierVersion: rulesOf(parametersOf(genesis)).frozenBuiltIns
       ? undefined
       : { countRefusedChanges, accept },
   });

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { ANYONE } from "../../genesis/access-rules.ts";
 import { admissionTestOf, anyoneExcept, namedKeysOf } from "../../genesis/admission.ts";
 import { memberOf } from "../../genesis/epoch.ts";
@@ -106,7 +106,7 @@ function checkedRules(current: Genesis, rules: Clients["access"]): Clients["acce
   // A replica of version 0.3.0 would keep rules that are dropped, and would stop at first rules that its program cannot take.
   if (
     (rules === undefined) !== (current.access === undefined) &&
-    !hasFeature(parametersOf(current), "clientChanges")
+    !rulesOf(parametersOf(current)).clientChanges
   ) {
     throw new ConfigurationError(
       "below feature level 4, access rules cannot be turned on or off: raise the level with destiny upgrade",

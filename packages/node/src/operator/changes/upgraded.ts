@@ -1,5 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 
@@ -60,7 +60,7 @@ export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
 function nextDigest(current: Genesis, wanted: Upgrade, featureLevel: number): string | undefined {
   const { service, programDigest } = wanted;
   if (service === undefined) return current.programDigest;
-  if (!hasFeature({ featureLevel }, "programDigests")) return undefined;
+  if (!rulesOf({ featureLevel }).programDigests) return undefined;
   if (service.version !== current.service?.version) return programDigest;
   if (current.programDigest === undefined)
     return featureLevel > parametersOf(current).featureLevel ? programDigest : undefined;

@@ -1,6 +1,6 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { hasFeature, NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/features";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
@@ -91,7 +91,7 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
 /** Programs of version 0.3.0 may watch a restored store from a revision of the export. */
 function keepsRevisions(old: Genesis): boolean {
   const isStore = old.service === undefined || isSameService(old.service, KEY_VALUE);
-  return isStore && !hasFeature(parametersOf(old), "newRevisionsAtRestore");
+  return isStore && !rulesOf(parametersOf(old)).newRevisionsAtRestore;
 }
 
 function timeOfRestore(): number {

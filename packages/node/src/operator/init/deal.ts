@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { hasFeature } from "@destiny/core/kernel/features";
 import { invariant, present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import type { Json } from "@destiny/core/service/canonical-json";
@@ -130,7 +130,7 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
 export function withAdministrators(cluster: DealtCluster, named: Genesis["administrators"]): DealtCluster {
   const { genesis } = cluster;
   if (named !== undefined) return { ...cluster, genesis: { ...genesis, administrators: named } };
-  if (!hasFeature(parametersOf(genesis), "applications")) return cluster;
+  if (!rulesOf(parametersOf(genesis)).applications) return cluster;
   const { seed, publicKey } = drawKeyPair();
   const administrators = { keys: [publicKey], threshold: 1 };
   return { ...cluster, genesis: { ...genesis, administrators }, adminSeed: seed };

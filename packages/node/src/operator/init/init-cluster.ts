@@ -2,7 +2,7 @@ import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
-import { hasFeature } from "@destiny/core/kernel/features";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { newClusterParameters, type Parameters } from "@destiny/core/parameters";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
@@ -202,7 +202,7 @@ export function newParameters(protocol: string, n: number, chosen?: Partial<Para
  */
 function withReplies({ replies, ...others }: Parameters): Parameters {
   if (replies !== undefined) return { ...others, replies };
-  return hasFeature(others, "applications") ? { ...others, replies: "proven" } : others;
+  return rulesOf(others).applications ? { ...others, replies: "proven" } : others;
 }
 
 /** The default kinds of certificates for n replicas. docs/adr/certificate-schemes.md has the measurements. */

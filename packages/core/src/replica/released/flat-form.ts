@@ -1,15 +1,15 @@
-import type { Digest } from "../kernel/ids.ts";
-import { invariant } from "../kernel/invariant.ts";
-import type { PagedState } from "../service/service.ts";
-import { type Anchor, pageLeaf } from "../wire/anchor.ts";
-import type { Hash } from "../wire/value.ts";
-import { ReplicatedState, type Seal } from "./replicated-state.ts";
-import type { OlderCheckpoint, RestoredState, StateForm, TakenState, Taking } from "./state-form.ts";
-import type { Collecting } from "./state-transfer/collecting.ts";
-import { FlatCollecting } from "./state-transfer/flat-collecting.ts";
-import { FlatSnapshot } from "./state-transfer/flat-snapshot.ts";
-import { SHAPE_PAGE } from "./state-transfer/shape.ts";
-import type { Snapshot } from "./state-transfer/snapshots.ts";
+import type { Digest } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
+import type { PagedState } from "../../service/service.ts";
+import { type Anchor, pageLeaf } from "../../wire/anchor.ts";
+import type { Hash } from "../../wire/value.ts";
+import { ReplicatedState, type Seal } from "../replicated-state.ts";
+import type { OlderCheckpoint, RestoredState, StateForm, TakenState, Taking } from "../state-form.ts";
+import type { Collecting } from "../state-transfer/collecting.ts";
+import { SHAPE_PAGE } from "../state-transfer/shape.ts";
+import type { Snapshot } from "../state-transfer/snapshots.ts";
+import { FlatCollecting } from "./flat-collecting.ts";
+import { FlatSnapshot } from "./flat-snapshot.ts";
 
 /**
  * The replicated state as a flat list of numbered pages. A cluster uses this form until the slot `treeFrom`

@@ -3,9 +3,9 @@ import type { Anchor } from "../../wire/anchor.ts";
 import type { Message } from "../../wire/messages.ts";
 import { FetchState, type Piece, StateDigests, StatePages } from "../../wire/state-transfer.ts";
 import type { Hash } from "../../wire/value.ts";
-import type { Collecting, Progress, Taken } from "./collecting.ts";
-import { type Chunk, Gathering } from "./gathering.ts";
-import { Manifest } from "./manifest.ts";
+import type { Collecting, Progress, Taken } from "../state-transfer/collecting.ts";
+import { type Chunk, Gathering } from "../state-transfer/gathering.ts";
+import { Manifest } from "../state-transfer/manifest.ts";
 
 const NO_PIECES: readonly Piece[] = [];
 

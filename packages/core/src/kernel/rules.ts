@@ -9,7 +9,7 @@
 /** The highest level that this version supports. New clusters get this level. */
 export const NEWEST_FEATURE_LEVEL = 4;
 
-/** For each feature, the lowest level that has the feature. */
+/** For each rule, the lowest level that has the rule. */
 const FIRST_LEVEL = {
   /** The reply to a failed command contains the text of the error. */
   failureTexts: 2,
@@ -76,13 +76,15 @@ const FIRST_LEVEL = {
   clientChanges: 4,
 } as const;
 
-/** A behaviour on which all replicas of a cluster must agree. */
-export type Feature = keyof typeof FIRST_LEVEL;
+/** The behaviours on which all replicas of an epoch must agree. There is one such record for each feature level. */
+export type Rules = { readonly level: number } & { readonly [Name in keyof typeof FIRST_LEVEL]: boolean };
 
-/** Whether a cluster with these parameters has the feature. Parameters without a level count as level 1. */
-export function hasFeature(
-  parameters: { readonly featureLevel?: number | undefined },
-  feature: Feature,
-): boolean {
-  return (parameters.featureLevel ?? 1) >= FIRST_LEVEL[feature];
+const RULES_BY_LEVEL: readonly Rules[] = Array.from({ length: NEWEST_FEATURE_LEVEL + 1 }, (_, level) => {
+  const rules = Object.entries(FIRST_LEVEL).map(([name, first]) => [name, level >= first]);
+  return Object.freeze({ level, ...Object.fromEntries(rules) });
+});
+
+/** The rules of an epoch. Parameters without a level count as level 1, and a client takes a level of a later version for the newest. */
+export function rulesOf({ featureLevel = 1 }: { readonly featureLevel?: number | undefined } = {}): Rules {
+  return RULES_BY_LEVEL[Math.min(featureLevel, NEWEST_FEATURE_LEVEL)] as Rules;
 }

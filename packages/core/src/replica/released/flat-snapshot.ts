@@ -3,8 +3,8 @@ import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { MerkleTree } from "../../wire/merkle.ts";
 import { DIGESTS_MAX, FetchState, type Piece, StateDigests } from "../../wire/state-transfer.ts";
 import type { Hash } from "../../wire/value.ts";
-import { decodeShape } from "./shape.ts";
-import type { Request, Snapshot } from "./snapshots.ts";
+import { decodeShape } from "../state-transfer/shape.ts";
+import type { Request, Snapshot } from "../state-transfer/snapshots.ts";
 
 /** Page digests are sent in Merkle subtrees of this height. */
 const SUBTREE_HEIGHT: number = Math.log2(DIGESTS_MAX);
