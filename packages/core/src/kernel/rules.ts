@@ -3,11 +3,11 @@
  * one. A cluster that an earlier version created therefore replays its log as it executed the log, and its replicas agree while
  * they run different versions.
  *
- * Level 1 is the behaviour of version 0.1.0, level 2 of version 0.2.0, level 3 of version 0.3.0, and level 4 of version 0.4.0.
+ * Level N is the behaviour of version 0.N.0.
  */
 
 /** The highest level that this version supports. New clusters get this level. */
-export const NEWEST_FEATURE_LEVEL = 4;
+export const NEWEST_FEATURE_LEVEL = 5;
 
 /** For each rule, the lowest level that has the rule. */
 const FIRST_LEVEL = {
@@ -74,6 +74,14 @@ const FIRST_LEVEL = {
    * cluster that admits anyone can exclude keys, and access rules can be turned on and off.
    */
   clientChanges: 4,
+  /** A request may belong to a client session, and its proof then covers the request's digest. Earlier versions cannot decode such a request. */
+  clientSessions: 5,
+  /** Work is counted, and limited for each request, slot and identity. */
+  workLimits: 5,
+  /** The state has a quota, and identities may have shares of it. */
+  stateQuota: 5,
+  /** The replicated state keeps the outcomes of calls that have an idempotency key. */
+  idempotencyKeys: 5,
 } as const;
 
 /** The behaviours on which all replicas of an epoch must agree. There is one such record for each feature level. */

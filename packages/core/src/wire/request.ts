@@ -25,6 +25,8 @@ const CREATED_BUNDLES = new WeakMap<Request, readonly Uint8Array[]>();
 export class Request implements Authenticity {
   /** The client's Ed25519 public key, which is also its id. */
   readonly client: Digest;
+  /** The Ed25519 public key that signs the request. Leases, access rules and shares belong to it. */
+  readonly identity: Digest;
   /** Increases with every request of this client (DQBFT 3.2.6). */
   readonly timestamp: number;
   /**
@@ -61,6 +63,7 @@ export class Request implements Authenticity {
     bytes: Uint8Array;
   }) {
     this.client = fields.client;
+    this.identity = fields.client;
     this.timestamp = fields.timestamp;
     this.predecessor = fields.predecessor;
     this.count = fields.count;
