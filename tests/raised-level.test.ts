@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "./support/audited.ts";
@@ -9,7 +10,7 @@ import { TestCluster } from "./support/test-cluster.ts";
 const VALUE_BYTES = 1_500;
 
 // Level 4 also changes the certificates of Prepares.
-test("a cluster with long batches is raised from feature level 3 to 4, restarted, exported and audited", async () => {
+test("a cluster with long batches is raised from feature level 3, restarted, exported and audited", async () => {
   const cluster = await TestCluster.start({
     replicas: 3,
     parameters: { featureLevel: 3 },
@@ -42,7 +43,7 @@ test("a cluster with long batches is raised from feature level 3 to 4, restarted
   await write();
 
   expect(await Promise.all([...written.keys()].map((key) => db.get(key)))).toEqual([...written.values()]);
-  expect(local.genesis.parameters.featureLevel).toBe(4);
+  expect(local.genesis.parameters.featureLevel).toBe(NEWEST_FEATURE_LEVEL);
   const whole = await followAndAudit(local.directory);
   expect(whole.changes.map(({ isExecuted }) => isExecuted)).toEqual([true]);
   expect(whole.commands).toBeGreaterThanOrEqual(written.size);

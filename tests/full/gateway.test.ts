@@ -35,7 +35,7 @@ async function started(plan: TestPlan) {
   return { cluster, directory, flags, open };
 }
 
-test("at feature level 3 the gateway needs the program, and follows the cluster to level 4", {
+test("at feature level 3 the gateway needs the program, and follows the cluster to the newest level", {
   timeout,
 }, async () => {
   const { directory, open } = await started({ ...NOTES, parameters: { featureLevel: 3 } });

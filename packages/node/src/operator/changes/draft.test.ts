@@ -1,4 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { defaultParameters, newClusterParameters } from "@destiny/core/parameters";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
@@ -128,7 +129,7 @@ test("an earlier cluster allows only an upgrade, which gives it the level, the t
   const first = { keys: [card.hostKey], threshold: 1 };
   expect(() => draftNext(old, { type: "remove", member: 0 }, first)).toThrow("run destiny upgrade first");
   expect(draftNext(old, { type: "upgrade" }, first)).toMatchObject({
-    parameters: { featureLevel: 4, treeFrom: 0, replies: "proven" },
+    parameters: { featureLevel: NEWEST_FEATURE_LEVEL, treeFrom: 0, replies: "proven" },
     administrators: first,
   });
   expect(() => draftNext(old, { type: "upgrade", featureLevel: 2 }, first)).toThrow("below 3");

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
@@ -29,7 +30,12 @@ const waiting = { ...survey, serial: 1, pending: proposal };
 function reportOf(fields: Partial<MachineReport> = {}): MachineReport {
   return {
     ...{ hostKey: "", role: "member", epoch: 0, serial: 0, pending: null, unready: null, failure: null },
-    ...{ fetched: null, isStable: true, engine: { version: "0.4.0", featureLevel: 4 }, standbyKey: null },
+    ...{
+      fetched: null,
+      isStable: true,
+      engine: { version: "0.5.0", featureLevel: NEWEST_FEATURE_LEVEL },
+      standbyKey: null,
+    },
     ...{ services: [{ name: "shop", version: "1" }], signers: [], addresses: [], ...fields },
   };
 }
