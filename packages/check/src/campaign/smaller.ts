@@ -1,4 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Decision } from "../plan/decisions.ts";
 import { movedDecision } from "../plan/move.ts";
 import type { Plan } from "../plan/plan.ts";
 
@@ -23,13 +24,20 @@ export function smallerClusters(plan: Plan): readonly Plan[] {
   });
 }
 
-/** Without the clients that submit nothing; null if there are none. */
+function clientsIn(decision: Decision): number[] {
+  if (decision.kind === "connect") return [decision.client, decision.keyOf];
+  return decision.kind === "command" ? [decision.client] : [];
+}
+
+/** Without the clients that do nothing; null if there are none. */
 export function withFewerClients(plan: Plan): Plan | null {
-  const busy = new Set(plan.decisions.flatMap((each) => (each.kind === "command" ? [each.client] : [])));
+  const busy = new Set(plan.decisions.flatMap(clientsIn));
   const kept = plan.homes.map((_, client) => client).filter((client) => busy.has(client));
   if (kept.length === plan.homes.length) return null;
-  const decisions = plan.decisions.map((decision) =>
-    decision.kind === "command" ? { ...decision, client: kept.indexOf(decision.client) } : decision,
-  );
+  const decisions = plan.decisions.map((each) => {
+    if (each.kind === "connect")
+      return { ...each, client: kept.indexOf(each.client), keyOf: kept.indexOf(each.keyOf) };
+    return each.kind === "command" ? { ...each, client: kept.indexOf(each.client) } : each;
+  });
   return { ...plan, homes: kept.map((client) => plan.homes[client] ?? 0), decisions };
 }

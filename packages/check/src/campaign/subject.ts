@@ -8,6 +8,7 @@ import { majorities } from "../oracles/arithmetic.ts";
 import { drawPlan } from "../plan/draw.ts";
 import { withApplications } from "../plan/draw-applications.ts";
 import { withChanges } from "../plan/draw-changes.ts";
+import { withConnections } from "../plan/draw-connections.ts";
 import { withIntruder } from "../plan/draw-intruder.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type RunResult, run } from "../run/run.ts";
@@ -24,6 +25,8 @@ export interface Subject {
   readonly applications?: boolean | undefined;
   /** Whether plans also change members, keys and versions; they do not if absent. */
   readonly changes?: boolean | undefined;
+  /** Whether clients also connect again and share keys, and replicas lie to them; not if absent. */
+  readonly connections?: boolean | undefined;
   /** Whether a new signer needs approvals; `embedded` if absent, whose former name is `child`. External signers are for hybrid protocols, without `changes`. */
   readonly signers?: "embedded" | "external" | "child" | undefined;
   /** Whether an intruder takes the place of the faulty replicas. For hybrid protocols with an odd n, without `changes`. */
@@ -45,6 +48,7 @@ export interface NamedSubject {
   readonly replies?: ReplyStyle | undefined;
   readonly applications?: boolean | undefined;
   readonly changes?: boolean | undefined;
+  readonly connections?: boolean | undefined;
   readonly signers?: Subject["signers"];
   readonly intruder?: boolean | undefined;
 }
@@ -80,8 +84,10 @@ export function planOf(subject: Subject, seed: number): Plan {
   const maxFaulty = majorities(kind, n, slow).faulty;
   const styled = replies === undefined ? plan : { ...plan, parameters: { ...plan.parameters, replies } };
   const whole = subject.applications === true ? withApplications(plan, maxFaulty) : styled;
-  if (subject.changes === true) return withChanges(whole, maxFaulty);
-  const attacked = subject.intruder === true ? withIntruder(whole) : whole;
+  const changing = subject.changes === true ? withChanges(whole, maxFaulty) : whole;
+  const connected = subject.connections === true ? withConnections(changing, maxFaulty) : changing;
+  if (subject.changes === true) return connected;
+  const attacked = subject.intruder === true ? withIntruder(connected) : connected;
   return subject.signers === "external" ? { ...attacked, signers: "external" } : attacked;
 }
 

@@ -79,6 +79,22 @@ function missingInChanges({ counts }: Tally): readonly string[] {
   return CHANGE_COUNTS.filter((name) => (counts[name] ?? 0) === 0);
 }
 
+/** The same for plans with connections. */
+const CONNECTION_FAULTS = [
+  "new connection",
+  "shared key",
+  "false greeting",
+  "false refusal",
+  "replayed reply",
+  "replayed request",
+  "swapped reply",
+];
+
+/** What runs with connections ought to have seen and have not. */
+export function missingInConnections({ faults }: Tally): readonly string[] {
+  return CONNECTION_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0);
+}
+
 /** What a campaign ought to have seen and has not. */
 export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
@@ -92,6 +108,7 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
     ...wanted.filter((name) => (counts[name] ?? 0) === 0),
     ...FAULTS.filter((kind) => (faults[kind] ?? 0) === 0),
     ...(tally.get("runs with applications") === seeds ? missingInApplications(tally) : []),
+    ...(tally.get("runs with connections") > 0 ? missingInConnections(tally) : []),
     ...(tally.get("runs with changes") > 0
       ? missingInChanges(tally)
       : CLIENT_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0)),

@@ -1,3 +1,4 @@
+import type { Digest } from "@destiny/core/kernel/ids";
 import type { Change } from "@destiny/core/wire/change";
 import type { MemberKeys } from "@destiny/simulator/trust/signers";
 
@@ -13,6 +14,8 @@ export interface Description {
   /** The names of the administrators' keys. A released cluster has the names of its members here. */
   readonly administrators: readonly MemberKeys["name"][];
   readonly threshold: number;
+  /** The clients' keys that the epoch does not admit. */
+  readonly removed?: readonly Digest[];
   /** What becomes of the service's data at the end of the previous epoch. */
   readonly conversion: "none" | "succeeds" | "fails";
 }

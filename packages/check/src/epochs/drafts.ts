@@ -37,7 +37,14 @@ export class Drafts {
       this.#cluster.faulty.add(joiner.machine);
       this.#cluster.machine(joiner.machine).sabotage = planned.traitor;
     }
-    return { ...before, members, conversion: type === "upgrade" ? "succeeds" : "none", ...approvers };
+    const clients = type === "clients" && { removed: this.#removedAfter(planned) };
+    return {
+      ...before,
+      ...clients,
+      members,
+      conversion: type === "upgrade" ? "succeeds" : "none",
+      ...approvers,
+    };
   }
 
   /** Whether a member may never be ready. */
@@ -76,6 +83,15 @@ export class Drafts {
     const { trust } = this.#harness.world;
     const signature = trust.clientSigner(key)(approvalStatement(lastingOf(trust.preamble), change));
     return { key, signature, valid: null };
+  }
+
+  /** The last client is the operator, whose key stays. */
+  #removedAfter({ position }: PlannedChange): readonly Digest[] {
+    const { removed = [] } = this.#harness.description;
+    const key = this.#harness.clients.slice(0, -1)[position]?.firstKey;
+    return key === undefined || removed.includes(key)
+      ? removed.filter((each) => each !== key)
+      : [...removed, key];
   }
 
   #membersAfter({ type, position: chosen }: PlannedChange): readonly Member[] {

@@ -145,6 +145,7 @@ export class EpochHarness extends Harness {
   protected override epochOptions(self: ReplicaId, service: KeyValue): Partial<ReplicaOptions> {
     return {
       epoch: this.epoch,
+      clientPolicy: { type: "anyone", clientsMax: this.parameters.clientsMax, removed: this.model.removed },
       hostKeys: this.allHostKeys,
       leavers: this.leavers,
       keptBytesMax: this.plan.keptBytesMax,
@@ -197,6 +198,7 @@ export class EpochHarness extends Harness {
       void this.oracles.model.store.execute(encodeOperation(OperationKind.Command, body), caller);
     return new ModelEpoch({
       epoch: this.epoch,
+      removed: this.description.removed,
       tally: this.#cluster.tally,
       isSigned: ({ key, signature }, change) =>
         Buffer.compare(

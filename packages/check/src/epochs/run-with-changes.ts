@@ -1,7 +1,8 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Applications } from "../applications/applications.ts";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
-import { applyWorkload } from "../faults/clients.ts";
+import { LyingServers } from "../byzantine/lying-servers.ts";
+import { applyConnects, applyWorkload } from "../faults/clients.ts";
 import { applyNetworkFaults } from "../faults/network-faults.ts";
 import { applyClockFaults } from "../faults/process-faults.ts";
 import { type Observer, tellAll } from "../harness/observer.ts";
@@ -35,14 +36,17 @@ export function runWithChanges({ plan, protocol, watchers }: RunOptions): RunRes
     plan.applications && setUpApplicationOracles({ faulty: cluster.faulty, world, clients }, oracles.model);
   const applications = spanning ? new Applications(() => cluster.newest, spanning, tally) : null;
   const saboteurs = new Saboteurs(cluster);
+  const liars = new LyingServers(tally);
   const open = (harness: EpochHarness): void => {
     const others = [byMachine(harness, spanning?.observers ?? []), saboteurs.enter(harness)];
     watch(cluster, harness, [...others, ...(watchers?.(harness) ?? [])]);
+    liars.enter(harness);
     if (harness.epoch.number > 0) applications?.enter(harness);
   };
   const { finding } = findingOf(cluster.newest, () => {
     const operator = new Operator(cluster);
     applyMachineFaults(cluster, () => operator.isDone);
+    applyConnects(cluster.newest, plan.decisions, tally);
     applyWorkload(cluster.newest, plan.decisions);
     open(cluster.newest);
     cluster.epochListeners.push(open);

@@ -5,6 +5,7 @@ import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { decodeOutcome } from "@destiny/core/wire/reply";
 import { CLIENT_BEHAVIOURS } from "../byzantine-clients/catalogue.ts";
+import { RIGHT_CLOCK_START } from "../harness/create-client.ts";
 import type { Harness } from "../harness/harness.ts";
 import type { SessionClient } from "../harness/session-client.ts";
 import type { ByzantineClientDecision, Decision, KeyedOperation } from "../plan/decisions.ts";
@@ -40,6 +41,26 @@ function join(harness: Harness, { home, behaviour, seed }: ByzantineClientDecisi
       });
     },
   });
+}
+
+/** Lets clients close their connections and open new ones. */
+export function applyConnects(
+  { clients, world: { engine } }: Harness,
+  decisions: readonly Decision[],
+  tally: Tally,
+): void {
+  for (const decision of decisions) {
+    if (decision.kind !== "connect") continue;
+    const { at, home, clockOffsetMillis: offset } = decision;
+    const [client, key] = [clients[decision.client], clients[decision.keyOf]?.firstKey];
+    if (client === undefined || key === undefined) continue;
+    const clock = (): number => (offset === null ? 0 : RIGHT_CLOCK_START + offset + engine.now / 1_000);
+    engine.after(at, () => {
+      const isShared = clients.some((other) => other !== client && other.key === key);
+      tally.fault(isShared ? "shared key" : "new connection");
+      client.reconnect({ key, firstReplica: home, clock });
+    });
+  }
 }
 
 /** Lets clients submit what the plan says, when it says so. */

@@ -4,6 +4,8 @@ import { evictsClients, type Plan } from "../plan/plan.ts";
 import { type ClientCluster, SessionClient } from "./session-client.ts";
 
 const HOUR_MILLIS = 3_600_000;
+/** What a client's clock that is right shows when a run begins. */
+export const RIGHT_CLOCK_START: number = HOUR_MILLIS;
 /** What clients' clocks show when a run with evictions begins: mostly the same time, and some are an hour behind or ahead. */
 const CLOCK_STARTS = [1, 1, 1, 1, 0, 2].map((hours) => hours * HOUR_MILLIS);
 /** The longest wait between two retries, as a multiple of the first. */
@@ -31,23 +33,25 @@ export function createClient(
   const isLiedTo = random.chance(0.3);
   return new SessionClient({
     cluster,
-    key,
-    session: {
+    connection: {
+      key,
       firstReplica: coordinator,
+      // A stopped clock gives the timestamps 1, 2, 3, which forgers can guess.
+      clock: () => (evictsClients(plan) ? clockStart + world.engine.now / 1_000 : 0),
+    },
+    session: {
       leavesSlow: random.chance(0.5),
       pipeline: random.chance(0.5) ? 1 : PIPELINE,
       queueMax: QUEUE_MAX,
       retryMicros: plan.retryMicros,
       retryMaxMicros: RETRY_GROWTH_MAX * plan.retryMicros,
     },
-    // A stopped clock gives the timestamps 1, 2, 3, which forgers can guess.
-    clock: () => (evictsClients(plan) ? clockStart + world.engine.now / 1_000 : 0),
     linkMicros: plan.latency.max,
-    greeting(epoch, self) {
+    greeting(epoch, self, client) {
       const replica = epoch.replica(self);
-      const latest = isLiedTo && epoch.faulty.has(self) ? COUNTER_MAX : replica.latestOf(key);
-      const notice = { client: key, latest, assigns: replica.assigns, crowded: false };
-      return { notice, coordinator: replica.coordinatorOf(key) };
+      const latest = isLiedTo && epoch.faulty.has(self) ? COUNTER_MAX : replica.latestOf(client);
+      const notice = { client, latest, assigns: replica.assigns, crowded: false };
+      return { notice, coordinator: replica.coordinatorOf(client) };
     },
   });
 }

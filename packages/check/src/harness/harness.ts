@@ -29,7 +29,7 @@ import { createClient } from "./create-client.ts";
 import { createDisk } from "./create-disk.ts";
 import { MachineClocks } from "./machine-clocks.ts";
 import { type Observer, tellAll } from "./observer.ts";
-import type { SessionClient } from "./session-client.ts";
+import type { Greeting, SessionClient } from "./session-client.ts";
 import { censorBatches, Markers, watchedOrdering } from "./watched-ordering.ts";
 import { type WatchedReplica, watchedReplica } from "./watched-replica.ts";
 import { WatchedStore } from "./watched-store.ts";
@@ -64,6 +64,8 @@ export class Harness extends ReplicaCluster<KeyValue> {
   readonly departures: ((host: ReplicaHost, effect: Effect) => void)[] = [];
   /** By replica: changes each batch before the replica proposes it. */
   readonly censors: Map<ReplicaId, (batch: Value) => Value> = new Map();
+  /** By replica: changes what the replica tells a client when a link opens. */
+  readonly falseGreetings: Map<ReplicaId, (greeting: Greeting) => Greeting> = new Map();
   /** Copies of trusted subsystems that Byzantine hosts have made. */
   readonly clones: Map<ReplicaId, ThreshSign> = new Map();
   /** Trusted subsystems that had another one take their place, in the hands of Byzantine hosts that go on with them. */

@@ -9,7 +9,6 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
-import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { Notice } from "@destiny/core/wire/client-link";
 import {
@@ -23,6 +22,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
 import type { World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
+import type { ClientCall } from "./client-call.ts";
 
 /** Refusals before which a server sends a notice. */
 const PASSED: readonly RefusalCode[] = [
@@ -31,31 +31,24 @@ const PASSED: readonly RefusalCode[] = [
   RefusalCode.Expired,
 ];
 
-/** What a client was told, and when. */
-export interface CallAnswer {
-  readonly at: Micros;
-  readonly position: OrderPosition;
-  readonly results: readonly Uint8Array[];
-}
-
 /** Is told of a client's calls. `settled` runs inside the session, and must not make a call. */
 interface CallListener {
   submitted(call: ClientCall): void;
   settled(call: ClientCall): void;
 }
 
-/** One call of a client, and its result. */
-export interface ClientCall {
-  readonly operations: readonly Uint8Array[];
-  readonly submittedAt: Micros;
-  /** The timestamps of all requests that carried the operations, oldest first. */
-  readonly timestamps: number[];
-  /** Null until the client has accepted a reply. */
-  answer: (CallAnswer & { readonly timestamp: number }) | null;
-  /** The error with which the session ended the call, if it did. */
-  failure: string | null;
-  /** Whether the call was made at a feature level that promises the order of calls. */
-  readonly isOrdered: boolean;
+/** What a replica's server tells a client when a link opens. */
+export interface Greeting {
+  readonly notice: Notice;
+  readonly coordinator: ReplicaId;
+}
+
+/** What may differ between the connections of one simulated client. */
+export interface Connection {
+  readonly key: Digest;
+  readonly firstReplica: ReplicaId;
+  /** The client's wall clock, in milliseconds. */
+  readonly clock: () => number;
 }
 
 /** The parts of an epoch's harness that a client needs. */
@@ -65,6 +58,7 @@ export interface ClientCluster {
   readonly parameters: Parameters;
   readonly faults: FaultModel;
   readonly faulty: ReadonlySet<ReplicaId>;
+  readonly falseGreetings: ReadonlyMap<ReplicaId, (greeting: Greeting) => Greeting>;
   serves(self: ReplicaId): boolean;
   replica(self: ReplicaId): Replica;
 }
@@ -72,42 +66,61 @@ export interface ClientCluster {
 export interface SessionClientOptions {
   /** The first epoch. */
   readonly cluster: ClientCluster;
-  readonly key: Digest;
-  readonly session: Omit<SessionOptions, "epoch" | "faults" | "plainReplies" | "namesPredecessors">;
-  /** The client's wall clock, in milliseconds. */
-  readonly clock: () => number;
+  /** The first connection. */
+  readonly connection: Connection;
+  readonly session: Pick<
+    SessionOptions,
+    "leavesSlow" | "pipeline" | "queueMax" | "retryMicros" | "retryMaxMicros"
+  >;
   /** How long it takes to open a link, or to notice that it broke. */
   readonly linkMicros: Micros;
-  /** What a running replica's server tells this client when a link opens. */
-  readonly greeting: (
-    cluster: ClientCluster,
-    replica: ReplicaId,
-  ) => { readonly notice: Notice; readonly coordinator: ReplicaId };
+  readonly greeting: (cluster: ClientCluster, replica: ReplicaId, client: Digest) => Greeting;
 }
 
 /** Runs the client library's {@link Session} in virtual time. A link is up while its replica runs; the network may lose any message. */
 export class SessionClient {
-  readonly key: Digest;
   readonly calls: ClientCall[] = [];
   readonly listeners: CallListener[] = [];
   readonly #options: SessionClientOptions;
   /** By number: the epochs that exist, and this client's address in each. */
   readonly #epochs: { readonly cluster: ClientCluster; readonly address: Address }[] = [];
   #epoch = 0;
+  #connection: Connection;
+  #closedConnections = 0;
+  #signer: RequestSigner;
   #session: Session;
-  readonly #unsettled = new Set<Submission>();
+  /** For each submission, the last of its messages that its call has recorded. */
+  readonly #unsettled = new Map<Submission, Uint8Array | null>();
   readonly #links = new Map<ReplicaId, "dialling" | "up" | "down">();
   #wakeAt: Micros = Number.POSITIVE_INFINITY;
 
   constructor(options: SessionClientOptions) {
-    const { cluster, key, clock } = options;
-    const { world } = cluster;
     this.#options = options;
-    this.key = key;
-    this.join(cluster);
-    const pair = { publicKey: fromDigest(key), sign: world.trust.clientSigner(key) };
-    const signer = new RequestSigner(world.trust.preamble, pair, new Timestamps(clock));
-    this.#session = new Session(this.#sessionOptions(), signer, this.#port());
+    this.#connection = options.connection;
+    this.join(options.cluster);
+    this.#signer = this.#createSigner();
+    this.#session = new Session(this.#sessionOptions(), this.#signer, this.#port());
+  }
+
+  /** The key of the present connection. */
+  get key(): Digest {
+    return this.#connection.key;
+  }
+
+  /** The key of the first connection. No two clients begin with the same key. */
+  get firstKey(): Digest {
+    return this.#options.connection.key;
+  }
+
+  /** Closes the connection, whose open calls fail, and opens one that knows nothing of it but the epoch. */
+  reconnect(connection: Connection): void {
+    this.#session.close();
+    this.#links.clear();
+    this.#closedConnections += 1;
+    this.#connection = connection;
+    this.#signer = this.#createSigner();
+    this.#session = new Session(this.#sessionOptions(), this.#signer, this.#port());
+    this.start();
   }
 
   /** The newest epoch that the client knows of. */
@@ -144,16 +157,16 @@ export class SessionClient {
   /** Makes a call without a deadline. */
   submit(operations: readonly Uint8Array[]): ClientCall {
     const submission = new Submission(this.calls.length, operations, Number.POSITIVE_INFINITY);
-    this.#unsettled.add(submission);
+    this.#unsettled.set(submission, null);
     this.#step((now) => {
-      const isOrdered = rulesOf(this.#cluster.parameters).predecessors;
       this.calls.push({
         operations,
         submittedAt: now,
-        timestamps: [],
+        connection: this.#closedConnections,
+        requests: [],
         answer: null,
         failure: null,
-        isOrdered,
+        featureLevel: rulesOf(this.#cluster.parameters).level,
       });
       this.#session.submit(submission, now);
     });
@@ -176,6 +189,18 @@ export class SessionClient {
     return this.#place.cluster;
   }
 
+  #createSigner(): RequestSigner {
+    const { trust } = this.#options.cluster.world;
+    const { key, clock } = this.#connection;
+    const pair = { publicKey: fromDigest(key), sign: trust.clientSigner(key) };
+    return new RequestSigner(trust.preamble, pair, new Timestamps(clock));
+  }
+
+  #greeting(replica: ReplicaId): Greeting {
+    const greeting = this.#options.greeting(this.#cluster, replica, this.#signer.client);
+    return this.#cluster.falseGreetings.get(replica)?.(greeting) ?? greeting;
+  }
+
   #sessionOptions(): SessionOptions {
     const { session } = this.#options;
     const { faults, protocol, parameters } = this.#cluster;
@@ -186,7 +211,7 @@ export class SessionClient {
       faults,
       plainReplies,
       namesPredecessors: rulesOf(parameters).predecessors,
-      firstReplica: session.firstReplica % faults.n,
+      firstReplica: this.#connection.firstReplica % faults.n,
     };
   }
 
@@ -195,7 +220,7 @@ export class SessionClient {
     if (reply === null || this.#links.get(from) !== "up") return;
     const cluster = this.#cluster;
     if (reply.type === "refusal" && PASSED.includes(reply.code) && cluster.serves(from))
-      this.#step((now) => this.#session.notice(from, this.#options.greeting(cluster, from).notice, now));
+      this.#step((now) => this.#session.notice(from, this.#greeting(from).notice, now));
     this.#step((now) => this.#session.receive(from, reply, now));
   }
 
@@ -205,7 +230,7 @@ export class SessionClient {
     if (this.#links.get(replica) === state) return;
     this.#links.set(replica, state);
     if (state === "down") return this.#step((now) => this.#session.linkDown(replica, now));
-    const { notice, coordinator } = this.#options.greeting(this.#cluster, replica);
+    const { notice, coordinator } = this.#greeting(replica);
     this.#step((now) => this.#session.notice(replica, notice, now));
     this.#step((now) => this.#session.linkUp(replica, coordinator, now));
   }
@@ -213,9 +238,12 @@ export class SessionClient {
   /** Gives the session one event, and records what the session has signed. */
   #step(event: (now: Micros) => void): void {
     event(this.#cluster.world.engine.now);
-    for (const { ticket, timestamp } of this.#unsettled) {
-      const { timestamps } = this.#callOf(ticket);
-      if (timestamp > (timestamps.at(-1) ?? 0)) timestamps.push(timestamp);
+    for (const [submission, recorded] of this.#unsettled) {
+      const { message, ticket } = submission;
+      if (message === null || message === recorded) continue;
+      this.#unsettled.set(submission, message);
+      const content = decodeClientMessage(message, digestOf);
+      if (content.type === "submit") this.#callOf(ticket).requests.push(content.request);
     }
   }
 
@@ -228,6 +256,8 @@ export class SessionClient {
       },
       send: (to, bytes) => {
         const content = decodeClientMessage(bytes, digestOf);
+        if (content.type === "submit")
+          this.#cluster.world.listen(this.#place.address, content.request.client);
         this.#cluster.world.network.send({
           from: this.#place.address,
           to,
@@ -253,17 +283,17 @@ export class SessionClient {
   }
 
   #settle(ticket: number, settlement: Settlement): void {
-    for (const submission of this.#unsettled)
+    for (const submission of this.#unsettled.keys())
       if (submission.ticket === ticket) this.#unsettled.delete(submission);
     const call = this.#callOf(ticket);
     if (settlement.ok) {
       const { timestamp, outcomes, seq, entry } = settlement.reply;
       const results = outcomes.map(encodeOutcome);
-      call.answer = { at: this.#cluster.world.engine.now, timestamp, position: { seq, entry }, results };
+      call.answer = { at: this.#cluster.world.engine.now, position: { seq, entry }, results };
       const span = { from: call.submittedAt, to: call.answer.at };
       this.#cluster.world.probe?.answered(this.#place.address, timestamp, span);
     } else {
-      call.failure = String(settlement.error);
+      call.failure = settlement.error as Error;
     }
     for (const listener of this.listeners) listener.settled(call);
   }

@@ -84,17 +84,19 @@ test("S17: a gap, a repetition, an invention and a false expiry are violations",
 test("S18: no operation runs before one of a call that was answered before its own call was made", () => {
   const calls = [1, 2].map((timestamp) => ({
     operations: [],
-    timestamps: [timestamp],
+    connection: 0,
+    requests: [{ client: CLIENT, timestamp, digest: CLIENT }],
     submittedAt: 10 * timestamp,
-    answer: { at: 10 * timestamp + 5, timestamp, position: { seq: timestamp, entry: 0 }, results: [] },
+    answer: { at: 10 * timestamp + 5, position: { seq: timestamp, entry: 0 }, results: [] },
     failure: null,
-    isOrdered: true,
+    featureLevel: 4,
   }));
   const check =
     (...places: number[][]) =>
     () =>
-      checkRealTime([{ key: CLIENT, calls }], {
+      checkRealTime([{ calls }], {
         answer: (_, timestamp) => ({
+          digest: CLIENT,
           position: 0,
           seq: 0,
           entry: 0,

@@ -25,10 +25,12 @@ export function setUpApplicationOracles(
   const bounds = new TimeBounds({
     faulty,
     now: () => world.engine.now,
-    submittedAt: (client, timestamp) =>
-      clients
-        .find(({ key }) => key === client)
-        ?.calls.find(({ timestamps }) => timestamps.includes(timestamp))?.submittedAt,
+    submittedAt: (client, timestamp) => {
+      const executed = model.answer(client, timestamp)?.digest;
+      return clients
+        .flatMap(({ calls }) => calls)
+        .find(({ requests }) => requests.some(({ digest }) => digest === executed))?.submittedAt;
+    },
   });
   const schedule = new ScheduledCommands(faulty);
   const observers = [bounds, schedule, new Transactions(faulty, model), new ReadBudgets(faulty)];

@@ -1,13 +1,14 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { isBefore, type OrderPosition } from "@destiny/core/replica/reads/order-position";
+import type { CallAnswer, ClientCall } from "../harness/client-call.ts";
 import type { Harness } from "../harness/harness.ts";
-import type { CallAnswer, ClientCall, SessionClient } from "../harness/session-client.ts";
 import { checkHistory, describeHistoryResult, flawOf } from "../linearizability/check-history.ts";
 import type { Action, Answer, Operation } from "../linearizability/history.ts";
 import { isKeyed, readOperation, Tag } from "../plan/operations.ts";
-import { evictsClients } from "../plan/plan.ts";
+import { CallOutcomes, executionsOf } from "./call-outcomes.ts";
 import { viewOf } from "./read-bytes.ts";
-import { type ModelAnswer, type SequentialModel, sameResults } from "./sequential-model.ts";
+import type { SequentialModel } from "./sequential-model.ts";
 import { demand } from "./violation.ts";
 
 /** For each key. A witness makes a longer search needless. */
@@ -28,7 +29,7 @@ interface Placed extends OrderPosition {
 }
 
 /**
- * S4, S11 and S12, at the end of a run: no call executed twice, however often it was signed, and what clients believed is what one
+ * S4, S11, S12 and S21, at the end of a run: no call executed twice, however often it was signed, and what clients believed is what one
  * machine would have answered, in an order that agrees with real time. The order of execution is tried as a witness first, and
  * then a search that knows nothing of it. Byzantine clients have keys of their own, and no part in this.
  * Transactions have keys of their own too, and S18 checks their order.
@@ -40,18 +41,17 @@ export function checkClients(
   reads: readonly StateReadRecord[] = [],
 ): void {
   const placed = reads.map((read, index) => placeRead(`read ${index} of a gateway`, read, model.executed));
-  for (const [number, { key, calls }] of harness.clients.entries()) {
+  const outcomes = new CallOutcomes(harness.plan, model);
+  for (const [number, { calls }] of harness.clients.entries()) {
     for (const [index, call] of calls.entries()) {
       const name = `call ${index} of client ${number}`;
-      const mayFail = evictsClients(harness.plan) || harness.plan.keptBytesMax !== undefined;
-      demand(call.failure === null || mayFail, "L1 liveness", () => `${name} failed: ${call.failure}`);
-      const executed = executionOf(name, call, (timestamp) => model.answer(key, timestamp));
+      const executed = outcomes.check(name, call);
       // A client may have several calls under way, so each call counts as a client of its own.
       if (executed !== undefined && isKeyed(call.operations))
         placed.push({ ...executed, operations: operationsOf(name, call) });
     }
   }
-  for (const [number, client] of harness.clients.entries()) checkCallOrder(number, client, model);
+  for (const [number, client] of harness.clients.entries()) checkCallOrder(number, client.calls, model);
   placed.sort((a, b) => a.seq - b.seq || a.entry - b.entry || a.position - b.position);
   const flaw = flawOf(placed.flatMap(({ operations }) => operations));
   demand(flaw === null, "S12 linearizability", () => flaw ?? "");
@@ -78,43 +78,21 @@ function placeRead(name: string, read: StateReadRecord, requests: number): Place
   return { ...answer.position, position: requests + submittedAt, operations, isLocal };
 }
 
-/** S19: from feature level 4, no call executes after a later call of its client. */
-function checkCallOrder(
-  number: number,
-  { key, calls }: Pick<SessionClient, "key" | "calls">,
-  model: SequentialModel,
-): void {
+/** S19: from feature level 4, no call executes after a later call of its connection. */
+function checkCallOrder(number: number, calls: readonly ClientCall[], model: SequentialModel): void {
   let earliest = { position: Number.POSITIVE_INFINITY, index: 0 };
   for (const [index, call] of [...calls.entries()].reverse()) {
     const name = `call ${index} of client ${number}`;
-    const [executed] = call.timestamps.flatMap((timestamp) => model.answer(key, timestamp) ?? []);
-    if (executed === undefined || !call.isOrdered) continue;
+    const [executed] = executionsOf(call, model);
+    if (executed === undefined || !rulesOf(call).predecessors) continue;
     const { position } = executed;
     demand(
-      position < earliest.position,
+      position < earliest.position || calls[earliest.index]?.connection !== call.connection,
       "S19 call order",
       () => `${name} executed after call ${earliest.index}`,
     );
     earliest = { position, index };
   }
-}
-
-/** The one execution of a call, if there is one. It must be what the client believes. */
-function executionOf(
-  name: string,
-  { timestamps, answer }: ClientCall,
-  modelAnswer: (timestamp: number) => ModelAnswer | undefined,
-): ModelAnswer | undefined {
-  const executed = timestamps.filter((timestamp) => modelAnswer(timestamp) !== undefined);
-  demand(executed.length <= 1, "S4 mapping", () => `${name} executed as requests ${executed.join(", ")}`);
-  if (answer === null) return modelAnswer(executed[0] ?? 0);
-  const expected = modelAnswer(answer.timestamp);
-  demand(
-    expected !== undefined && sameResults(expected.results, answer.results),
-    "S11 reply",
-    () => `${name} has an answer to request ${answer.timestamp} that is not the model's`,
-  );
-  return expected;
 }
 
 function operationsOf(client: string, call: ClientCall | StateReadRecord): readonly Operation[] {

@@ -9,6 +9,7 @@ import type { Tally } from "../run/tally.ts";
 
 export interface ModelEpochOptions {
   readonly epoch: Epoch;
+  readonly removed?: readonly Digest[] | undefined;
   /** Whether the approval's key has really signed this digest. */
   readonly isSigned: (approval: Approval, change: Digest) => boolean;
   /** Converts the model's data. Returns false if the conversion fails. */
@@ -19,6 +20,8 @@ export interface ModelEpochOptions {
 /** Which changes one epoch accepts, and where the epoch ends, restated from docs/adr/epochs.md. */
 export class ModelEpoch {
   readonly slotsBefore: SequenceNumber;
+  /** The keys whose requests and assignments do not execute. */
+  readonly removed: ReadonlySet<Digest>;
   /** The digests of the accepted changes, cancellations included. */
   readonly accepted: Digest[] = [];
   pending: ApprovedChange | null = null;
@@ -31,6 +34,7 @@ export class ModelEpoch {
 
   constructor(options: ModelEpochOptions) {
     this.#options = options;
+    this.removed = new Set(options.removed);
     this.slotsBefore = options.epoch.slotsBefore;
   }
 

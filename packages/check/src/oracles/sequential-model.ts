@@ -29,6 +29,7 @@ interface ModelClient {
 
 /** A request that the model executed. */
 export interface ModelAnswer {
+  readonly digest: Digest;
   /** How many requests were executed before it. */
   readonly position: number;
   readonly seq: number;
@@ -152,6 +153,10 @@ export class SequentialModel implements Observer {
     }
   }
 
+  #isRemoved(key: Digest): boolean {
+    return this.#options.epoch?.removed.has(key) === true;
+  }
+
   #isInRange(timestamp: number): boolean {
     return this.#options.clientsMax === undefined || (timestamp > this.#floor && timestamp <= TIMESTAMP_MAX);
   }
@@ -165,7 +170,7 @@ export class SequentialModel implements Observer {
         `a client moves to coordinator ${entry.coordinator} (nonce ${entry.nonce}) and never asked for that`,
     );
     if (!entry.valid || entry.coordinator >= this.#options.n || entry.nonce <= client.nonce) return;
-    if (!this.#isInRange(entry.nonce)) return;
+    if (!this.#isInRange(entry.nonce) || this.#isRemoved(entry.client)) return;
     this.#clients.set(entry.client, client);
     client.nonce = entry.nonce;
     client.coordinator = entry.coordinator;
@@ -193,9 +198,13 @@ export class SequentialModel implements Observer {
     this.#end(batch, { request, results: [this.#admit(host, admission, request, batch.seq)], places: [] });
   }
 
-  /** Whether the request's predecessor is used up, and its client's coordinator has proposed the request. */
-  #isInTurn(batch: LogEntry & { type: "batch" }, { client, predecessor }: Request, last: number): boolean {
-    if (predecessor > Math.max(last, this.#floor)) return false;
+  /** Whether the request's key is admitted, its predecessor is used up, and its client's coordinator has proposed the request. */
+  #isInTurn(
+    batch: LogEntry & { type: "batch" },
+    { client, identity, predecessor }: Request,
+    last: number,
+  ): boolean {
+    if (this.#isRemoved(identity) || predecessor > Math.max(last, this.#floor)) return false;
     return !this.#options.partitioned() || this.#coordinatorOf(client) === batch.coordinator;
   }
 
@@ -221,10 +230,18 @@ export class SequentialModel implements Observer {
   /** Records a request whose last operation has run in this entry. */
   #end({ seq, entry }: LogEntry & { type: "batch" }, run: ModelRun): void {
     const { request, results, places } = run;
-    const { client, timestamp, operations } = request;
+    const { client, timestamp, operations, digest } = request;
     this.#clients.set(client, { ...this.#client(client), last: timestamp });
     const position = this.#answers.size;
-    this.#answers.set(`${timestamp} ${client}`, { position, seq, entry, operations, results, places });
+    this.#answers.set(`${timestamp} ${client}`, {
+      digest,
+      position,
+      seq,
+      entry,
+      operations,
+      results,
+      places,
+    });
   }
 
   #client(key: Digest): ModelClient {

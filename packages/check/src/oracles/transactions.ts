@@ -5,6 +5,7 @@ import { unlessMalformed } from "@destiny/core/wire/reader";
 import { decodeOutcome, type Reply } from "@destiny/core/wire/reply";
 import type { Observer } from "../harness/observer.ts";
 import type { SessionClient } from "../harness/session-client.ts";
+import { executionsOf } from "./call-outcomes.ts";
 import { storeRequestOf } from "./model-store.ts";
 import type { SequentialModel } from "./sequential-model.ts";
 import { demand } from "./violation.ts";
@@ -42,13 +43,10 @@ export class Transactions implements Observer {
  * S18, second half: the order in which the model ran all operations agrees with real time, so that order is a linearization. Each
  * operation has a place of its own, because other requests can run between two operations of a deferred request.
  */
-export function checkRealTime(
-  clients: readonly Pick<SessionClient, "key" | "calls">[],
-  model: Answers,
-): void {
-  const placed = clients.flatMap(({ key, calls }, client) =>
-    calls.flatMap(({ timestamps, submittedAt, answer }, call) => {
-      const places = timestamps.flatMap((timestamp) => model.answer(key, timestamp)?.places ?? []);
+export function checkRealTime(clients: readonly Pick<SessionClient, "calls">[], model: Answers): void {
+  const placed = clients.flatMap(({ calls }, client) =>
+    calls.flatMap(({ requests, submittedAt, answer }, call) => {
+      const places = executionsOf({ requests }, model).flatMap((each) => each.places);
       const answeredAt: Micros = answer?.at ?? Number.POSITIVE_INFINITY;
       return places.map((place) => ({
         place,

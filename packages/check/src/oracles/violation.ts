@@ -22,6 +22,7 @@ export type OracleName =
   | "S18 transactions"
   | "S19 call order"
   | "S20 restart"
+  | "S21 own answer"
   | "E1 one end"
   | "E2 authorised change"
   | "E3 votes in their epoch"

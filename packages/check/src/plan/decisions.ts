@@ -10,6 +10,7 @@ export interface Span {
 /** One thing that happens in a run and that could be left out. Times count from the start of the run. */
 export type Decision =
   | CommandDecision
+  | ConnectDecision
   | NetworkDecision
   | CrashDecision
   | StandstillDecision
@@ -33,6 +34,18 @@ export interface CommandDecision {
   readonly at: Micros;
   readonly client: number;
   readonly operations: readonly (KeyedOperation | StoreOperation)[];
+}
+
+/** A client closes its connection and opens a new one, which dials the replica at position `home` first. */
+export interface ConnectDecision {
+  readonly kind: "connect";
+  readonly at: Micros;
+  readonly client: number;
+  /** The client whose first key the connection uses. */
+  readonly keyOf: number;
+  readonly home: ReplicaId;
+  /** How far the connection's clock is ahead; null if the clock is stopped. */
+  readonly clockOffsetMillis: number | null;
 }
 
 /** Parcels are meddled with. `seed` is that of its own stream of randomness: no decision shifts another's. */
@@ -222,6 +235,8 @@ export type FaultyDecision =
   | IntruderDecision
   | LyingClockDecision
   | SabotageDecision
+  /** The replica replays, swaps and misreports replies, and replays requests. */
+  | { readonly kind: "lying-server"; readonly replica: ReplicaId; readonly seed: number }
   /** The replica lies to readers of events, and to the peers that serve them. */
   | { readonly kind: "lying-events"; readonly replica: ReplicaId; readonly seed: number }
   | {
@@ -241,6 +256,7 @@ const FAULTY: readonly Decision["kind"][] = [
   "byzantine",
   "lying-clock",
   "lying-events",
+  "lying-server",
   "sabotage",
   "intruder",
 ];

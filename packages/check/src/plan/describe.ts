@@ -1,5 +1,11 @@
 import type { Micros } from "@destiny/core/kernel/ids";
-import type { ClockDecision, Decision, KeyedOperation, NetworkDecision } from "./decisions.ts";
+import type {
+  ClockDecision,
+  ConnectDecision,
+  Decision,
+  KeyedOperation,
+  NetworkDecision,
+} from "./decisions.ts";
 import { describeEpochDecision, type EpochDecision, type SabotageDecision } from "./epoch-decisions.ts";
 import { describeStoreOperation, type StoreOperation } from "./store-operations.ts";
 
@@ -43,6 +49,10 @@ export function describeDecision(decision: Decision): string {
       const kept = decision.kept ? ", and its host, if Byzantine, goes on with the old one too" : "";
       return `${at(decision.at)} replica ${decision.replica} loses its ${what}, down for ${span(decision.downMicros)}${kept}`;
     }
+    case "connect":
+      return describeConnect(decision);
+    case "lying-server":
+      return `replica ${decision.replica} lies to clients (faulty)`;
     case "rogue":
       return `${at(decision.from)} a client of replica ${decision.home} is Byzantine: ${decision.behaviour}`;
     case "byzantine":
@@ -89,6 +99,12 @@ function describeOther(
     default:
       return describeNetwork(decision);
   }
+}
+
+function describeConnect(decision: ConnectDecision): string {
+  const { client, keyOf, home, clockOffsetMillis: offset } = decision;
+  const clock = offset === null ? "a stopped clock" : `a clock that is off by ${offset} ms`;
+  return `${at(decision.at)} client ${client} connects to replica ${home} with the key of client ${keyOf} and ${clock}`;
 }
 
 function describeClock({ replica, from, until, offsetMillis }: ClockDecision): string {

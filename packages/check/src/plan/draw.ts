@@ -142,7 +142,8 @@ function drawCommands({ random, troubleMicros }: DrawContext, clients: number): 
   return decisions;
 }
 
-function drawOperation(random: Random, keys: number): KeyedOperation {
+/** A put, get or delete of one of so many keys. */
+export function drawOperation(random: Random, keys: number): KeyedOperation {
   const key = random.below(keys);
   const choice = random.below(10);
   if (choice < 5) return { type: "put", key, value: random.next() };

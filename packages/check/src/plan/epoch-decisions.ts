@@ -10,7 +10,8 @@ export const CHANGE_TYPES = [
   "administrators",
   "upgrade",
 ] as const;
-export type ChangeType = (typeof CHANGE_TYPES)[number];
+/** `clients` removes the first key of the client whose number is the change's position, or admits that key again. */
+export type ChangeType = (typeof CHANGE_TYPES)[number] | "clients";
 
 /** What the operator submits before a change. A competitor has the previous serial number, and a tie has the same one. */
 export const PRELUDES = [

@@ -11,6 +11,7 @@ export function movedDecision(
 ): Decision[] {
   switch (decision.kind) {
     case "rogue":
+    case "connect":
     case "gateway":
       return [{ ...decision, home: home(decision.home) }];
     case "partition": {

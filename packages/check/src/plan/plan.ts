@@ -36,6 +36,8 @@ export interface Plan {
   readonly applications?: true;
   /** Whether the cluster accepts changes, and the oracles for epochs watch. Decisions then name machines, not positions. */
   readonly changes?: true;
+  /** Whether clients connect again and share keys, and replicas lie to them. */
+  readonly connections?: true;
   /** Present if the signers are external, so that a new one needs the approval of administrators. */
   readonly signers?: "external";
   /** A low limit on the replies that replicas keep. */

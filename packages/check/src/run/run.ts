@@ -8,7 +8,8 @@ import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { Applications } from "../applications/applications.ts";
 import { applyByzantine } from "../byzantine/apply-byzantine.ts";
 import { applyIntruders, hasOwnSigner } from "../byzantine/intruder.ts";
-import { applyByzantineClients, applyWorkload } from "../faults/clients.ts";
+import { LyingServers } from "../byzantine/lying-servers.ts";
+import { applyByzantineClients, applyConnects, applyWorkload } from "../faults/clients.ts";
 import { applyMemoryFaults } from "../faults/memory-faults.ts";
 import { applyNetworkFaults } from "../faults/network-faults.ts";
 import { applyClockFaults, applyProcessFaults } from "../faults/process-faults.ts";
@@ -103,6 +104,8 @@ function applyFaults(harness: Harness, tally: Tally): void {
   applySubsystemLosses(harness, decisions, tally);
   applyByzantineClients(harness, decisions, tally);
   applyNetworkFaults(harness, decisions.filter(isOfNetwork), tally);
+  new LyingServers(tally).enter(harness);
+  applyConnects(harness, decisions, tally);
   applyWorkload(harness, decisions);
 }
 
@@ -140,9 +143,10 @@ export function countEpoch({ world }: Harness, { votes, views, members }: Oracle
 }
 
 /** Adds the totals of a run, given its last epoch. */
-export function countRun({ world, clients }: Harness, { model, views }: Oracles, tally: Tally): void {
+export function countRun({ world, clients, plan }: Harness, { model, views }: Oracles, tally: Tally): void {
   tally.add("events", world.engine.happened);
   tally.add("executed requests", model.executed);
+  if (plan.connections === true) tally.add("runs with connections");
   if (!views.led) tally.add("runs without primaries");
   tally.add("evicted clients", model.evictions);
   for (const { calls } of clients) {

@@ -27,6 +27,7 @@ Examples:
   destiny check --protocol destiny --replicas 4 --replay 17 --trace seed-17.trace
   destiny check --protocol dqpbft --applications
   destiny check --changes --seeds 1..300
+  destiny check --connections --changes
   destiny check --intruder --seeds 1..10
   destiny check --intruder --signers external
   destiny check --protocol single-sbft --replicas 6 --slow 1
@@ -46,6 +47,7 @@ interface CheckOptions extends TraceOptions {
   readonly replies?: NamedSubject["replies"];
   readonly applications?: true;
   readonly changes?: true;
+  readonly connections?: true;
   readonly signers?: NamedSubject["signers"];
   readonly intruder?: true;
   readonly seeds: Seeds;
@@ -71,6 +73,7 @@ export function checkCommand(): Command {
     .addOption(
       new Option("--changes", "add up to three changes of members, keys, administrators or versions"),
     )
+    .option("--connections", "add reconnections, shared keys, and replicas that lie to clients")
     .addOption(
       new Option(
         "--signers <kind>",
@@ -85,7 +88,7 @@ export function checkCommand(): Command {
         "one host asks for the admission of a signer whose keys it knows, and equivocates; 3 replicas unless --replicas is given",
       )
         .implies({ replicas: 3 })
-        .conflicts(["changes", "applications"]),
+        .conflicts(["changes", "applications", "connections"]),
     )
     .addOption(
       new Option("--seeds <range>", "the seeds to simulate, as A..B")
@@ -113,6 +116,7 @@ async function check(options: CheckOptions): Promise<void> {
     replies,
     applications,
     changes,
+    connections,
     signers,
     intruder,
     replay: seed,
@@ -120,7 +124,17 @@ async function check(options: CheckOptions): Promise<void> {
   } = options;
   // Throws if no cluster can have this protocol, size and `--slow`.
   if (slow > 0) faultsOf(protocol, replicas, slow);
-  const subject = { protocol, n: replicas, slow, replies, applications, changes, signers, intruder };
+  const subject = {
+    protocol,
+    n: replicas,
+    slow,
+    replies,
+    applications,
+    changes,
+    connections,
+    signers,
+    intruder,
+  };
   checkSignerOptions(subject);
   checkOwnProtocol(subject);
   const trace = traceOf(options);

@@ -17,7 +17,7 @@ export interface CheckReport {
 
 /** The report for `--json`. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
-  const { protocol, n, slow, replies, applications, changes, signers, intruder } = subject;
+  const { protocol, n, slow, replies, applications, changes, connections, signers, intruder } = subject;
   const { seeds, tally, failures } = result;
   const { counts, faults } = tally;
   const violations = failures.length;
@@ -28,6 +28,7 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
     replies,
     applications,
     changes,
+    connections,
     signers,
     intruder,
     seeds,
@@ -80,10 +81,12 @@ export function viewAdvice(subject: NamedSubject, seed: number): readonly string
 
 /** The command line that replays one seed. */
 function replayCommand(subject: NamedSubject, seed: number): string {
-  const { protocol, n, slow, replies, applications, changes, signers, intruder } = subject;
+  const { protocol, n, slow, replies, signers, intruder } = subject;
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
   const style = replies === undefined ? "" : ` --replies ${replies}`;
-  const added = `${applications === true ? " --applications" : ""}${changes === true ? " --changes" : ""}`;
+  const added = (["applications", "changes", "connections"] as const)
+    .map((flag) => (subject[flag] === true ? ` --${flag}` : ""))
+    .join("");
   const trust = `${intruder === true ? " --intruder" : ""}${signers === "external" ? " --signers external" : ""}`;
   return `destiny check ${protocolArguments(protocol)} --replicas ${n}${beside}${style}${added}${trust} --replay ${seed}`;
 }

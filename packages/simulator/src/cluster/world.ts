@@ -126,7 +126,7 @@ export class World {
   readonly #sizes: Sizes;
   readonly #guests = new Map<ReplicaId, ReplicaHost>();
   readonly #parties: Party[] = [];
-  readonly #addresses = new Map<Digest, Address>();
+  readonly #addresses = new Map<Digest, Address[]>();
   readonly #clockOffsets = new Map<ReplicaId, number>();
 
   constructor(options: WorldOptions) {
@@ -259,9 +259,15 @@ export class World {
   join(party: Party): Address {
     const address = this.#n + this.#parties.length;
     this.#parties.push(party);
-    this.#addresses.set(party.key, address);
+    this.#addresses.set(party.key, [address]);
     this.probe?.joined(address, party.key);
     return address;
+  }
+
+  /** Sends the replies for this client to this address too. Several connections may use one key. */
+  listen(address: Address, client: Digest): void {
+    const known = this.#addresses.get(client) ?? [];
+    if (!known.includes(address)) this.#addresses.set(client, [...known, address]);
   }
 
   start(): void {
@@ -290,10 +296,10 @@ export class World {
   }
 
   #reply(from: ReplicaId, reply: Reply, at: Instant): void {
-    const to = this.#addresses.get(reply.client);
-    if (to === undefined) return;
-    const parcel = { from, to, instance: CLIENT_INSTANCE, content: reply };
-    this.network.send(parcel, this.#sizes.reply(reply), at);
+    for (const to of this.#addresses.get(reply.client) ?? []) {
+      const parcel = { from, to, instance: CLIENT_INSTANCE, content: reply };
+      this.network.send(parcel, this.#sizes.reply(reply), at);
+    }
   }
 }
 

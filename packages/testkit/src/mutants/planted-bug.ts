@@ -25,6 +25,8 @@ export interface PlantedBug extends Edit {
   readonly applications?: boolean;
   /** Whether the random simulation has changes, as with `destiny check --changes`. */
   readonly changes?: boolean;
+  /** Whether the random simulation has reconnections and shared keys, as with `destiny check --connections`. */
+  readonly connections?: boolean;
   /** The oracle that has to notice the bug in the random simulation. A seed in which another oracle objects first does not count. */
   readonly oracle?: OracleName | undefined;
   /**

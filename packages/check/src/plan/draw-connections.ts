@@ -1,0 +1,79 @@
+import { Random } from "@destiny/core/kernel/random";
+import { type ConnectDecision, type Decision, faultyIn } from "./decisions.ts";
+import { drawOperation } from "./draw.ts";
+import { suspectsIn } from "./draw-changes.ts";
+import { oneOf, type Plan, shuffled } from "./plan.ts";
+
+/** Keeps this random stream apart from those of the rest of the plan. */
+const STREAM = 5_000;
+const CONNECTS_MAX = 4;
+const TWIN_CALLS = 4;
+const TWIN_PAUSE_MICROS = 200_000;
+const LEVEL_WITHOUT_SESSIONS = 4;
+/** Right, or a second or an hour off. */
+const CLOCK_OFFSETS = [0, 0, 1_000, -1_000, 3_600_000, -3_600_000];
+
+/**
+ * The plan with clients that connect again and share keys, and with replicas that lie to clients. Half of the plans begin at the last
+ * feature level without client sessions. Half of a plan's changes remove a client's key or admit it again.
+ */
+export function withConnections(plan: Plan, maxFaulty: number): Plan {
+  const random = new Random(plan.seed).fork(STREAM);
+  const level = random.chance(0.5) && { featureLevel: LEVEL_WITHOUT_SESSIONS };
+  const decisions = [
+    ...withClientChanges(random.fork(1), plan),
+    ...drawConnects(random.fork(2), plan),
+    ...drawTwins(random.fork(4), plan),
+    ...drawLiars(random.fork(3), plan, maxFaulty),
+  ];
+  return { ...plan, connections: true, parameters: { ...level, ...plan.parameters }, decisions };
+}
+
+/** The model of the agreed time does not know what becomes of a removed key's leases, so plans with applications keep their changes. */
+function withClientChanges(random: Random, { decisions, applications }: Plan): readonly Decision[] {
+  if (applications === true) return decisions;
+  return decisions.map((each) =>
+    each.kind === "change" && random.chance(0.5)
+      ? { ...each, type: "clients", position: random.below(2) }
+      : each,
+  );
+}
+
+function drawConnects(random: Random, { homes, n, troubleMicros }: Plan): ConnectDecision[] {
+  const sharesKeys = random.chance(0.5);
+  return homes.flatMap((_, client) =>
+    Array.from(
+      { length: random.below(CONNECTS_MAX + 1) },
+      (): ConnectDecision => ({
+        kind: "connect",
+        at: random.chance(0.2) ? 0 : random.below(troubleMicros),
+        client,
+        keyOf: sharesKeys ? random.below(Math.min(2, homes.length)) : client,
+        home: random.below(n),
+        clockOffsetMillis: random.chance(0.25) ? null : oneOf(CLOCK_OFFSETS, random),
+      }),
+    ),
+  );
+}
+
+/** Two processes that start together with one key and right clocks, and make their calls at the same moments, as two gateways may. */
+function drawTwins(random: Random, { homes, n, troubleMicros }: Plan): Decision[] {
+  if (homes.length < 2 || random.chance(0.5)) return [];
+  const start = random.below(troubleMicros - TWIN_CALLS * TWIN_PAUSE_MICROS);
+  return [0, 1].flatMap((client): Decision[] => [
+    { kind: "connect", at: start, client, keyOf: 0, home: random.below(n), clockOffsetMillis: 0 },
+    ...Array.from({ length: TWIN_CALLS }, (_, index): Decision => {
+      const at = start + index * TWIN_PAUSE_MICROS;
+      return { kind: "command", at, client, operations: [drawOperation(random, 2)] };
+    }),
+  ]);
+}
+
+/** The replicas that are faulty anyway, and others while there is room among the f. */
+function drawLiars(random: Random, { decisions, n }: Plan, maxFaulty: number): Decision[] {
+  if (random.chance(0.2)) return [];
+  const suspects = suspectsIn(decisions);
+  const others = shuffled(n, random).filter((replica) => !suspects.has(replica));
+  const liars = [...faultyIn(decisions), ...others.slice(0, Math.max(0, maxFaulty - suspects.size))];
+  return liars.map((replica) => ({ kind: "lying-server", replica, seed: random.next() }));
+}
