@@ -1,5 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { Command, CommanderError } from "commander";
+import { checkArgumentEncoding } from "./output/argument-encoding.ts";
 import { asTyped, COMMAND_GROUPS, type CommandName } from "./output/command-name.ts";
 import { EXIT, Failure, UsageError } from "./output/failure.ts";
 import { interrupt } from "./output/interruption.ts";
@@ -63,6 +64,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
 export async function run(args: readonly string[]): Promise<number> {
   endWithReader();
   try {
+    checkArgumentEncoding(args);
     const program = await programFor(args);
     await program.parseAsync(args, { from: "user" });
     return Number(process.exitCode ?? EXIT.done);

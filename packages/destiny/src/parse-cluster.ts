@@ -4,6 +4,7 @@ import {
   parseClusterDescription,
 } from "@destiny/client/cluster-description";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
+import { findJsonLoss } from "@destiny/core/kernel/json-loss";
 import { DestinyError } from "./errors.ts";
 
 /** The description that a text or an object has. Throws a {@link DestinyError} that calls it by `name`. */
@@ -12,12 +13,19 @@ export function parseCluster(source: string | object, name: string): ClusterDesc
     return source as ClusterDescription;
   }
   try {
-    return parseClusterDescription(typeof source === "string" ? JSON.parse(source) : source);
+    return parseClusterDescription(typeof source === "string" ? parseExactly(source) : source);
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof ClusterDescriptionError)) throw error;
     const message = `${name} does not describe a cluster: ${error.message}. Copy the cluster's client.json again`;
     throw new DestinyError("BAD_CONFIGURATION", message, { cause: error });
   }
+}
+
+function parseExactly(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  const loss = findJsonLoss(text);
+  if (loss !== undefined) throw new SyntaxError(`it ${loss.cause}`);
+  return value;
 }
 
 /** The description at an address. It is all that a client trusts, so nobody on the way may change it. */

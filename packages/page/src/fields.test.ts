@@ -31,3 +31,9 @@ test("an argument without members is one field", () => {
   expect(argumentOf(fieldsOf(null), ['{ "a": 1 }'])).toBe('{"a":1}');
   expect(argumentOf(fieldsOf(null), [""])).toBe("");
 });
+
+test("a field with a number that would be rounded, or with a name twice, is refused", () => {
+  expect(() => argumentOf(TRANSFER, ["bob", "-1234567890123456781"])).toThrow("amount would be rounded");
+  expect(() => argumentOf(TRANSFER, ["bob", "1", "", "", "[1e999]"])).toThrow("tags has a number that");
+  expect(() => argumentOf(fieldsOf(null), ['{"a":1,"a":2}'])).toThrow('has the name "a" twice');
+});

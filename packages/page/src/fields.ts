@@ -1,3 +1,5 @@
+import { findJsonLoss, keepsItsValue } from "@destiny/core/kernel/json-loss";
+
 /** How the text of a field becomes a value: as it is, as JSON, or by a choice among fixed values. */
 export type FieldKind = "text" | "number" | "choice" | "json";
 
@@ -72,10 +74,23 @@ export function argumentOf(fields: readonly Field[], texts: readonly string[]): 
 function valueIn({ member, kind }: Field, text: string): unknown {
   if (kind === "text") return text;
   const name = member ?? "The argument";
-  if (kind === "number") {
-    if (Number.isFinite(Number(text))) return Number(text);
+  if (kind === "number") return numberIn(name, text);
+  const value = jsonIn(name, text);
+  const loss = findJsonLoss(text);
+  if (loss === undefined) return value;
+  throw new Error(`${name} ${loss.cause}.`);
+}
+
+function numberIn(name: string, text: string): number {
+  if (Number.isNaN(Number(text)) || /[^\s\d.e+-]/i.test(text))
     throw new Error(`${name} must be a number, such as 12 or 0.5.`);
-  }
+  if (keepsItsValue(text.trim().replace(/^[+-]/, ""))) return Number(text);
+  throw new Error(
+    `${name} would be rounded, because a 64-bit float cannot hold it. The service must take it as a text.`,
+  );
+}
+
+function jsonIn(name: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

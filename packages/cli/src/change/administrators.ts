@@ -5,6 +5,7 @@ import { isThere } from "@destiny/system/files/read-text";
 import { Option } from "commander";
 import { whole } from "../commands/options.ts";
 import { UsageError } from "../output/failure.ts";
+import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 
 /** `--threshold`: k of the m administrators. */
@@ -36,7 +37,7 @@ export function readAdministrators(
 export function idsOf(word: string): string[] {
   const ids = word.split(",").map((id) => id.trim().toLowerCase());
   if (ids.every((id) => /^[0-9a-f]{64}$/.test(id))) return ids;
-  if (isThere(word)) return readClientsFile(word);
+  if (isThere(word)) return readClientsFile(word, note);
   throw new UsageError(
     `${printable(word)} is neither a file nor an id of 64 hexadecimal digits: destiny key new FILE draws a key, and prints its id`,
   );

@@ -2,6 +2,7 @@ import { readExposedClientId } from "@destiny/node/configuration/key-files";
 import { checkId, readClientsFile } from "@destiny/node/operator/init/clients-file";
 import { isThere, readText } from "@destiny/system/files/read-text";
 import { UsageError } from "../output/failure.ts";
+import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 
 /** Reads clients from arguments, each a key file, a file of ids, or ids with commas or spaces between them. Returns each id once. */
@@ -19,5 +20,5 @@ function idsIn(word: string): string[] {
     );
   }
   const isKey = /seed"\s*:/i.test(readText(word, "name a key file, or a file of ids"));
-  return isKey ? [readExposedClientId(word)] : readClientsFile(word);
+  return isKey ? [readExposedClientId(word)] : readClientsFile(word, note);
 }

@@ -7,6 +7,7 @@ import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { describeProgram } from "@destiny/node/operator/local/describe-program";
 import { Option } from "commander";
 import { UsageError } from "../output/failure.ts";
+import { note } from "../output/print.ts";
 
 /** The options of `init` and `up` that name a new cluster's service, founding data and clients. */
 export interface FoundingOptions {
@@ -40,7 +41,7 @@ export async function foundingPlan(
     throw new UsageError("--with passes data to a service of your own: name the service with --program FILE");
   }
   const founding = file === undefined ? undefined : readFoundingFile(file);
-  const admission = clients === undefined ? undefined : readClientsFile(clients);
+  const admission = clients === undefined ? undefined : readClientsFile(clients, note);
   const service = program === undefined ? undefined : await describeProgram(program, founding);
   return { service, founding, admission };
 }
@@ -62,7 +63,7 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
   const listed = new Set(
     admission.type === "list" ? admission.clients : refuse("--clients", "for any client"),
   );
-  const isIncluded = readClientsFile(options.clients).every((id) => listed.delete(id));
+  const isIncluded = readClientsFile(options.clients, note).every((id) => listed.delete(id));
   // The genesis also lists the gateways and client.key.
   if (!isIncluded || listed.size > replicas.length + 1) refuse("--clients", "for other clients");
 }

@@ -5,6 +5,7 @@ import { readClientsFile } from "@destiny/node/operator/init/clients-file";
 import type { ClusterTerms } from "@destiny/node/operator/init/init-cluster";
 import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
+import { note } from "../output/print.ts";
 import { type FoundingOptions, foundingPlan } from "./founding-options.ts";
 import { whole } from "./options.ts";
 
@@ -94,6 +95,6 @@ export async function termsOf(options: TermsOptions, command: Command): Promise<
   return {
     ...{ program, access, parameters },
     name: command.getOptionValueSource("name") === "cli" ? name : undefined,
-    admission: clients === undefined ? undefined : readClientsFile(clients),
+    admission: clients === undefined ? undefined : readClientsFile(clients, note),
   };
 }

@@ -96,7 +96,7 @@ test("each error of a call names its cause, and changes nothing", async () => {
   expect(await add(-1)).toMatchObject({ status: 422, code: "call-failed", message: "only <b>up</b>" });
   expect(await add("1")).toMatchObject({ status: 400, code: "bad-argument", message: naming("amount") });
   expect(await bed.ask("POST /call/add", "{amount:1}")).toMatchObject({ code: "bad-json" });
-  expect(await bed.ask("POST /call/add", '{"amount":1e999}')).toMatchObject({ code: "bad-argument" });
+  expect(await bed.ask("POST /call/add", '{"amount":1e999}')).toMatchObject({ code: "bad-json" });
   expect(await bed.ask("POST /call/ad")).toMatchObject({
     status: 404,
     message: naming("add, plant/tree, sum"),

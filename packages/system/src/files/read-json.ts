@@ -1,6 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { findJsonLoss } from "@destiny/core/kernel/json-loss";
 import { createScanner, type ParseError, printParseErrorCode, visit } from "jsonc-parser";
-import { readText } from "./read-text.ts";
+import { linesOf, readText } from "./read-text.ts";
 
 /** The deepest nesting of lists and objects that is read. Code that walks a value recursively needs such a limit. */
 const DEPTH_MAX = 64;
@@ -10,7 +11,10 @@ export function readJson(path: string, remedy: string, mebibytesMax?: number): u
   return parseJson(readText(path, remedy, mebibytesMax), path);
 }
 
-/** Parses JSON. The message of the `ConfigurationError` never quotes the text, which may hold secrets. */
+/**
+ * Parses JSON, and refuses a number that would be rounded and a name that an object has twice. The message of the
+ * `ConfigurationError` never quotes a value, which may be a secret.
+ */
 export function parseJson(text: string, name: string): unknown {
   const tooDeep = offsetBeyondDepth(text);
   if (tooDeep !== undefined) {
@@ -18,6 +22,13 @@ export function parseJson(text: string, name: string): unknown {
       `${name} is nested too deeply: line ${lastLineOf(text.slice(0, tooDeep))} opens more than ${DEPTH_MAX} levels of lists and objects`,
     );
   }
+  const value = parseSyntax(text, name);
+  const loss = findJsonLoss(text);
+  if (loss === undefined) return value;
+  throw new ConfigurationError(`${name}, line ${lastLineOf(text.slice(0, loss.offset))}, ${loss.cause}`);
+}
+
+function parseSyntax(text: string, name: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -84,5 +95,5 @@ function describeSymbol(symbol: string): string {
 }
 
 function lastLineOf(text: string): number {
-  return text.split("\n").length;
+  return linesOf(text).length;
 }

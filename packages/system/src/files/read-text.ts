@@ -93,6 +93,20 @@ function unreadable(path: string, error: unknown): ConfigurationError {
 
 /** The text in these bytes. Throws as {@link readText}. */
 export function decodeText(bytes: Uint8Array, name: string): string {
+  const text = decodeUnicode(bytes, name);
+  if (!text.includes("\0")) return text;
+  // Windows PowerShell's >> appends UTF-16 to a file of any encoding.
+  throw new ConfigurationError(
+    `${name} has zero bytes, as in UTF-32 or a mix of encodings: save it as UTF-8`,
+  );
+}
+
+/** The lines of a text with the line ends of any system. */
+export function linesOf(text: string): string[] {
+  return text.split(/\r\n|\r|\n/);
+}
+
+function decodeUnicode(bytes: Uint8Array, name: string): string {
   const encoding = encodingOf(bytes);
   if (encoding !== "utf-8") return decodeWide(bytes, encoding, name);
   if (isUtf8(bytes)) return new TextDecoder().decode(bytes);

@@ -9,7 +9,7 @@ export type GatewayErrorCode =
   | "bad-path"
   /** A parameter of the query is invalid, missing or repeated. The message names the parameter. */
   | "bad-query"
-  /** The body is not JSON. The message names the line. */
+  /** The body is not JSON, has a name twice in one object, or has a number that would be rounded. The message names the line. */
   | "bad-json"
   /**
    * The argument of a call does not fit its schema, or a transaction or a range is invalid. Nothing has

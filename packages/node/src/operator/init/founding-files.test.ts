@@ -23,6 +23,7 @@ test.each<[string, string | Buffer]>([
     `# founders\r\nalice: ${A.toUpperCase()} # Berlin\r\n\r\n# ${"c3".repeat(32)}\r\n0x${B} bob`,
   ],
   ["a spreadsheet", Buffer.from(`\ufeffName;Public Key\r\nalice;"${A}"\r\nbob;${B}\r\n;\r\n`, "utf16le")],
+  ["names with numbers", `client #1 ${A}\rtill #2;${B} #3 was ${"c3".repeat(32)}`],
   ["a JSON list", JSON.stringify([A, B.toUpperCase()])],
   ["JSON by name", JSON.stringify({ alice: A, bob: B })],
   [
@@ -35,10 +36,15 @@ test.each<[string, string | Buffer]>([
     }),
   ],
 ])("a list of clients may be written as %s", (_, content) => {
-  expect(readClientsFile(fileWith(content))).toEqual([A, B]);
+  expect(readClientsFile(fileWith(content), () => undefined)).toEqual([A, B]);
 });
 
 test.each([
+  ["line 1, has # or // before its id", `#1,${A}\n${B}`],
+  ["line 1, has # or // before its id", `# 1;${A}\n${B}`],
+  ["line 1, has # or // before its id", `client #ops ${A}\n${B}`],
+  ["line 1, has no client id", `client ${A.slice(0, 30)}\n${B}`],
+  ['has the name "alice" twice', `{"alice":"${A}","alice":"${B}"}`],
   ["lists no client", "# nobody\n"],
   ["line 2, has no client id", `${A}\n${B.slice(1)}\n`],
   ["line 2, has no client id", `${A}\nbob\n`],
@@ -47,12 +53,21 @@ test.each([
   ["holds a secret key", JSON.stringify({ format: 1, seed: A })],
   ["holds a secret key", `${B}\n${JSON.stringify({ format: 1, seed: A }, null, 2)}`],
 ])("a list of clients is refused: %s", (text, content) => {
-  expect(() => readClientsFile(fileWith(content))).toThrow(text);
+  expect(() => readClientsFile(fileWith(content), () => undefined)).toThrow(text);
 });
+
+test.each([`${A}\n#${B}`, `${A}\n# bob ${B}`, `${A}\n## 2 ${B}`, `{"key":"${A}",\n"bob":"${B}"}`])(
+  "an id that a list leaves out is noted with its line (%#)",
+  (content) => {
+    const notes: string[] = [];
+    expect(readClientsFile(fileWith(content), (line) => notes.push(line))).toEqual([A]);
+    expect(notes).toEqual([expect.stringContaining("line 2, has an id that is left out")]);
+  },
+);
 
 test("founding data is what the written genesis will hold, within a limit", () => {
   expect(readFoundingFile(fileWith('\ufeff{ "n": -0 }'))).toEqual({ n: 0 });
-  expect(() => readFoundingFile(fileWith("[1e999]"))).toThrow("Infinity is not plain data");
+  expect(() => readFoundingFile(fileWith("[1e999]"))).toThrow("would be rounded");
   expect(readFoundingFile(fileWith(`"${"x".repeat(2 ** 20 - 2)}"`))).toHaveLength(2 ** 20 - 2);
   expect(() => readFoundingFile(fileWith(`"${"x".repeat(2 ** 20 - 1)}"`))).toThrow("may have 1048576");
 });
