@@ -76,6 +76,8 @@ const FIRST_LEVEL = {
   clientChanges: 4,
   /** A request may belong to a client session, and its proof then covers the request's digest. Earlier versions cannot decode such a request. */
   clientSessions: 5,
+  /** The `next` of an index's page is bound to its index and range, and a page refuses an `after` from elsewhere. */
+  boundCursors: 5,
   /** Work is counted, and limited for each request, slot and identity. */
   workLimits: 5,
   /** The state has a quota, and identities may have shares of it. */

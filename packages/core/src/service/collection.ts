@@ -72,7 +72,7 @@ export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "lim
   readonly from?: KeyStart<Key> | undefined;
   /** Exclusive upper bound of the keys. */
   readonly to?: KeyStart<Key> | undefined;
-  /** The `next` of the previous page of this index. */
+  /** The `next` of the previous page of this index, range and direction. */
   readonly after?: string | null | undefined;
 }
 

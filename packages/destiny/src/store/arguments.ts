@@ -1,5 +1,5 @@
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
-import { deleteRangeStepOf, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
+import { checkedRangeStepOf, deleteRangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import {
   type Comparison,
   type DeleteRangeStep,
@@ -83,7 +83,7 @@ export function transactionOf(transaction: Transaction, withRevisions = true): T
 export function rangeOf(query: RangeQuery = {}): RangeStep {
   const { reverse = false, keysOnly = false } = query;
   const flags = { reverse: flagOf("reverse", reverse), keysOnly: flagOf("keysOnly", keysOnly) };
-  return rangeStepOf({ ...query, ...flags });
+  return checkedRangeStepOf({ ...query, ...flags }, badArgument);
 }
 
 export function deletionOf(deletion: RangeDeletion = {}): DeleteRangeStep {

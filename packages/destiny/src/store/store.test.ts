@@ -181,3 +181,9 @@ test("a cluster below feature level 3 is named as the reason", async () => {
     });
   }
 });
+
+test("a page after a key outside its range, in the order of bytes, is refused", async () => {
+  const { db } = open();
+  await expect(db.range({ from: "💠", after: "\uffff" })).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
+  expect((await db.range({ from: "\uffff", after: "💠" })).entries).toEqual([]);
+});

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { present } from "../../kernel/invariant.ts";
-import { rulesOf } from "../../kernel/rules.ts";
+import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { BackgroundWork } from "../background-work.ts";
 import { CollectionChanges, type EntryMap } from "../collection-changes.ts";
 import type { HeldState, StateRules } from "../held-state.ts";
@@ -39,7 +39,8 @@ export class CollectionsState<State> implements HeldState<State> {
   plainReferences: boolean;
   checksOptions: boolean;
   dropsUndefined: boolean;
-  hasPages = true;
+  /** `initial` runs before the level is set, and must give the state that it gave in version 0.4.0. */
+  levelRules: Rules = rulesOf({ featureLevel: 4 });
 
   constructor(
     layouts: LayoutRules,
@@ -62,8 +63,8 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   setFeatureLevel(featureLevel: number): void {
-    this.hasPages = rulesOf({ featureLevel }).largeCollections;
-    if (this.hasPages) return;
+    this.levelRules = rulesOf({ featureLevel });
+    if (this.levelRules.largeCollections) return;
     for (const { name, rules } of this.#tables.values()) {
       if (rules.indexes.size + rules.conversions.size === 0) continue;
       throw new ConfigurationError(
@@ -110,7 +111,7 @@ export class CollectionsState<State> implements HeldState<State> {
     this.#storage.invocation = invocation;
     const { generation } = this.#map;
     // Below feature level 4 there is no catalog, and reading one would count against the limits of a conversion.
-    if (generation === this.#catalogGeneration || !this.hasPages) return;
+    if (generation === this.#catalogGeneration || !this.levelRules.largeCollections) return;
     this.#storage.catalog.load();
     this.#catalogGeneration = generation;
   }

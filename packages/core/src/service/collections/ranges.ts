@@ -1,4 +1,5 @@
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
+import type { Rules } from "../../kernel/rules.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { encodeJson, type Json } from "../canonical-json.ts";
 import type { CollectionPage, IndexRange, Range } from "../collection.ts";
@@ -6,6 +7,7 @@ import type { KeyIndex } from "../key-index.ts";
 import { causeOf } from "./errors.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
+import { rowInCursor } from "./page-cursor.ts";
 
 /** Replies list these names, so a further name needs a new feature level. */
 const RANGE_NAMES: OptionNames<Range> = {
@@ -25,12 +27,11 @@ export function checkRange(range: Range, errorOf: ErrorOf): void {
 }
 
 /** Checks the range of an index, and returns the range of the index's rows. */
-export function rangeOfRows(range: IndexRange, errorOf: ErrorOf): Range {
+export function rangeOfRows(range: IndexRange, rules: Rules, errorOf: ErrorOf): Range {
   checkOptionNames(range, INDEX_RANGE_NAMES, errorOf);
   checkPaging(range, errorOf);
-  const { equals, prefix, from, to, after, limit, reverse = false } = range;
-  if (typeof after === "string" && !isRow(after))
-    throw errorOf("after must be the next of a page of this index");
+  const { equals, prefix, from, to, limit, reverse = false } = range;
+  const after = rowAfter(range, rules, errorOf);
   const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeIndexKey): string => {
     try {
       return encoder(range[name] as never);
@@ -50,6 +51,13 @@ export function rangeOfRows(range: IndexRange, errorOf: ErrorOf): Range {
     ...bounded,
     prefix: encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeIndexKey),
   };
+}
+
+function rowAfter({ after }: IndexRange, rules: Rules, errorOf: ErrorOf): string | undefined {
+  if (typeof after !== "string") return undefined;
+  const row = rules.boundCursors ? rowInCursor(after) : after;
+  if (isRow(row)) return row;
+  throw errorOf("after must be the next of a page of this index");
 }
 
 /** The keys in a range, without regard to its limit. */

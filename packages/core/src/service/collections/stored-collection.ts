@@ -1,3 +1,4 @@
+import type { Rules } from "../../kernel/rules.ts";
 import { sameBytes } from "../../wire/reply.ts";
 import { encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
 import { decodeJson, type Json, PlainDataError } from "../canonical-json.ts";
@@ -8,6 +9,7 @@ import { KeyIndex } from "../key-index.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { KEY_BYTES_MAX } from "../key-value.ts";
 import { encodeValue, freeze } from "./entry-functions.ts";
+import { checkKeyCursor } from "./page-cursor.ts";
 import { checkRange, firstOf, keysIn, pageOf } from "./ranges.ts";
 import { StoredIndex } from "./stored-index.ts";
 import type { Table } from "./table.ts";
@@ -17,8 +19,7 @@ export interface LevelRules {
   /** Whether ranges are checked and take `after` and `limit`. Earlier versions ignore both, and their logs must replay alike. */
   readonly checksOptions: boolean;
   readonly dropsUndefined: boolean;
-  /** Whether the cluster has the feature `largeCollections`. */
-  readonly hasPages: boolean;
+  readonly levelRules: Rules;
 }
 
 /** A collection as a service's functions get it. */
@@ -90,16 +91,21 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   }
 
   page(range: Range = {}): CollectionPage<Json> {
-    if (!this.#rules.hasPages)
+    if (!this.#rules.levelRules.largeCollections)
       throw new Error(`${this.#table.name}.page needs a cluster of feature level 4: run destiny upgrade`);
     const errorOf = (message: string): Error => this.#rangeError(message);
     checkRange(range, errorOf);
+    if (this.#rules.levelRules.boundCursors) checkKeyCursor(range, (key) => this.has(key), errorOf);
     return pageOf(keysIn(this.#table.keys, range), (key) => [key, this.get(key) as Json], range, errorOf);
   }
 
   index(name: string): CollectionIndex<Json> {
     const { name: collection, rules } = this.#table;
-    if (rules.indexes.has(name)) return new StoredIndex(name, this.#table, this.#values, this);
+    if (rules.indexes.has(name))
+      return new StoredIndex(name, this.#table, this.#values, {
+        collection: this,
+        rules: this.#rules.levelRules,
+      });
     const declared =
       rules.indexes.size === 0
         ? "declare it with withIndexes"

@@ -1,10 +1,12 @@
 import { present } from "../../kernel/invariant.ts";
+import type { Rules } from "../../kernel/rules.ts";
 import type { Json } from "../canonical-json.ts";
 import type { Collection, CollectionIndex, CollectionPage, IndexRange, Range } from "../collection.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
+import { checkIndexCursor, cursorOf } from "./page-cursor.ts";
 import { keysIn, pageOf, rangeOfRows } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
@@ -14,17 +16,19 @@ export class StoredIndex implements CollectionIndex<Json> {
   readonly #table: Table;
   readonly #values: CollectionChanges;
   readonly #collection: Pick<Collection<Json>, "get">;
+  readonly #rules: Rules;
 
   constructor(
     name: string,
     table: Table,
     values: CollectionChanges,
-    collection: Pick<Collection<Json>, "get">,
+    { collection, rules }: { readonly collection: Pick<Collection<Json>, "get">; readonly rules: Rules },
   ) {
     this.#name = name;
     this.#table = table;
     this.#values = values;
     this.#collection = collection;
+    this.#rules = rules;
     Object.freeze(this);
   }
 
@@ -33,7 +37,7 @@ export class StoredIndex implements CollectionIndex<Json> {
   }
 
   *keys(range: IndexRange = {}): Generator<string> {
-    const rows = rangeOfRows(range, (message) => this.#rangeError(message));
+    const rows = this.#rangeOfRows(range);
     // A loop that moves its entries ahead in the index would otherwise meet them again, and might never end.
     const yielded = new Set<string>();
     for (const row of this.#rowsIn(rows)) {
@@ -47,8 +51,24 @@ export class StoredIndex implements CollectionIndex<Json> {
 
   page(range: IndexRange = {}): CollectionPage<Json> {
     const errorOf = (message: string): Error => this.#rangeError(message);
-    const rows = rangeOfRows(range, errorOf);
-    return pageOf(this.#rowsIn(rows), (row) => this.#entry(keyInRow(row)), rows, errorOf);
+    const rows = this.#rangeOfRows(range);
+    const page = pageOf(this.#rowsIn(rows), (row) => this.#entry(keyInRow(row)), rows, errorOf);
+    if (page.next === undefined || !this.#rules.boundCursors) return page;
+    return { ...page, next: cursorOf(this.#identity(), rows, page.next) };
+  }
+
+  #rangeOfRows(range: IndexRange): Range {
+    const errorOf = (message: string): Error => this.#rangeError(message);
+    const rows = rangeOfRows(range, this.#rules, errorOf);
+    if (this.#rules.boundCursors && typeof range.after === "string")
+      checkIndexCursor(this.#identity(), rows, range.after, errorOf);
+    return rows;
+  }
+
+  /** Changes when the index is built anew, because its keys may then have another meaning. */
+  #identity(): string {
+    const id = this.#table.layout?.indexes.find(({ name }) => name === this.#name)?.id;
+    return `${this.#table.name}:${id}:${this.#name}`;
   }
 
   #entry(key: string): [string, Json] {

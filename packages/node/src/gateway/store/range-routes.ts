@@ -1,6 +1,5 @@
 import type { IncomingMessage } from "node:http";
 import { present } from "@destiny/core/kernel/invariant";
-import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
 import { onlyReads } from "@destiny/core/service/key-value/requests";
 import type { RouteContext } from "../backend/backend.ts";
 import { READ_PARAMETERS, refuseConsistency, withConsistency } from "../backend/consistency.ts";
@@ -9,7 +8,7 @@ import { readJsonBody } from "../http/read-json.ts";
 import { flagOf, queryOf, wholeNumberOf } from "../http/target.ts";
 import { runStep, transact } from "./ask-store.ts";
 import { stepJson } from "./store-json.ts";
-import { deletionStepOf, transactionOf } from "./transaction-schema.ts";
+import { deletionStepOf, pageStepOf, transactionOf } from "./transaction-schema.ts";
 
 const RANGE_PARAMETERS = ["prefix", "from", "to", "limit"] as const;
 const PAGE_PARAMETERS = [...RANGE_PARAMETERS, "after", "reverse", "keysOnly", ...READ_PARAMETERS] as const;
@@ -26,7 +25,7 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
     reverse: flagOf("reverse", query.reverse),
     keysOnly: flagOf("keysOnly", query.keysOnly),
   };
-  const step = method === "DELETE" ? deletionStepOf(range) : rangeStepOf(range);
+  const step = method === "DELETE" ? deletionStepOf(range) : pageStepOf(range);
   const { result, revision, headers } = await runStep(step, withConsistency(request, context, query));
   const { type: _, ...body } = stepJson(step, result);
   return json({ ...body, revision }, headers);

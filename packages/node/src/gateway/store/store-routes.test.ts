@@ -215,3 +215,13 @@ test("the gateway has every route that its OpenAPI document describes", async ()
     }
   }
 });
+
+test("a transaction with a name twice, and a page after a key of another range, are refused", async () => {
+  await open(["a1"]);
+  const twice = '{"compare":[{"key":"a1","exists":false}],"compare":[],"success":[{"delete":"a1"}]}';
+  expect(await bed.ask("POST /txn", twice)).toMatchObject({ status: 400, code: "bad-json" });
+  expect(await bed.ask("GET /kv?prefix=a&after=b1")).toMatchObject({ status: 400, code: "bad-argument" });
+  expect(await bed.ask("POST /txn", '{"success":[{"range":{"to":"b","after":"b"}}]}')).toMatchObject({
+    code: "bad-argument",
+  });
+});

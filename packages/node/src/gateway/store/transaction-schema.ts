@@ -1,9 +1,14 @@
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
-import { deleteRangeStepOf, type GivenRange, rangeStepOf } from "@destiny/core/service/key-value/range-steps";
+import {
+  checkedRangeStepOf,
+  deleteRangeStepOf,
+  type GivenRange,
+} from "@destiny/core/service/key-value/range-steps";
 import {
   type Comparison,
   type DeleteRangeStep,
   OPERATORS,
+  type RangeStep,
   type Step,
   type TransactionRequest,
 } from "@destiny/core/service/key-value/requests";
@@ -89,6 +94,11 @@ export function transactionOf(body: unknown): Pick<TransactionRequest, "compare"
   };
 }
 
+/** The step that reads a page of a range. Throws an {@link HttpError} if `after` is of another range. */
+export function pageStepOf(range: GivenRange): RangeStep {
+  return checkedRangeStepOf(range, (message) => invalidTransactionError(`${message}.`));
+}
+
 /** The step that deletes a range. Throws an {@link HttpError} if the range has no bound. */
 export function deletionStepOf(range: GivenRange): DeleteRangeStep {
   const step = deleteRangeStepOf(range);
@@ -131,7 +141,7 @@ function stepOf(step: z.infer<typeof stepShape>): Step {
   if (Object.keys(step).length !== 1) throw invalidStepError();
   if (step.get !== undefined) return { type: "get", key: step.get };
   if (step.delete !== undefined) return { type: "delete", key: step.delete };
-  if (step.range !== undefined) return rangeStepOf(step.range);
+  if (step.range !== undefined) return pageStepOf(step.range);
   if (step.deleteRange !== undefined) return deletionStepOf(step.deleteRange);
   throw invalidStepError();
 }

@@ -1,0 +1,55 @@
+// The `next` of a page under the rule `boundCursors` (docs/adr/exact-input.md). That of an index is "c", a checksum, a dot and the last
+// row. That of a collection is the last key. A row never begins with "c".
+import type { Range } from "../collection.ts";
+import { isRow } from "./index-key.ts";
+
+const TAG = /^c[0-9a-f]{8}\./;
+const FNV_OFFSET = 0x811c_9dc5;
+const FNV_PRIME = 0x0100_0193;
+const REMEDY = "pass the next of a page of the same range, or begin again without after";
+
+type ErrorOf = (message: string) => Error;
+
+/**
+ * The cursor after a row. Its checksum finds mistakes, and is no protection: any cursor yields only rows of the range. The values of
+ * `from` and `to` are left out, because a bound such as the present time moves from page to page.
+ */
+export function cursorOf(
+  index: string,
+  { prefix = "", from = "", to, reverse = false }: Range,
+  row: string,
+): string {
+  const text = JSON.stringify([index, prefix, from === "", to === undefined, reverse, row]);
+  let sum = FNV_OFFSET;
+  for (let at = 0; at < text.length; at += 1) sum = Math.imul(sum ^ text.charCodeAt(at), FNV_PRIME);
+  return `c${(sum >>> 0).toString(16).padStart(8, "0")}.${row}`;
+}
+
+/** The row of a cursor. A cursor of feature level 4, which a service may have stored, is only the row. */
+export function rowInCursor(cursor: string): string {
+  return cursor.replace(TAG, "");
+}
+
+/** Throws unless a page of this index and range of rows can have ended with the cursor. */
+export function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: ErrorOf): void {
+  const row = rowInCursor(cursor);
+  if (row !== cursor && cursor !== cursorOf(index, rows, row))
+    throw errorOf(
+      `after belongs to another index, range or direction, or the index was built anew: ${REMEDY}`,
+    );
+  checkWithin(rows, row, errorOf);
+}
+
+/** Throws unless a page of this range of a collection can have ended with `after`. */
+export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
+  const { after } = range;
+  if (!after) return;
+  if (TAG.test(after) && isRow(rowInCursor(after)) && !isKey(after))
+    throw errorOf(`after belongs to an index: ${REMEDY}`);
+  checkWithin(range, after, errorOf);
+}
+
+function checkWithin({ prefix = "", from = "", to }: Range, position: string, errorOf: ErrorOf): void {
+  if (!position.startsWith(prefix) || position < from || (to !== undefined && position >= to))
+    throw errorOf(`after lies outside the range: ${REMEDY}`);
+}
