@@ -11,6 +11,7 @@ import { destiny } from "./support/command.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
 import { NOTES_FILE } from "./support/notes-service.ts";
 import { TestCluster } from "./support/test-cluster.ts";
+import { until } from "./support/until.ts";
 
 // `destiny gateway` in front of a service. gateway-reads.test.ts has it in front of the store.
 
@@ -101,9 +102,45 @@ test("both kinds of gateway demand the token, and give receipts also for refused
   }
 });
 
+test("both kinds of gateway survive SIGHUP, take a second token, and end its streams when it is removed", async () => {
+  const [urls, headers] = [[gateway.url, replicaUrl()], { Authorization: `Bearer second-${TOKEN}` }];
+  const save = async (text: string, status: number): Promise<void> => {
+    writeFileSync(pathOf("token"), text);
+    gateway.command.child.kill("SIGHUP");
+    process.kill((await cluster.local.status(0)).pid, "SIGHUP");
+    for (const url of urls) {
+      await until(
+        "the file is read",
+        async () => (await post(`${url}/call/all`, undefined, headers)).status === status,
+      );
+      expect((await post(`${url}/call/all`)).status).toBe(200);
+    }
+  };
+  await save(`${TOKEN}\nTOKEN="second-${TOKEN}"\n`, 200);
+  const streams = await Promise.all(urls.map((url) => fetch(`${url}/events`, { headers })));
+  await save(TOKEN, 401);
+  for (const stream of streams) await expect(stream.text()).rejects.toThrow();
+  expect(gateway.command.stderr).toContain("got SIGHUP and keeps running");
+});
+
+test("a 64-bit id in JSON is refused by the gateway and by destiny call", async () => {
+  const body = '{"text":"id","stars":1234567890123456781}';
+  const response = await fetch(`${gateway.url}/receipts/call/add`, {
+    method: "POST",
+    body,
+    headers: AUTHORIZATION,
+  });
+  expect([response.status, await response.text()]).toEqual([
+    400,
+    expect.stringContaining("would be rounded"),
+  ]);
+  const { code, stderr } = await destiny("call", "add", body, "--dir", cluster.local.directory);
+  expect([code, stderr]).toEqual([2, expect.stringContaining("would be rounded")]);
+});
+
 test("a page uses a relay with the token", async () => {
   const description = JSON.parse(readFileSync(pathOf("client.json"), "utf8"));
-  const db = await connect(description, { gateways: replicaUrl(), token: TOKEN });
+  const db = await connect(description, { gateways: replicaUrl(), token: `Bearer ${TOKEN}\r\n` });
   onTestFinished(() => db.close());
   for await (const { data } of db.events(null)) return expect(data).toMatchObject({ text: "first" });
   expect.unreachable("the stream has ended");

@@ -18,6 +18,7 @@ const ALLOWED = new Set([
   ),
   ...["read-text", "replace-file", "writing"].map((name) => `@destiny/system/files/${name}`),
   "@destiny/system/network/source",
+  "@destiny/system/process/hangup",
   ...[
     "buffer",
     "child_process",
@@ -28,6 +29,7 @@ const ALLOWED = new Set([
     "path",
     "timers/promises",
     "tls",
+    "tty",
     "util",
     "zlib",
   ].map((name) => `node:${name}`),

@@ -106,6 +106,7 @@ test.each([
   await expect(first.program.end()).rejects.toThrow("SIGKILL");
 
   const { program, port } = await start(folder, command("start"));
+  program.child.kill("SIGHUP");
   expect(await certify(port, 2)).toEqual({ hasServed: true, isCertified: false });
   expect(await certify(port, 1)).toEqual({ hasServed: true, isCertified: true });
   program.child.kill("SIGTERM");

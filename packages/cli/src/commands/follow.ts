@@ -6,6 +6,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { readExportFile } from "@destiny/node/operator/export/export-file";
 import { type FollowProgress, followHistory } from "@destiny/node/operator/history/follow";
 import { isThere } from "@destiny/system/files/read-text";
+import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, Option } from "commander";
 import { type ClientOptions, findCluster, seedOf, withClusterOptions } from "../cluster/find-cluster.ts";
 import { Failure, UsageError } from "../output/failure.ts";
@@ -57,6 +58,7 @@ export function followCommand(): Command {
 async function follow(options: FollowOptions): Promise<void> {
   const { out, once, json, deadline } = options;
   const [signal, progress] = [interruption(), new Progress()];
+  if (!once) surviveHangups((message) => progress.line(message));
   const cluster = findCluster(options);
   const from = options.from === undefined ? undefined : await firstSlotOf(options.from, cluster);
   let lineAt = Number.NEGATIVE_INFINITY;

@@ -10,6 +10,7 @@ import type { KnownService } from "@destiny/node/process/ask-facts";
 import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import { StandaloneGateway, type StandaloneOptions } from "@destiny/node/process/standalone-gateway";
 import { formatAddress } from "@destiny/signer/connection/address";
+import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
   type ClientOptions,
@@ -72,7 +73,10 @@ function accessOptions(): Option[] {
     new Option("--etcd <host:port>", "where to serve etcd's v3 gRPC API for the key-value store").argParser(
       parseListenAddress,
     ),
-    new Option("--token-file <file>", "file with the bearer token that requests for data must have"),
+    new Option(
+      "--token-file <file>",
+      "file with bearer tokens, one on each line, of which requests for data must have one; changes apply within a second",
+    ),
     new Option("--without-token", "serve other machines without a token").conflicts("tokenFile"),
     originOption(),
     new Option(
@@ -117,9 +121,10 @@ async function gateway(options: GatewayOptions): Promise<void> {
   checkExposure("--listen", options.listen, options);
   if (options.etcd !== undefined) checkExposure("--etcd", options.etcd, options);
   restartWithRuntimeOptions();
+  const log = openLog({ level: "info" });
+  surviveHangups((message) => log.logger.info(message));
   const settings = await settingsOf(options);
   const stopping = interruption();
-  const log = openLog({ level: "info" });
   lockIdempotencyFile(settings.idempotency.file, (message) => log.logger.warn(message));
   const running = await StandaloneGateway.open({ ...settings, etcd: options.etcd, logger: log.logger });
   try {

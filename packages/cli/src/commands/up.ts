@@ -19,6 +19,7 @@ import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { describeExit } from "@destiny/node/operator/local/replica-process";
 import { isThere } from "@destiny/system/files/read-text";
+import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, type Option } from "commander";
 import { fetchStatuses } from "../cluster/statuses.ts";
 import { startAll } from "../cluster/throwaway-cluster.ts";
@@ -133,6 +134,7 @@ function withUsual(option: Option, usual: string): Option {
 }
 
 async function up(options: UpOptions): Promise<void> {
+  surviveHangups(note);
   const signal = interruption();
   const placement = placementOf(options.wan);
   const temporary = options.dir === undefined ? mkdtempSync(join(tmpdir(), "destiny-")) : undefined;

@@ -1,6 +1,7 @@
 import { statSync, writeFileSync } from "node:fs";
 import { readRecording } from "@destiny/simulator/recording/recording-file";
 import { toTraceEvents } from "@destiny/simulator/recording/trace-events";
+import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
@@ -46,6 +47,7 @@ async function view(file: string, options: ViewOptions): Promise<void> {
   if (page === null) return;
   const signal = interruption();
   const server = await serveViewer(page, options.port ?? 0);
+  surviveHangups(note);
   printLine(server.url);
   note("Open this address in a browser. Ctrl-C stops the server.");
   if (options.open && process.stdout.isTTY) openInBrowser(server.url);

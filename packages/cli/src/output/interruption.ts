@@ -14,7 +14,11 @@ export function interruption(): AbortSignal {
   const controller = new AbortController();
   shared = controller;
   onStopRequest(
-    () => controller.abort(new Failure("interrupted")),
+    (signal) => {
+      // Commands such as `watch` end without a message, which is right only for Ctrl-C and SIGTERM.
+      if (signal === "SIGHUP") process.stderr.write("destiny: got SIGHUP and stops\n");
+      controller.abort(new Failure("interrupted"));
+    },
     // The handlers of "exit" end the child processes.
     () => process.exit(EXIT.failed),
   );

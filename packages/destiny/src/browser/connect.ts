@@ -2,6 +2,7 @@ import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import { type AnyProof, proofHolds } from "@destiny/client/proofs/proof";
 import type { VerifiedReceipt } from "@destiny/client/proofs/receipt";
+import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
@@ -32,10 +33,11 @@ export interface ConnectOptions extends CommonOptions {
 /** Connects to a cluster through its gateways. Rejects with a `DestinyError` if it cannot be reached in time. */
 export async function connect(source: ClusterSource, options: ConnectOptions): Promise<Connection> {
   checkConnectOptions(options, CONNECT_OPTIONS);
-  const { gateways, key, token, ...common } = options;
+  const { gateways, key, token: given, ...common } = options;
+  const token = given === undefined || given === null ? undefined : tokenOf(given);
   const cluster = await describeCluster(source);
   const epochs = new EpochFollower(cluster);
-  if (!(await provesReplies(epochs, options))) {
+  if (!(await provesReplies(epochs, gateways, token))) {
     throw new DestinyError(
       "NO_PROOF",
       "this cluster answers without certificates, so that a page would have to trust its gateway: connect from Node, or create a cluster without --replies plain",
@@ -66,7 +68,11 @@ export async function verifyReceipt(
 }
 
 /** Whether replies have certificates. A cluster with plain replies may have got certificates in a later epoch. */
-async function provesReplies(epochs: EpochFollower, { gateways, token }: ConnectOptions): Promise<boolean> {
+async function provesReplies(
+  epochs: EpochFollower,
+  gateways: ConnectOptions["gateways"],
+  token?: string,
+): Promise<boolean> {
   const proves = (): boolean => epochs.cluster.replyScheme.kind !== "plain";
   for (const url of proves() ? [] : addressesOf(gateways))
     if (!proves()) await epochs.look(url, pagesOfGateway(url, token));
@@ -76,6 +82,16 @@ async function provesReplies(epochs: EpochFollower, { gateways, token }: Connect
 async function describeCluster(source: ClusterSource): ReturnType<typeof fetchCluster> {
   if (source instanceof URL) return fetchCluster(source);
   return typeof source === "string" ? fetchCluster(toUrl(source)) : parseCluster(source, "the object");
+}
+
+/** A token that a header cannot hold would make every gateway seem unreachable. */
+function tokenOf(given: unknown): string {
+  if (typeof given === "string") {
+    // The gateway removes `TOKEN=` and quotation marks itself, and one of version 0.4.0 takes them for a part of the token.
+    const token = [given.trim(), bareToken(given)].find(hasTokenCharacters);
+    if (token !== undefined) return token;
+  }
+  throw new DestinyError("BAD_CONFIGURATION", 'the option "token" must be one token of ASCII without spaces');
 }
 
 function addressesOf(gateways: ConnectOptions["gateways"] | undefined): readonly string[] {

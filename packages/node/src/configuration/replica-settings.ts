@@ -66,7 +66,7 @@ export interface ReplicaSettings {
   readonly origins: readonly string[];
   /** Further names under which the HTTP listeners are reached, such as that of a proxy. */
   readonly hostNames?: readonly string[] | undefined;
-  /** File with the bearer token that the gateway demands of requests for data. */
+  /** File with bearer tokens, one on each line, of which requests for data must have one. Changes apply within a second. */
   readonly tokenFile?: string | undefined;
   /** Folder of the store. */
   readonly data: string;

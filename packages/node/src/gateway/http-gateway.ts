@@ -191,6 +191,12 @@ export class HttpGateway {
     response.once("close", () => this.#streams.delete(response));
     response.flushHeaders();
     begin(response);
+    const { token } = this.#options;
+    if (token === undefined || !touchesData(response.req)) return;
+    response.once(
+      "close",
+      token.onRevoked(response.req.headers.authorization ?? "", () => response.destroy()),
+    );
   }
 
   async #answer(request: IncomingMessage): Promise<Answer> {

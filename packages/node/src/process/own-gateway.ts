@@ -66,6 +66,7 @@ interface Submitter {
 export class OwnGateway {
   readonly #parts: GatewayParts;
   readonly #token: BearerToken | undefined;
+  readonly #unfollowToken: (() => void) | undefined;
   readonly #listener = new MovingListener("http");
   /** The client of the present gateway key, and for a while those of former keys. */
   readonly #clients = new Set<Client>();
@@ -78,6 +79,7 @@ export class OwnGateway {
     const { tokenFile } = parts.replica.configuration;
     this.#parts = parts;
     this.#token = tokenFile === undefined ? undefined : BearerToken.read(tokenFile);
+    this.#unfollowToken = this.#token?.follow(partLog(parts.log.logger, "gateway"));
   }
 
   /**
@@ -96,6 +98,8 @@ export class OwnGateway {
   }
 
   async close(): Promise<void> {
+    this.#unfollowToken?.();
+    this.#parts.own.setPort("http", undefined);
     await this.#listener.close();
     await Promise.all([...this.#clients].map((client) => client.close()));
     await this.#idempotency?.close();

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
+import { surviveHangups } from "@destiny/system/process/hangup";
 import { Countdown } from "@destiny/system/time/running-time";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
@@ -76,6 +77,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+  surviveHangups((message) => void process.stderr.write(`destiny: ${message}\n`));
   const told = whenStopRequested();
   const stopping = new AbortController();
   void told.then(() => stopping.abort());
@@ -88,6 +90,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       told,
     },
     async (configuration, log) => {
+      surviveHangups((message) => log.logger.info(message));
       checkAndRecordService(configuration, replicated, program);
       if (service !== undefined) {
         guardProcess(parametersOf(configuration.genesis));

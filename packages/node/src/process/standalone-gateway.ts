@@ -49,11 +49,15 @@ export class StandaloneGateway {
   readonly #client: Client;
   readonly #watch: ClusterWatch;
   readonly #metrics: GatewayMetrics = createGatewayMetrics();
+  readonly #unfollowToken: (() => void) | undefined;
+  /** Whether all ports listen. */
+  #listens = false;
   #http: HttpGateway | undefined;
   #etcd: GrpcServer | undefined;
 
   private constructor(client: Client, options: StandaloneOptions) {
     this.#client = client;
+    this.#unfollowToken = options.token?.follow(options.logger);
     this.#watch = new ClusterWatch(client, options.program, options.logger);
     this.context = { backend: this.#createBackend(options), deadlineMillis: options.deadlineMillis };
   }
@@ -74,6 +78,7 @@ export class StandaloneGateway {
     try {
       await gateway.#start(options);
       await gateway.#startEtcd(options);
+      gateway.#listens = true;
       return gateway;
     } catch (error) {
       await gateway.close();
@@ -93,6 +98,8 @@ export class StandaloneGateway {
 
   /** Lets the requests under way finish for a moment, and then ends all connections. */
   async close(): Promise<void> {
+    this.#listens = false;
+    this.#unfollowToken?.();
     await Promise.all([this.#http?.close(), this.#etcd?.close()]);
     this.#watch.close();
     await this.#client.close();
@@ -164,7 +171,8 @@ export class StandaloneGateway {
       }),
       idempotency: new IdempotencyKeys({ ...idempotency, cluster: toHex(cluster), warn }),
       status: () => this.#status(),
-      unreadiness: () => this.#watch.unreadiness(),
+      unreadiness: () =>
+        this.#listens ? this.#watch.unreadiness() : ["not all ports of the gateway listen"],
       metrics: this.#metrics.text,
     };
   }

@@ -1,3 +1,4 @@
+import { survivesHangups } from "@destiny/system/process/hangup";
 import { runningMillis } from "@destiny/system/time/running-time";
 
 /**
@@ -6,7 +7,7 @@ import { runningMillis } from "@destiny/system/time/running-time";
  */
 const SAME_REQUEST_MILLIS = 1_000;
 
-/** The signals that request a graceful shutdown. */
+/** The signals that request a graceful shutdown. SIGHUP does not in a process that serves. */
 export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
@@ -16,6 +17,7 @@ export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 export function onStopRequest(stop: (signal: string) => void, insist: () => void): void {
   let firstAt: number | undefined;
   const onSignal = (signal: string): void => {
+    if (signal === "SIGHUP" && survivesHangups()) return;
     if (firstAt === undefined) {
       firstAt = runningMillis();
       stop(signal);
@@ -25,12 +27,13 @@ export function onStopRequest(stop: (signal: string) => void, insist: () => void
 }
 
 /**
- * Removes the handlers of these signals, so that a signal ends the process while its event loop is blocked.
+ * Removes the handlers of SIGINT and SIGTERM, so that a signal ends the process while its event loop is blocked.
  * Returns how to undo that.
  */
 export function releaseStopSignals(): () => void {
-  const handlers = STOP_SIGNALS.map((name) => ({ name, listeners: process.listeners(name) }));
-  for (const name of STOP_SIGNALS) process.removeAllListeners(name);
+  const names = STOP_SIGNALS.filter((name) => name !== "SIGHUP");
+  const handlers = names.map((name) => ({ name, listeners: process.listeners(name) }));
+  for (const name of names) process.removeAllListeners(name);
   return () => {
     for (const { name, listeners } of handlers) for (const listener of listeners) process.on(name, listener);
   };

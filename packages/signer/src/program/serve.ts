@@ -1,4 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { surviveHangups } from "@destiny/system/process/hangup";
 import { formatAddress } from "../connection/address.ts";
 import { SignerTlsServer, type TlsServerOptions } from "../connection/tls-server.ts";
 import { RollbackGuardLost } from "../journal/rollback-guard.ts";
@@ -8,8 +9,9 @@ const OPERATOR_STATUS = 2;
 
 /** Serves the host until a stop signal, and resolves when the host's calls are finished. The caller then closes the signer. */
 export async function serveUntilStopped(options: Omit<TlsServerOptions, "log" | "onFailure">): Promise<void> {
+  surviveHangups(log);
   const stopped = new Promise((resolve) => {
-    for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, resolve);
+    for (const name of ["SIGTERM", "SIGINT"]) process.on(name, resolve);
   });
   const server = await SignerTlsServer.listen({ ...options, log, onFailure: die });
   say(`The signer is listening on ${formatAddress(server.address)}.`);

@@ -248,6 +248,16 @@ test("every call for data needs the token, which Authenticate gives for the pass
   expect(await ask("KV/Put", PUT, { authorization: `Bearer ${token}` })).toHaveProperty("header");
 });
 
+test("a watch ends when its token is revoked", async () => {
+  const token = new BearerToken("secret");
+  const onRevoked = vi.spyOn(token, "onRevoked");
+  await open({ token });
+  const watches = new Call("Watch/Watch", { token: "secret" });
+  await watches.ask({ create: ALL });
+  onRevoked.mock.calls[0]?.[1]();
+  expect(await watches.status).toBe("16 etcdserver: invalid auth token");
+});
+
 test("access rules refuse calls and watches, and a watch of a range asks only for the events that the rules allow", async () => {
   await open();
   store.service.restrict([{ clients: [GatewayBed.KEY], read: [], write: ["a/"] }]);

@@ -100,11 +100,15 @@ function clusterMethods(store: EtcdStore, { token }: EtcdServerOptions): Record<
 }
 
 /** etcd's clients send the header `token`. The header `authorization` works as it does over HTTP. */
-function checkToken({ headers }: GrpcCall, token: BearerToken): void {
+function checkToken(call: GrpcCall, token: BearerToken): void {
+  const { headers } = call;
   const given = headers["token"]?.toString() ?? headers.authorization?.replace(/^bearer +/i, "");
   if (given === undefined)
     throw etcdError("no token", "give any user name, with the gateway's token as the password");
   if (!token.matches(given)) throw etcdError("wrong token");
+  // Of all calls, only these two streams have no end of their own.
+  if (/\/(Watch|LeaseKeepAlive)$/.test(headers[":path"] ?? ""))
+    call.onClose(token.onRevoked(given, () => call.end(etcdError("wrong token"))));
 }
 
 /** The name by which the client has reached the gateway, which also works through a forwarded port. Some clients send none. */

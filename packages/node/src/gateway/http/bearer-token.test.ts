@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
-import { afterAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { BearerToken } from "./bearer-token.ts";
 
 const TOKEN = "0123456789abcdef+/=";
@@ -22,10 +22,47 @@ test("a token file may be saved in any usual way", () => {
 });
 
 test.each([
-  ["", "has 0 characters"],
+  `"${TOKEN}"`,
+  `“${TOKEN}”`,
+  `TOKEN=${TOKEN}`,
+  `export Api_Token='${TOKEN}'`,
+  `token: ${TOKEN}`,
+  `Authorization: Bearer ${TOKEN}`,
+])("the line %s gives the bare token, and a caller may also send the line", (line) => {
+  const token = read(`#old-token-of-some-length\r${line} # ours\r`);
+  const given = [TOKEN, line, "#old-token-of-some-length", "old-token-of-some-length"];
+  expect(given.map((each) => token.matches(each))).toEqual([true, true, false, false]);
+});
+
+test("an invalid file keeps the earlier tokens, and a changed file replaces them without a signal", async () => {
+  const [token, fresh] = [read(TOKEN), "f".repeat(32)];
+  const [log, end] = [{ info: vi.fn(), warn: vi.fn() }, vi.fn()];
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  onTestFinished(token.follow(log));
+  token.onRevoked(TOKEN, end);
+  writeFileSync(join(folder, "token"), "");
+  process.emit("SIGHUP", "SIGHUP");
+  await vi.waitFor(() => expect(log.warn).toHaveBeenCalledOnce(), 10_000);
+  expect([token.matches(TOKEN), end.mock.calls.length]).toEqual([true, 0]);
+  expect(() => token.check(`Bearer ${fresh}`)).toThrow("token file cannot be used");
+  writeFileSync(join(folder, "token"), fresh);
+  vi.advanceTimersByTime(1_000);
+  await vi.waitFor(() => expect(end).toHaveBeenCalledOnce(), 10_000);
+  expect([token.matches(TOKEN), token.matches(fresh)]).toEqual([false, true]);
+});
+
+test.each([
+  ["", "has no token"],
   ["secret", "has 6 characters"],
   ["s".repeat(1_025), "has 1025 characters"],
-  [`${TOKEN}\n${TOKEN}`, "one line of ASCII"],
+  [`${TOKEN}\r${TOKEN} ${TOKEN}`, "line 2, must have one token of ASCII"],
+  ["DESTINY_GATEWAY_TOKEN=", "has 0 characters"],
+  [`TOKEN=${TOKEN}\nHOST=gateway.example.org`, "line 2, sets another variable"],
+  ["TOKEN=$DESTINY_GATEWAY_TOKEN", "has a placeholder"],
+  [`"${TOKEN}`, "stray quotation mark"],
+  [`{"token":"${TOKEN}"}`, "has JSON"],
+  [`${TOKEN}\n`.repeat(65), "may have 64"],
 ])("a file that has no token is refused (%#)", (content, message) => {
   expect(() => read(content)).toThrow(message);
 });

@@ -1,50 +1,114 @@
-import { hash, timingSafeEqual } from "node:crypto";
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { readText } from "@destiny/system/files/read-text";
+import { hash } from "node:crypto";
+import { stat } from "node:fs/promises";
+import { bareToken } from "@destiny/client/token-text";
+import type { Logger } from "pino";
 import { HttpError } from "./http-error.ts";
+import { readTokenFile } from "./token-file.ts";
 
-const TOKEN_LENGTH_MIN = 16;
-const TOKEN_LENGTH_MAX = 1_024;
 const SCHEME = /^bearer +/i;
-const REMEDY = "write a token into it, as by openssl rand -hex 32";
+/** The file is polled, because notifications miss a replaced link, as in a Kubernetes secret, and changes on network file systems. */
+const POLL_MILLIS = 1_000;
 
-/** The secret that callers of a gateway must send as `Authorization: Bearer TOKEN`. */
+type TokenLog = Pick<Logger, "info" | "warn">;
+
+/** The secrets of which callers of a gateway must send one as `Authorization: Bearer TOKEN`. */
 export class BearerToken {
-  readonly #digest: Buffer;
+  /** Digests are compared, so the time taken tells nothing about a token or its length. */
+  #digests: ReadonlySet<string>;
+  readonly #path: string | undefined;
+  /** The state of the file when it was last read, and whether its content was refused. */
+  #stamp: string | undefined;
+  #isFileRefused = false;
+  readonly #streams = new Set<{ readonly given: string; readonly end: () => void }>();
 
-  constructor(token: string) {
-    this.#digest = digestOf(token);
+  constructor(tokens: string | readonly string[], path?: string) {
+    this.#digests = new Set([tokens].flat().map(digestOf));
+    this.#path = path;
   }
 
-  /** Reads a file that has the token on one line. Throws {@link ConfigurationError}, whose message never shows the content. */
+  /** Reads a token file. Throws as {@link readTokenFile}. */
   static read(path: string): BearerToken {
-    const token = readText(path, REMEDY, 1).trim().replace(SCHEME, "");
-    if (!/^[\x21-\x7e]*$/.test(token))
-      throw new ConfigurationError(`${path} must have one line of ASCII without spaces: ${REMEDY}`);
-    if (token.length < TOKEN_LENGTH_MIN || token.length > TOKEN_LENGTH_MAX) {
-      throw new ConfigurationError(
-        `${path} has ${token.length} characters, and a token has ${TOKEN_LENGTH_MIN} to ${TOKEN_LENGTH_MAX}: ${REMEDY}`,
-      );
-    }
-    return new BearerToken(token);
+    return new BearerToken(readTokenFile(path), path);
   }
 
-  /** Whether a text is the token. Digests are compared, so the time taken tells nothing about the token or its length. */
+  /** Reads the file again when it changes, and at SIGHUP. Returns the function that stops this. */
+  follow(log: TokenLog): () => void {
+    const path = this.#path;
+    if (path === undefined) return () => undefined;
+    // One look at a time, so that a disk that hangs occupies only one thread.
+    let isLooking = false;
+    const look = (): void => {
+      if (isLooking) return;
+      isLooking = true;
+      void this.#reloadIfChanged(path, log).finally(() => {
+        isLooking = false;
+      });
+    };
+    const onHangup = (): void => {
+      this.#stamp = undefined;
+      look();
+    };
+    const timer = setInterval(look, POLL_MILLIS).unref();
+    process.on("SIGHUP", onHangup);
+    return () => {
+      clearInterval(timer);
+      process.off("SIGHUP", onHangup);
+    };
+  }
+
+  /** Whether a text is one of the tokens, alone or as a line of a token file: callers often send their copy of the file. */
   matches(text: string): boolean {
-    return timingSafeEqual(digestOf(text), this.#digest);
+    return this.#digests.has(digestOf(text)) || this.#digests.has(digestOf(bareToken(text)));
   }
 
-  /** Throws an {@link HttpError} unless this value of the header `Authorization` has the token. */
+  /** Throws an {@link HttpError} unless this value of the header `Authorization` has one of the tokens. */
   check(authorization = ""): void {
     const isBearer = SCHEME.test(authorization);
     if (isBearer && this.matches(authorization.replace(SCHEME, ""))) return;
+    const advice = this.#isFileRefused
+      ? "Its token file cannot be used, so the earlier tokens hold: read its log."
+      : "A change of its token file takes effect within a second.";
     const message = isBearer
-      ? "The bearer token is not the one in this gateway's token file."
+      ? `This gateway does not accept the bearer token. ${advice}`
       : "This gateway demands a token: send the header Authorization: Bearer TOKEN.";
     throw new HttpError(401, "unauthorized", message, { "WWW-Authenticate": "Bearer" });
   }
+
+  /** Calls `end` once the token or header with which a stream began is no longer accepted. Returns the function that forgets the stream. */
+  onRevoked(given: string, end: () => void): () => void {
+    const stream = { given: given.replace(SCHEME, ""), end };
+    if (this.matches(stream.given)) this.#streams.add(stream);
+    else end();
+    return () => void this.#streams.delete(stream);
+  }
+
+  async #reloadIfChanged(path: string, log: TokenLog): Promise<void> {
+    const file = await stat(path).catch(() => undefined);
+    const stamp = `${file?.ino} ${file?.ctimeMs} ${file?.size}`;
+    // A pipe can be read only once.
+    if (stamp === this.#stamp || file?.isFile() === false) return;
+    this.#stamp = stamp;
+    try {
+      this.#replace(new Set(readTokenFile(path).map(digestOf)), log);
+    } catch (error) {
+      this.#isFileRefused = true;
+      log.warn(`the earlier tokens stay in force, because ${(error as Error).message}`);
+    }
+  }
+
+  #replace(digests: ReadonlySet<string>, log: TokenLog): void {
+    if (this.#isFileRefused || [...digests].join() !== [...this.#digests].join())
+      log.info({ tokens: digests.size }, "the token file has changed");
+    this.#digests = digests;
+    this.#isFileRefused = false;
+    for (const stream of this.#streams) {
+      if (this.matches(stream.given)) continue;
+      this.#streams.delete(stream);
+      stream.end();
+    }
+  }
 }
 
-function digestOf(text: string): Buffer {
-  return hash("sha256", text, "buffer");
+function digestOf(text: string): string {
+  return hash("sha256", text, "base64");
 }
