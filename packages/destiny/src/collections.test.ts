@@ -288,6 +288,35 @@ describe("convertEach", () => {
     expect(await tested.as("a").get("0002")).toEqual({ cents: 200 });
   });
 
+  test.each([0, 9])(
+    "after %i steps, revertTo gives an entry whose conversion fails its earlier value",
+    async (steps) => {
+      const cents = centsAfter(failAt([1]));
+      const back = revertTo(euros, {
+        version: 3,
+        previous: cents,
+        convertEach: { prices: (old) => old.cents / 100 },
+      });
+      const tested = (await filled(3)).upgrade(cents, { steps }).upgrade(back, { steps: 0 });
+      const read = () => Promise.all(["0001", "0002"].map((key) => tested.as("a").get(key)));
+      expect(await read()).toEqual([1, 2]);
+      tested.runSteps();
+      expect([tested.conversions, await read()]).toEqual([[], [1, 2]]);
+    },
+  );
+
+  test("revertTo needs repairEach for a failed entry that is stored in the form of a version in between", async () => {
+    const cents = centsAfter();
+    const convertEach = { prices: (old: Price) => failAt([100])(old.cents) ?? old };
+    const third = revertTo(cents, { version: 3, previous: cents, convertEach });
+    const toEuros = { prices: (old: unknown) => (old as Price).cents / 100 };
+    const back = { version: 4, previous: third, convertEach: toEuros };
+    const tested = (await filled(3)).upgrade(cents).upgrade(third);
+    expect(() => tested.upgrade(revertTo(euros, back))).toThrow(/give revertTo repairEach.*"0001"/);
+    const repaired = tested.upgrade(revertTo(euros, { ...back, repairEach: toEuros }));
+    expect(await repaired.as("a").get("0001")).toBe(1);
+  });
+
   test("a version is taken back in the middle of its conversion", async () => {
     const cents = centsAfter();
     const back = revertTo(euros, {

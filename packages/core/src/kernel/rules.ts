@@ -74,6 +74,8 @@ const FIRST_LEVEL = {
    * cluster that admits anyone can exclude keys, and access rules can be turned on and off.
    */
   clientChanges: 4,
+  /** After `revertTo`, an entry for which the reverted conversion fails has its earlier value again. */
+  undoneConversions: 5,
   /** A request may belong to a client session, and its proof then covers the request's digest. Earlier versions cannot decode such a request. */
   clientSessions: 5,
   /** The `next` of an index's page is bound to its index and range, and a page refuses an `after` from elsewhere. */

@@ -27,6 +27,7 @@ import { TypedService } from "./typed-service.ts";
 import { type Contract, contractOf } from "./versions/contract.ts";
 import { PLAIN_SNAPSHOTS, rulesIn, type StoredForm } from "./versions/conversion.ts";
 import type { Compatibility, Signatures } from "./versions/from-previous.ts";
+import { withReversions } from "./versions/reversion.ts";
 import { checkSuccession, type ServiceVersion } from "./versions/versions.ts";
 
 /** A version of a service whose functions get this state. */
@@ -218,7 +219,7 @@ export function buildService(
   const events = eventsOf(definition);
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   const contract = contractOf({ ...id, commands, queries, events }, definition, sameAs);
-  const form = storedFormOf(definition);
+  const form = storedFormOf(definition, sameAs);
   const parts = {
     contract,
     refusals: checkRefusals(definition.refusals),
@@ -267,10 +268,11 @@ function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSch
   );
 }
 
-function storedFormOf(definition: AnyDefinition): StoredForm {
+function storedFormOf(definition: AnyDefinition, sameAs: Contract | undefined): StoredForm {
   if ("collections" in definition) {
     const before = definition.previous?.succession?.form;
-    const rules = layoutRulesOf(definition, before?.kind === "collections" ? rulesIn(before) : undefined);
+    const declared = layoutRulesOf(definition, before?.kind === "collections" ? rulesIn(before) : undefined);
+    const rules = sameAs === undefined ? declared : withReversions(declared, definition, sameAs.version);
     return { kind: "collections", names: [...rules.keys()], rules };
   }
   if ((Reflect.get(definition, "convertEach") ?? Reflect.get(definition, "repairEach")) !== undefined)

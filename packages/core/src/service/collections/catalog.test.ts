@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import { decodeJson } from "../canonical-json.ts";
-import { collection } from "../collection.ts";
-import { defineService } from "../define-service.ts";
+import { type Collections, collection } from "../collection.ts";
+import { buildService, defineService } from "../define-service.ts";
 import type { Service } from "../service.ts";
-import { Convertible, pagesOf } from "../versions/convertible.ts";
+import { Convertible, pagesOf, type Supervisor } from "../versions/convertible.ts";
 
 const plain = defineService({
   name: "numbers",
@@ -90,4 +90,47 @@ test("below level 4, indexes, conversions of entries and pages are refused, and 
   service.state.setFeatureLevel?.(4, undefined, true);
   expect(decodeJson(service.query(plain.query("keys")))).toEqual(["a", "b"]);
   expect(decodeJson(service.query(plain.query("page")))).toMatchObject({ more: false });
+});
+
+/** Prepares the way back to `indexed` from a version whose conversion has failed for the entry "b". */
+function goingBack(level: number, more: object = {}) {
+  const collections = { numbers: collection<number>().withIndexes({ value: (value) => value }) };
+  const convertEach = { numbers: (old: number) => (old === 1 ? Number.NaN : old) };
+  const bad = defineService({ ...next, collections, version: 2, previous: indexed, convertEach });
+  const queries = {
+    sorted: ({ numbers }: Collections<typeof collections>) => [...numbers.index("value").keys()],
+  };
+  const definition = { ...next, collections, queries, version: 3, previous: bad, ...more };
+  const back = buildService(definition as never, indexed.contract);
+  const first = continued(plain.create(), indexed);
+  new Convertible(first, [indexed, bad], level).prepare("2")();
+  const second = continued(first, bad);
+  finish(second);
+  const running = new Convertible(second, [bad, back], level);
+  const supervise: Supervisor = (attempt) => attempt((read) => read());
+  return {
+    trial: () => running.prepare("3", supervise),
+    lookUp() {
+      running.prepare("3")();
+      const third = continued(second, back);
+      third.state.background?.checkProgram();
+      finish(third);
+      return decodeJson(third.query(indexed.query("sorted")));
+    },
+  };
+}
+
+test("going back from a conversion that has failed for one entry completes the index", () => {
+  const { trial, lookUp } = goingBack(5);
+  trial();
+  expect(lookUp()).toEqual(["b", "a"]);
+});
+
+test.each([
+  ["at level 4", 4, {}],
+  ["with a convert", 5, { convert: () => undefined }],
+])("going back %s leaves a failed entry as it is, so the trial refuses", (_, level, more) => {
+  const { trial, lookUp } = goingBack(level, more);
+  expect(trial).toThrow(/give revertTo repairEach.*"b"/);
+  expect(lookUp).toThrow("is incomplete");
 });

@@ -1,3 +1,4 @@
+import { rulesOf } from "../../kernel/rules.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { KeyIndex } from "../key-index.ts";
 import type { CollectionRules, LayoutRules } from "./layout-rules.ts";
@@ -23,13 +24,21 @@ export interface Cursor {
   readonly page?: readonly number[];
 }
 
+/** What one version does to the entries of earlier generations. */
+interface ConversionRecord {
+  readonly generation: number;
+  readonly version: string;
+  /** If present, no function runs. An entry that has failed gets the value that it had before the conversion of the version named here. */
+  readonly undoes?: string;
+}
+
 /** The record of a collection that has, or once had, indexes or conversions. */
 export interface Layout {
   readonly name: string;
   /** Grows with each upgrade that converts the entries or adds an index. An entry of an earlier generation is *outdated*. */
   generation: number;
   /** An entry needs each of these conversions whose generation is above its own. */
-  conversions: { readonly generation: number; readonly version: string }[];
+  conversions: ConversionRecord[];
   indexes: IndexRecord[];
   /** The number of entries when the generation began, how many of them are still outdated, and how many of those have failed. */
   total: number;
@@ -52,6 +61,8 @@ interface CatalogRecord {
 export interface LayoutUpgrade {
   readonly version: string;
   readonly from: LayoutRules;
+  /** The level of the epoch that the upgrade ends. */
+  readonly featureLevel?: number | undefined;
 }
 
 /**
@@ -109,7 +120,10 @@ export class Catalog {
     this.#layouts = new Map(this.#record.layouts.map((layout) => [layout.name, layout]));
     this.#isUnsaved = false;
     this.#renewed.clear();
-    for (const [name, rules] of [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1))) this.#fit(name, rules);
+    for (const [name, rules] of [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      this.#fit(name, rules);
+      this.#fitReversion(name, rules);
+    }
     this.#record.layouts.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -144,6 +158,19 @@ export class Catalog {
     if (this.#upgrade !== undefined && conversion !== undefined)
       layout.conversions.push({ generation: layout.generation, version: this.#upgrade.version });
     // The new pass also tries the failed entries again.
+    layout.pass += 1;
+    layout.cursor = {};
+  }
+
+  #fitReversion(name: string, { reversion }: CollectionRules): void {
+    if (reversion === undefined || reversion.version !== this.#upgrade?.version) return;
+    const { version, undoes } = reversion;
+    const layout = this.#layouts.get(name);
+    if (undoes === null || !rulesOf(this.#upgrade).undoneConversions) return;
+    if (!layout?.conversions.some((each) => each.version === undoes)) return;
+
+    this.#isUnsaved = true;
+    layout.conversions.push({ generation: layout.generation, version, undoes });
     layout.pass += 1;
     layout.cursor = {};
   }

@@ -11,7 +11,7 @@ import type { PagedState } from "../service.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import type { LayoutRules } from "./layout-rules.ts";
-import { checkProgram, checkSample, progressOf } from "./progress.ts";
+import { checkProgram, checkReversion, checkSample, progressOf } from "./progress.ts";
 import { StoredCollection } from "./stored-collection.ts";
 import { type Storage, Table } from "./table.ts";
 
@@ -105,6 +105,11 @@ export class CollectionsState<State> implements HeldState<State> {
         if (catalog.hasNewGeneration(layout)) checkSample(table, layout);
       }
     });
+  }
+
+  /** Throws if the upgrade to `version` has gone back to earlier rules, and has left entries unreadable. */
+  checkReversion(version: string): void {
+    for (const table of this.#tables.values()) checkReversion(table, version);
   }
 
   #begin(invocation?: Invocation): void {

@@ -52,12 +52,20 @@ export function convertEntry(
       return `${subject} failed for the entry ${quoted(key)} of ${layout.name}: ${causeOf(error)}`;
     }
   };
-  for (const { generation, version } of layout.conversions) {
-    if (generation <= entry.generation) continue;
+  const inputs = new Map<string, Uint8Array>();
+  const apply = (version: string): void => {
     const { convert, repair } = rules.conversions.get(version) ?? { convert: missingConversion };
-    if (failure === null && convert !== undefined)
+    if (failure === null && convert !== undefined) {
+      inputs.set(version, json);
       failure = run(convert, `convertEach of version ${version}`);
+    }
     if (failure !== null && repair !== undefined) failure = run(repair, `repairEach of version ${version}`);
+  };
+  for (const { generation, version, undoes } of layout.conversions) {
+    if (generation <= entry.generation) continue;
+    if (undoes === undefined) apply(version);
+    else if (failure !== null && inputs.has(undoes))
+      [json, failure] = [inputs.get(undoes) as Uint8Array, null];
   }
   if (failure === null) return json;
   throw conversionFailed({ collection: layout.name }, failure);

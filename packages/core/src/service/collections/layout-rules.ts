@@ -11,12 +11,20 @@ export interface EntryConversion {
   readonly repair: EntryFunction | undefined;
 }
 
+/** How a version that `revertTo` has made takes back conversions of a collection. */
+export interface Reversion {
+  readonly version: string;
+  /** The version whose conversion gets the values as the earlier rules read them; null if that is not certain for any. */
+  readonly undoes: string | null;
+}
+
 /** What a version declares about one collection. */
 export interface CollectionRules {
   /** The key functions, sorted by the name of the index. */
   readonly indexes: ReadonlyMap<string, EntryFunction>;
   /** The conversions of this version and of the versions before it, by version. */
   readonly conversions: ReadonlyMap<string, EntryConversion>;
+  readonly reversion?: Reversion | undefined;
 }
 
 /** The rules of a version's collections, by the name of the collection. */

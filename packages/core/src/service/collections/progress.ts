@@ -2,6 +2,7 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { CollectionProgress } from "../background-work.ts";
 import type { Catalog, Layout } from "./catalog.ts";
+import { conversionFailed } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import type { Table } from "./table.ts";
 
@@ -35,7 +36,7 @@ function namesIn({
   indexes = [],
 }: Partial<Layout>): Pick<CollectionProgress, "versions" | "building"> {
   return {
-    versions: conversions.map(({ version }) => version),
+    versions: [...new Set(conversions.map(({ version }) => version))],
     building: indexes.filter(({ isComplete }) => !isComplete).map(({ name }) => name),
   };
 }
@@ -43,7 +44,9 @@ function namesIn({
 /** Throws a `ConfigurationError` if outdated entries need a conversion that the rules lack. */
 export function checkProgram(tables: Iterable<Table>): void {
   for (const { name, layout, rules } of tables) {
-    const missing = layout?.conversions.find(({ version }) => !rules.conversions.has(version));
+    const missing = layout?.conversions.find(
+      ({ version, undoes }) => undoes === undefined && !rules.conversions.has(version),
+    );
     if (missing === undefined) continue;
     throw new ConfigurationError(
       `entries of the collection ${name} still need convertEach or repairEach of version ${missing.version}, which this program lacks: ` +
@@ -62,4 +65,20 @@ export function checkSample(table: Table, layout: Layout): void {
   }
   if (failures.length > 1) throw new Error(`${failures[0]}; the next ${failures.length - 1} failed too`);
   if (failures.length === 1) throw new Error(failures[0]);
+}
+
+/** Throws if `version` takes back a conversion, has no `repairEach`, and still cannot read one of the first failed entries. */
+export function checkReversion(table: Table, version: string): void {
+  const { name, layout, rules } = table;
+  if (rules.reversion?.version !== version || rules.conversions.get(version)?.repair || !layout?.failed)
+    return;
+  try {
+    for (const { key } of table.failures(COLLECTION_LIMITS.sampleEntries)) table.read(key);
+  } catch (error) {
+    if (!conversionFailed.is(error)) throw error;
+    throw new Error(
+      `failed entries of ${name} would stay unreadable: set or delete them first, or give revertTo ` +
+        `repairEach: { ${name}: (stored) => value }. ${error.message}`,
+    );
+  }
 }

@@ -80,6 +80,8 @@ export interface CollectionsUpgrade {
   readonly convert: Convert | undefined;
   /** The level of the epoch that the upgrade ends. */
   readonly featureLevel: number | undefined;
+  /** Whether this is the last step of a trial, which may refuse more than the real conversion does. */
+  readonly endsTrial: boolean;
 }
 
 /**
@@ -103,6 +105,7 @@ export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrad
       `the new version lacks the collection ${lost}, which is not empty: declare the collection, or delete its keys in convert`,
     );
   });
+  if (upgrade.endsTrial) after.checkReversion(upgrade.version);
 }
 
 /** The entries of collections as a conversion sees them. Writes stay here until `commit`, and every access counts against the limits. */

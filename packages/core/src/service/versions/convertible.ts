@@ -20,7 +20,7 @@ export type Supervisor = <Result>(attempt: (read: StoreRead) => Result) => Resul
 const UNSUPERVISED: Supervisor = (attempt) => attempt((read) => read());
 
 /** A version in the line of an upgrade. */
-type Step = Succession & { readonly version: string };
+type Step = Succession & { readonly version: string; readonly endsTrial: boolean };
 
 /**
  * One version of a service, whose data can be converted for later versions. The converted data is checkpointed before the next epoch
@@ -48,13 +48,14 @@ export class Convertible {
 
   /**
    * Runs the conversions up to a later version without changing the state. Returns the function that commits
-   * the result. Throws if a conversion throws or exceeds a limit.
+   * the result. Throws if a conversion throws or exceeds a limit. Only a trial has `supervise`.
    */
   prepare(version: string, supervise: Supervisor = UNSUPERVISED): () => void {
     const line = this.#versions.slice(0, this.#versions.findIndex((each) => each.version === version) + 1);
     const steps = line.map((each) => ({
       ...present(each.succession, "versions that defineService made"),
       version: each.version,
+      endsTrial: supervise !== UNSUPERVISED && each.version === version,
     }));
     invariant(steps.length > 1, "a conversion needs at least two versions");
     if (this.#runningState.moveInto !== undefined)
@@ -131,7 +132,7 @@ function prepareCollections(
     delete: (name) => saved.delete(name),
   });
   try {
-    for (const [index, { version, form, convert }] of steps.entries()) {
+    for (const [index, { version, form, convert, endsTrial }] of steps.entries()) {
       const from = steps[index - 1]?.form;
       if (from?.kind === "collections" && form.kind === "collections")
         convertCollections(entries, {
@@ -140,6 +141,7 @@ function prepareCollections(
           to: rulesIn(form),
           convert,
           featureLevel,
+          endsTrial,
         });
     }
   } finally {
