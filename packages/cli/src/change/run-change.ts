@@ -74,7 +74,7 @@ export async function runChange(
 export function showDifference({ survey, output }: ChangeRun, proposal: Proposal): void {
   const replaces = survey.pending !== null && proposal.next !== null && !isPending(survey, proposal);
   const more = replaces ? ["  takes the place of the pending change"] : [];
-  output.difference([...describeDifference(survey.current, proposal), ...more]);
+  output.difference([...describeDifference(survey.current, proposal, survey.addressConflicts), ...more]);
   if (survey.current.administrators !== undefined || survey.silent.length === 0) return;
   note(
     `no answer from ${nameReplicas(survey.silent)}: a replica that is down must get this version of Destiny before it starts again`,

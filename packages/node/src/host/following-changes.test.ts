@@ -12,6 +12,7 @@ import { clusterOf, type Genesis, type GenesisReplica } from "../genesis/genesis
 import { approve, approvedChangeOf } from "../operator/changes/proposal.ts";
 import { ChangeFinder } from "./epochs/change-finder.ts";
 import { guestsOf, linkNameOf } from "./epochs/guests.ts";
+import { membersToProbe } from "./epochs/members-to-probe.ts";
 import { idleReportOf, pendingReportOf } from "./machine-report.ts";
 
 const { genesis, directory } = await makeCluster({ schemes: { commits: "list", replies: "list" } });
@@ -108,4 +109,16 @@ test("a damaged handover is named", () => {
   const path = join(directory, "epochs", "1.handover");
   writeFileSync(path, readFileSync(path).subarray(0, -1));
   expect(() => readHandovers(directory)).toThrow(/1\.handover is damaged/);
+});
+
+test("a change of clients needs links to a quorum, and probes only linked members whose address changes", () => {
+  const moved = withFirst({ mesh: { ...first.mesh, port: 1 } });
+  const removal: Genesis = { ...moved, admission: { type: "anyone", removed: ["0".repeat(64)] } };
+  const others = moved.replicas.slice(0, 2);
+  const probed = (to: Genesis, linked: number[]) =>
+    membersToProbe(genesis, to, others, (id) => linked.includes(id));
+  expect(probed(removal, [0, 1])).toEqual([others[0]]);
+  expect(probed(removal, [1])).toEqual([]);
+  expect(probed(removal, [])).toMatch(/reaches 0 .* needs 1/);
+  expect(probed(moved, [])).toEqual(others);
 });

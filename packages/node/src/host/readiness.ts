@@ -14,13 +14,17 @@ import {
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
-import { isClientChange } from "../genesis/admission.ts";
 import { type Genesis, preambleOf } from "../genesis/genesis.ts";
 import { openSchemes } from "../genesis/open-schemes.ts";
-import type { Listener } from "../transport/mesh/listener.ts";
 import type { EpochRun } from "./epoch-run.ts";
 import { type DescribedChange, nextOf } from "./epochs/change-finder.ts";
-import { occupyNextAddresses, whyUnreachable } from "./epochs/next-addresses.ts";
+import { membersToProbe } from "./epochs/members-to-probe.ts";
+import {
+  type NextListener,
+  occupyNextAddresses,
+  whyNotListening,
+  whyUnreachable,
+} from "./epochs/next-addresses.ts";
 import { flawOfExternalSigner } from "./signer/external-signer.ts";
 
 const RETRY_MILLIS_MIN = 100;
@@ -52,7 +56,7 @@ export class Readiness {
   #loggedReason: string | null = null;
   #areKeysSound = false;
   /** The listeners at the next addresses. Undefined again after a failure. */
-  #nextListeners: Promise<Listener[]> | undefined;
+  #nextListeners: Promise<NextListener[]> | undefined;
   #wake: () => void = () => {};
   #isStopped = false;
 
@@ -79,7 +83,7 @@ export class Readiness {
     this.#isStopped = true;
     this.#wake();
     const listeners = (await this.#nextListeners?.catch(() => undefined)) ?? [];
-    await Promise.all(listeners.map((listener) => listener.close()));
+    await Promise.all(listeners.map(({ listener }) => listener.close()));
   }
 
   /**
@@ -147,17 +151,24 @@ export class Readiness {
     const otherSigner = await this.#checkSigner(own);
     if (otherSigner !== null) return otherSigner;
     await this.#checkKeys(next, own);
-    await this.#listenAtNextAddresses(own);
+    const listeners = await this.#listenAtNextAddresses(own);
     if (!this.#options.isCaughtUp()) return "it is fetching the state";
-    // A change of clients keeps all links as they are, and must not wait for a member that is down.
-    const awaited = isClientChange(epoch, next) ? [] : required;
-    const others = next.replicas.filter((each) => each !== own.self && awaited.includes(each.hostKey));
-    const reasons = await Promise.all(others.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
-    const unreached = reasons.find((reason) => reason !== null);
-    if (unreached !== undefined || this.#isStopped) return unreached ?? CHECKING_REASON;
+    const unreached = (await this.#whyNoLinks(own)) ?? (await whyNotListening(listeners, shared.openSocket));
+    if (unreached !== null || this.#isStopped) return unreached ?? CHECKING_REASON;
     const { replica } = this.#run.driver;
     const scheduled = "time" in replica ? replica.time.pendingCommands : undefined;
     return shared.services.readiness(next, epoch, scheduled) ?? own;
+  }
+
+  /** Why this machine would lack links that the next epoch needs; null if it would have them. */
+  async #whyNoLinks({ genesis: next, self }: ReplicaConfiguration): Promise<string | null> {
+    const { epoch, mesh, shared } = this.#run;
+    const required = this.#requiredHostKeys();
+    const others = next.replicas.filter((each) => each !== self && required.includes(each.hostKey));
+    const probed = membersToProbe(epoch, next, others, (id) => mesh.linked(id));
+    if (typeof probed === "string") return probed;
+    const reasons = await Promise.all(probed.map((other) => whyUnreachable(other, epoch, shared.openSocket)));
+    return reasons.find((reason) => reason !== null) ?? null;
   }
 
   /**
@@ -187,10 +198,10 @@ export class Readiness {
     return isRotating && external ? flawOfExternalSigner(own) : null;
   }
 
-  async #listenAtNextAddresses(own: ReplicaConfiguration): Promise<void> {
-    if (this.#isStopped) return;
+  async #listenAtNextAddresses(own: ReplicaConfiguration): Promise<NextListener[]> {
+    if (this.#isStopped) return [];
     this.#nextListeners ??= occupyNextAddresses(this.#run.configuration, own);
-    await this.#nextListeners.catch((error: unknown) => {
+    return this.#nextListeners.catch((error: unknown) => {
       this.#nextListeners = undefined;
       throw error;
     });

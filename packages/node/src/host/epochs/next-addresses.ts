@@ -54,6 +54,33 @@ function fetchFingerprint(address: HostPort, openSocket?: OpenSocket): Promise<s
   });
 }
 
+/** A listener at an address that a machine uses only in the next epoch. */
+export interface NextListener {
+  readonly listener: Listener;
+  /** The address that replicas or clients will dial to reach the listener; null for HTTP. */
+  readonly dialled: HostPort | null;
+}
+
+/**
+ * Why a next address does not lead to its new listener; null if each does. A forwarded port may still lead to the present listener,
+ * which answers probes now and closes with the epoch. Others' connections count too, because a machine behind NAT may not reach itself.
+ */
+export async function whyNotListening(
+  listeners: readonly NextListener[],
+  openSocket?: OpenSocket,
+): Promise<string | null> {
+  for (const { listener, dialled } of listeners) {
+    if (dialled === null) continue;
+    if (!listener.wasReached) await fetchFingerprint(dialled, openSocket).catch(() => undefined);
+    if (listener.wasReached) continue;
+    return (
+      `connections to ${dialled.host}:${dialled.port} do not reach port ${listener.port}, at which it would listen in the next epoch: ` +
+      "correct the forwarding, or its own addresses in its genesis.json and replica.json"
+    );
+  }
+  return null;
+}
+
 /**
  * Opens listeners at the addresses that a machine will have in the next epoch and does not use yet. This
  * shows that the machine can listen there, and lets the other members probe the addresses. Throws
@@ -62,20 +89,21 @@ function fetchFingerprint(address: HostPort, openSocket?: OpenSocket): Promise<s
 export async function occupyNextAddresses(
   now: ReplicaConfiguration,
   next: ReplicaConfiguration,
-): Promise<Listener[]> {
-  const listeners: Listener[] = [];
+): Promise<NextListener[]> {
+  const listeners: NextListener[] = [];
   try {
     for (const field of ["mesh", "client", "http", "status"] as const) {
       const listen = next.listen[field];
       if (listen === null || overlaps(listen, now.listen[field])) continue;
       const tls = { cert: next.self.certificate.pem, key: next.tlsKeyPem };
       const onSecure = (socket: { destroy(): void }): void => socket.destroy();
-      listeners.push(
-        await Listener.open({ listen, tls, limits: DEFAULT_LIMITS, onSecure, onFault: () => {} }),
-      );
+      listeners.push({
+        listener: await Listener.open({ listen, tls, limits: DEFAULT_LIMITS, onSecure, onFault: () => {} }),
+        dialled: field === "mesh" || field === "client" ? next.self[field] : null,
+      });
     }
   } catch (error) {
-    await Promise.all(listeners.map((listener) => listener.close()));
+    await Promise.all(listeners.map(({ listener }) => listener.close()));
     throw error;
   }
   return listeners;

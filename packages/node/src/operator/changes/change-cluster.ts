@@ -53,7 +53,10 @@ export async function changeCluster(
   );
   const proposal = propose(survey, next, options);
   await checkNextMembers(survey, proposal, options.signal);
-  options.onProgress?.({ type: "drafted", difference: describeDifference(survey.current, proposal) });
+  options.onProgress?.({
+    type: "drafted",
+    difference: describeDifference(survey.current, proposal, survey.addressConflicts),
+  });
   first?.save();
   return carryOut(survey, approveFully(survey, proposal, options), options);
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";
+import { type AddressConflict, conflictsIn, nameAddress } from "./agreed-addresses.ts";
 import { fingerprintOfSeat } from "./card-seat.ts";
 import { nameReplicas } from "./change-error.ts";
 import { describeClientChanges } from "./client-difference.ts";
@@ -24,13 +25,18 @@ const KEY_NAMES = {
  * All that a proposal changes, in words: a heading with n and f, then an indented line for each difference.
  * Administrators approve what these lines say, so no field of a description may change without a line.
  */
-export function describeDifference(current: Genesis, { cluster, epoch, next, required }: Proposal): string[] {
+export function describeDifference(
+  current: Genesis,
+  { cluster, epoch, next, required }: Proposal,
+  conflicts?: readonly AddressConflict[],
+): string[] {
   if (next === null) return [`epoch ${epoch - 1} stays: the pending change is cancelled`];
   const [before, after] = [faultsOfGenesis(current), faultsOfGenesis(next)];
   const omitted = seatsOf(next).filter(({ hostKey }) => !required.includes(hostKey));
   const lines = [
     ...signerWarnings(current, next),
     ...programWarnings(current, next),
+    ...conflictsIn(current, next, conflicts).map((conflict) => addressWarning(next, conflict)),
     ...describeMemberChanges(seatsOf(current), seatsOf(next), cluster),
     ...describeAdministratorChanges(current, next),
     ...describeSettingChanges(current, next),
@@ -102,6 +108,16 @@ function programWarnings(current: Genesis, next: Genesis): string[] {
     "WARNING: the change names no digest of the program, so any code with this version can come into force. " +
       "A digest needs feature level 4",
   ];
+}
+
+function addressWarning(next: Genesis, conflict: AddressConflict): string {
+  const { member, field, dissenters, differsInClientFile } = conflict;
+  const address = seatsOf(next).find((seat) => seat.member === member)?.[field];
+  const files = [
+    ...(dissenters.length > 0 ? [`the genesis.json of ${nameReplicas(dissenters)}`] : []),
+    ...(differsInClientFile ? ["client.json"] : []),
+  ];
+  return `WARNING: ${nameAddress(conflict)} will be ${address ? formatAddress(address) : "none"} everywhere, in place of the one in ${files.join(" and in ")}`;
 }
 
 /** An address as operators type it. */

@@ -7,7 +7,7 @@ import { decodeDescription, encodeDescription } from "../../genesis/description.
 import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { draftNext } from "./draft.ts";
-import { type Intent, isInForce } from "./intent.ts";
+import { addressesOf, type Intent, isInForce } from "./intent.ts";
 import { seatsOf, withSeats } from "./seats.ts";
 
 const five = await makeSurvey({ replicas: 5 });
@@ -116,7 +116,9 @@ test("cards of another cluster, with used keys, with a taken address or of anoth
   expect(() => draftNext(left, { type: "add", card })).toThrow("replica 5 in epoch 1");
   const neighbour = await makeCard(five, "127.0.0.1", 21_000);
   expect(() => draftNext(five, { type: "add", card: neighbour })).toThrow("share the address");
-  expect(draftNext(five, { type: "rotate", member: 0, card: neighbour }).replicas[0]?.hostKey).toBe(
+  expect(() => draftNext(five, { type: "rotate", member: 0, card: neighbour })).toThrow("another address");
+  const same = { ...neighbour, ...five.current.replicas.map(addressesOf)[0] };
+  expect(draftNext(five, { type: "rotate", member: 0, card: same }).replicas[0]?.hostKey).toBe(
     neighbour.hostKey,
   );
   expect(() => draftNext(five, { type: "rotate", member: 0, card })).toThrow("use destiny replace");

@@ -83,10 +83,11 @@ function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Sea
   if (intent.type === "add")
     return [...staying, seatOfCard(intent.card, unusedNumber(basis.epochs), basis.epochs)];
   const fresh = seatOfCard(intent.card, intent.member, basis.epochs);
-  if (intent.type === "replace" || isDeepStrictEqual(fresh.mesh, old().mesh))
+  if (intent.type === "replace" || isDeepStrictEqual(addressesOf(fresh), addressesOf(old())))
     return staying.with(position, fresh);
   throw new ConfigurationError(
-    `this member.json has another address than replica ${intent.member}: run destiny keys in that replica's folder, or use destiny replace`,
+    `this member.json has another address than replica ${intent.member}: run destiny keys in that replica's folder, or use destiny replace. ` +
+      "If that replica's genesis.json has outdated addresses, first correct them and delete next/",
   );
 }
 

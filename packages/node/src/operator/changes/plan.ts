@@ -4,6 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { checkGenesis, faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, parametersOf } from "../../genesis/genesis.ts";
+import { checkConfirmed, conflictsIn } from "./agreed-addresses.ts";
 import { ChangeError, lateCancellationError, nameReplicas } from "./change-error.ts";
 import { positionOf } from "./draft.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
@@ -82,7 +83,10 @@ export function checkProposal(survey: Survey, proposal: Proposal): void {
   const members = next.replicas.filter(({ hostKey }) => required.includes(hostKey));
   if (!isFitting || members.length !== required.length)
     throw new ConfigurationError("the change contradicts the description in it: draft it again");
-  if (!isPending(survey, proposal)) checkKeptSigners(survey, next);
+  if (!isPending(survey, proposal)) {
+    checkKeptSigners(survey, next);
+    checkConfirmed(conflictsIn(survey.current, next, survey.addressConflicts));
+  }
   const { available, n } = faultsOfGenesis(next);
   if (required.length >= available) return;
   throw new ConfigurationError(

@@ -16,6 +16,7 @@ import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import { parseGenesis, parseIdentity, readGenesis } from "../../genesis/read-genesis.ts";
 import { VerifiedEpochs } from "../../genesis/verified-epochs.ts";
+import { type AddressConflict, agreeOnAddresses } from "./agreed-addresses.ts";
 import { type Answer, agreeingReports, askMachine, extendChain, type Machine } from "./ask-machine.ts";
 import { ChangeError, nameReplicas, oldEngineError } from "./change-error.ts";
 import type { Basis } from "./draft.ts";
@@ -47,6 +48,8 @@ export interface Survey extends Basis {
   readonly serviceName: string | undefined;
   /** The numbers of the members that do not answer. */
   readonly silent: readonly number[];
+  /** The addresses of epoch 0 that differ among the files. */
+  readonly addressConflicts?: readonly AddressConflict[];
   /** The programs of the members that answer. */
   readonly programs?: readonly Pick<MachineReport, "services" | "programDigest">[];
 }
@@ -62,8 +65,7 @@ export async function surveyCluster(
   known: ClusterDescription = readClusterFile(clientFile, REMEDY),
 ): Promise<Survey> {
   const first = await askAll(machinesOf(known), 0, signal);
-  const own = readLocalGenesis(clientFile, known);
-  const genesis = own ?? genesisFromAnswers(known, first);
+  const genesis = readLocalGenesis(clientFile, known) ?? genesisFromAnswers(known, first);
   const chain = new VerifiedEpochs(genesis, known);
   let answers = first;
   let asked = known.epoch ?? 0;
@@ -72,7 +74,7 @@ export async function surveyCluster(
     await reachKnownEpoch(chain, known, { first, signal });
     const [epochs, current] = [[...chain.all], chain.newest];
     if (chain.epoch === asked) {
-      const survey = agreedSurvey({ clientFile, epochs, hasAddresses: own !== null }, answers);
+      const survey = agreedSurvey({ clientFile, epochs }, known, answers);
       if (survey !== null) return survey;
       checkMayRetry(current, answers, attempt);
       attempt += 1;
@@ -183,7 +185,8 @@ function serviceNameOf({ services }: MachineReport): string | undefined {
 
 /** The survey that the answers give; null unless f + 1 members report the same. */
 function agreedSurvey(
-  found: Pick<Survey, "clientFile" | "epochs"> & { readonly hasAddresses: boolean },
+  found: Pick<Survey, "clientFile" | "epochs">,
+  known: ClusterDescription,
   answers: readonly Answer[],
 ): Survey | null {
   const described = present(found.epochs.at(-1), "a cluster has an epoch");
@@ -194,15 +197,14 @@ function agreedSurvey(
     each.pending?.change,
     each.signers,
   ]).sort((one, other) => other.serial - one.serial);
-  // Operators may edit the addresses of epoch 0 in the replicas' own files, so the addresses that the members
-  // report take precedence over those in a local copy of the genesis.
-  const [located] =
-    described.epoch === undefined ? agreeingReports(voters, oneCorrect, (each) => each.addresses) : [];
-  const hasAddresses = located !== undefined || found.hasAddresses || described.epoch !== undefined;
-  if (agreed === undefined || !hasAddresses) return null;
+  if (agreed === undefined) return null;
 
   const cluster = toHex(clusterOf(described));
-  const replicas = described.replicas.map((replica) => ({ ...replica, ...located?.addresses[replica.id] }));
+  const reports = answers.map(({ report }) => (report !== null && voters.includes(report) ? report : null));
+  const { replicas, addressConflicts } =
+    described.epoch === undefined
+      ? agreeOnAddresses(described, reports, machinesOf(known))
+      : { replicas: described.replicas, addressConflicts: [] };
   const current = { ...described, replicas, ...(described.format === 1 && { identity: cluster }) };
   const change =
     agreed.pending && readChange(new Reader(Buffer.from(agreed.pending.change, "base64").subarray(1)));
@@ -212,6 +214,7 @@ function agreedSurvey(
     ...{ failure: agreed.failure, silent: silentMembersOf(current, answers) },
     serviceName:
       current.service?.name ?? agreeingReports(voters, oneCorrect, serviceNameOf).map(serviceNameOf)[0],
+    addressConflicts,
     programs: voters,
     standbyKeys: answers.map(({ report }) => report?.standbyKey ?? null),
   };

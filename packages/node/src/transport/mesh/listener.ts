@@ -43,6 +43,7 @@ export class Listener {
   /** All connections, so that closing the listener closes them. */
   readonly #sockets = new Set<Socket>();
   #port = 0;
+  #wasReached = false;
 
   private constructor(options: ListenerOptions) {
     this.#options = options;
@@ -64,6 +65,11 @@ export class Listener {
     return this.#port;
   }
 
+  /** Whether any connection has arrived. */
+  get wasReached(): boolean {
+    return this.#wasReached;
+  }
+
   async close(): Promise<void> {
     const closed = new Promise((resolve) => this.#tcpServer.close(resolve));
     for (const socket of this.#sockets) socket.destroy();
@@ -83,6 +89,7 @@ export class Listener {
 
   #onConnection(socket: Socket): void {
     const { limits, onFault } = this.#options;
+    this.#wasReached = true;
     socket.on("error", () => undefined); // Close follows; without a listener the process would end.
     if (socket.remoteAddress === undefined) {
       socket.destroy();
