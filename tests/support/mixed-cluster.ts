@@ -44,6 +44,21 @@ await Promise.all(Array.from({ length: 4 }, async () => {
   }
 }));`;
 
+/** Like {@link WRITER}, with the package `destiny` at this URL. A put that executed twice would give its key a second version. */
+const libraryWriter = (url: string): string => `
+const { connect } = await import(${JSON.stringify(url)});
+const db = await connect("cluster", { timeoutMillis: ${STEP_MILLIS} });
+let next = 0;
+await Promise.all(Array.from({ length: 4 }, async () => {
+  for (;;) {
+    const key = process.argv[2] + "-" + next++;
+    await db.put(key, key);
+    const { entry } = await db.getEntry(key);
+    if (entry?.value !== key || entry.version !== 1) throw new Error(key + " is " + JSON.stringify(entry));
+    console.log("acknowledged " + key);
+  }
+}));`;
+
 /** Replicas and clients of several checkouts, in a temporary folder. All are ended with the test. */
 export class MixedCluster {
   readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-upgrade-"));
@@ -71,6 +86,12 @@ export class MixedCluster {
   startWriter(name: string, checkout: string, options: object = {}): void {
     const command = [...this.script(name, checkout, WRITER), name, JSON.stringify(options)];
     this.#writers.push(new Program(this.folder, command));
+  }
+
+  /** Starts a writer that needs version 0.3.0 and feature level 3, or later ones. */
+  startLibraryWriter(name: string, checkout: string): void {
+    const body = libraryWriter(pathToFileURL(join(checkout, "packages/destiny/dist/index.js")).href);
+    this.#writers.push(new Program(this.folder, [...this.script(name, checkout, body), name]));
   }
 
   /** Waits for a condition. Fails at once, with its output, if a process has ended by itself. */
