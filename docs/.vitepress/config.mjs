@@ -25,6 +25,7 @@ const MANUAL = [
     Monitoring: "/monitoring",
     Recovery: "/recovery",
     "Changes and upgrades": "/upgrades",
+    "Older versions": "/older-versions",
     Troubleshooting: "/troubleshooting",
   }),
   group("Reference", {
