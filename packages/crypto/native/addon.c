@@ -12,6 +12,7 @@
 #include "blst.h"
 #include "ed25519.h"
 #include "file-pages.h"
+#include "stop-signals.h"
 
 enum { ARGUMENTS_MAX = 10 };
 
@@ -298,6 +299,14 @@ static napi_value replace_process(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
+static napi_value has_stop_signal(napi_env env, napi_callback_info info) {
+  napi_value seen;
+  return napi_get_boolean(env, stop_signals_seen(), &seen) == napi_ok ? seen : NULL;
+}
+
+/* Ends the process from any thread. Unlike a signal to itself, this also ends process 1 of a container. */
+static napi_value exit_failed(napi_env env, napi_callback_info info) { _Exit(1); }
+
 /* SHA-256 of the first bytes of an ArrayBuffer, as a string with a character for each byte. */
 static napi_value sha256(napi_env env, napi_callback_info info) {
   napi_value values[2], text;
@@ -355,6 +364,8 @@ NAPI_MODULE_INIT() {
       {"verifyPrepared", NULL, verify_prepared, NULL, NULL, NULL, napi_enumerable, NULL},
       {"verifyPreparedScalar", NULL, verify_scalar, NULL, NULL, NULL, napi_enumerable, NULL},
       {"replaceProcess", NULL, replace_process, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"hasStopSignal", NULL, has_stop_signal, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"exitFailed", NULL, exit_failed, NULL, NULL, NULL, napi_enumerable, NULL},
       {"prefetchFilePages", NULL, prefetch_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
       {"releaseFilePages", NULL, release_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
   };

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 /** Returns the exports of native/addon.c, or the load error. Usually an error means an unbuilt addon. */
 export function loadAddon<Addon>(): Addon | Error {
   try {
-    return createRequire(import.meta.url)("../native/build/Release/destiny_bls.node") as Addon;
+    return createRequire(import.meta.url)(addonPath()) as Addon;
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
@@ -20,6 +20,11 @@ export function hasAddon(): boolean {
 }
 
 let isLoadable: boolean | undefined;
+
+/** The path of the compiled addon. */
+export function addonPath(): string {
+  return fileURLToPath(new URL("../native/build/Release/destiny_bls.node", import.meta.url));
+}
 
 /** The path of the script that compiles the addon. */
 export function addonBuilder(): string {

@@ -46,6 +46,10 @@ async function inspect(folder: string, { json }: { readonly json?: true }): Prom
       "the audit log is damaged. The replica can run, and followers get the damaged slots from other replicas: delete the damaged files",
     );
   }
+  if (found.historyDamage.length > 0)
+    throw new Failure(
+      "only log records that a checkpoint covers are damaged. The replica can run: check its disk",
+    );
 }
 
 function dataFolderOf(folder: string): string {
@@ -76,7 +80,7 @@ function describe(
   { cluster, replica, epoch, records, checkpoint, auditLog, ...store }: Inspection,
   before: number,
 ): string {
-  const damage = [...store.damage, ...auditLog.damage];
+  const damage = [...store.damage, ...store.historyDamage, ...auditLog.damage];
   const runs = auditLog.runs.map(({ first, last }) => `${first} to ${last}`).join(", ");
   const rows = records.map(({ instance, kind, records: count, bytes, firstSeq, lastSeq }) => {
     return [instance, nameOfKind(kind), count, bytes, firstSeq, lastSeq];

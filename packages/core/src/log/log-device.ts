@@ -12,8 +12,11 @@ export interface LogDevice {
    * synced. That call may come before `write` returns. A crash before it may leave any subset of the sectors.
    */
   write(segment: number, offset: number, parts: readonly Uint8Array[], durable: () => void): void;
-  /** Drops what follows the first `length` bytes of a segment, and makes these bytes durable. */
-  cut(segment: number, length: number): void;
+  /**
+   * Drops what follows the first `length` bytes of a segment, and makes these bytes durable. The bytes from `unsyncedFrom` on
+   * are written again: after a failed sync, Linux keeps them readable in its cache, and no later sync writes them.
+   */
+  cut(segment: number, length: number, unsyncedFrom: number): void;
   remove(segment: number): void;
   /** A 32-bit checksum, such as CRC-32. */
   checksum(bytes: Uint8Array): number;

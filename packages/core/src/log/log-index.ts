@@ -66,7 +66,7 @@ export class LogIndex {
   }
 
   isRetired({ instance, kind, seq }: LogKey): boolean {
-    return seq <= (this.#watermarks.get(instance) ?? -1) && this.#isOfSlot(kind);
+    return seq <= (this.#watermarks.get(instance) ?? -1) && this.isOfSlot(kind);
   }
 
   /** Takes the next record of the log, which is in the newest segment. `valueAt` is called only for the log's own records. */
@@ -87,7 +87,8 @@ export class LogIndex {
     return [...this.#live.values()].flatMap((entries) => [...entries.values()]);
   }
 
-  #isOfSlot(kind: number): boolean {
+  /** Whether records of this kind belong to a slot, so that a checkpoint can cover them. */
+  isOfSlot(kind: number): boolean {
     return isMessage(kind) && !this.#keptKinds.has(kind);
   }
 
@@ -100,7 +101,7 @@ export class LogIndex {
     }
     this.liveBytes += entry.length - (lane.get(seq)?.length ?? 0);
     lane.set(seq, entry);
-    if (!this.#isOfSlot(kind)) return;
+    if (!this.isOfSlot(kind)) return;
     const { spans } = this.segments.at(-1) as Segment;
     const span = spans.get(instance);
     if (span === undefined) spans.set(instance, { first: seq, last: seq });
@@ -113,7 +114,7 @@ export class LogIndex {
       this.#watermarks.set(instance, Math.max(seq, this.#watermarks.get(instance) ?? -1));
     for (const [lane, entries] of this.#live) {
       const low = this.#watermarks.get(Math.floor(lane / KINDS));
-      if (low === undefined || !this.#isOfSlot(lane % KINDS)) continue;
+      if (low === undefined || !this.isOfSlot(lane % KINDS)) continue;
       for (const { seq, length } of entries.values()) {
         if (seq > low) continue;
         entries.delete(seq);

@@ -1,6 +1,7 @@
 import { BoundedMap } from "../kernel/bounded-map.ts";
 import type { SequenceNumber } from "../kernel/ids.ts";
 import {
+  DamagedRecordError,
   type Entry,
   groupsFrom,
   type LogKey,
@@ -19,23 +20,28 @@ interface Table {
   end: number;
 }
 
-/** Reads the durable records of a log. Every method throws `DamagedRecordError` at a value whose checksum does not match. */
+export interface LogReaderOptions extends SaltedDevice {
+  /** The space that retired records may take before the oldest are deleted. */
+  readonly historyBytesMax: number;
+  /** Called each time that {@link LogReader.range} leaves out records of a segment, because they cannot be read. */
+  readonly unreadable?: ((segment: number, cause: unknown) => void) | undefined;
+}
+
+/** Reads the durable records of a log. A value whose checksum does not match throws `DamagedRecordError`, except in {@link range}. */
 export class LogReader {
-  readonly #log: SaltedDevice;
+  readonly #log: LogReaderOptions;
   readonly #index: LogIndex;
-  readonly #historyBytesMax: number;
   readonly #tables = new BoundedMap<number, Table>(CACHED_SEGMENTS);
 
-  constructor(log: SaltedDevice, index: LogIndex, historyBytesMax: number) {
+  constructor(log: LogReaderOptions, index: LogIndex) {
     this.#log = log;
     this.#index = index;
-    this.#historyBytesMax = historyBytesMax;
   }
 
   /** The offset in the log from which retired records are *history*, which is kept for peers that are behind. */
   get historyStart(): number {
     const { segments, end, epochStart, liveBytes } = this.#index;
-    return Math.max(segments[0]?.name ?? 0, epochStart, end - liveBytes - this.#historyBytesMax);
+    return Math.max(segments[0]?.name ?? 0, epochStart, end - liveBytes - this.#log.historyBytesMax);
   }
 
   get historyBytes(): number {
@@ -53,7 +59,8 @@ export class LogReader {
 
   /**
    * The records of one instance and kind, live or history, from `first` to `last` inclusive. Returns as many
-   * as fit in `bytesMax`, but at least one if there is one.
+   * as fit in `bytesMax`, but at least one if there is one. Records of slots that cannot be read are left out:
+   * a peer gets them from another replica, or fetches the state.
    */
   range(
     lane: Omit<LogKey, "seq">,
@@ -66,7 +73,12 @@ export class LogReader {
     for (const entry of this.#entries(lane, first, last)) {
       bytes += entry.length;
       if (records.length > 0 && bytes > bytesMax) break;
-      records.push({ seq: entry.seq, value: this.valueAt(entry) });
+      try {
+        records.push({ seq: entry.seq, value: this.valueAt(entry) });
+      } catch (error) {
+        if (!this.#index.isOfSlot(entry.kind)) throw error;
+        this.#log.unreadable?.(entry.segment, error);
+      }
     }
     return records;
   }
@@ -81,23 +93,35 @@ export class LogReader {
       instance === lane.instance && kind === lane.kind && seq >= first && seq <= last;
     const { historyStart } = this;
     for (const segment of this.#segmentsWithHistory({ ...lane, seq: first }, last)) {
-      for (const entry of this.tableOf(segment))
+      for (const entry of this.tableOf(segment, this.#log.unreadable))
         if (isAskedFor(entry) && segment + entry.offset >= historyStart) newest.set(entry.seq, entry);
     }
     for (const entry of this.#index.lane(lane)) if (isAskedFor(entry)) newest.set(entry.seq, entry);
     return [...newest.values()].sort(compareKeys);
   }
 
-  /** All entries of a segment, in the order of writing. */
-  tableOf(segment: number): readonly Entry[] {
+  /** The entries of a segment, in the order of writing. If some cannot be read, calls `unreadable` and returns those before them. */
+  tableOf(segment: number, unreadable: LogReaderOptions["unreadable"]): readonly Entry[] {
     const table = this.#tables.get(segment) ?? { entries: [], end: 0 };
     this.#tables.set(segment, table);
+    try {
+      this.#extend(segment, table);
+    } catch (error) {
+      unreadable?.(segment, error);
+    }
+    return table.entries;
+  }
+
+  #extend(segment: number, table: Table): void {
+    const next = this.#index.segments.find(({ name }) => name > segment)?.name ?? this.#index.end;
     for (const { entries, end } of groupsFrom(this.#log, { segment, offset: table.end })) {
-      if (segment + end > this.#index.end) break; // The group is not durable yet.
+      if (segment + end > next) break; // The group is not durable yet.
       for (const entry of entries) table.entries.push(entry);
       table.end = end;
     }
-    return table.entries;
+    if (segment + table.end === next) return;
+    const message = `The log's segment ${segment} cannot be read from byte ${table.end} on, or the next segment is missing.`;
+    throw new DamagedRecordError(message, null);
   }
 
   #segmentsWithHistory(first: LogKey, last: SequenceNumber): number[] {

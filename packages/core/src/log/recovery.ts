@@ -33,9 +33,22 @@ export function recoverLog(log: SaltedDevice, keptKinds: readonly number[]): Log
     if (next === undefined) replay(name, newest);
     else if (name >= replayFrom) replay(name, sealedGroupsOf(log, name, next));
     // Older segments are only history. One whose spans cannot be read is not served.
-    else index.segments.push({ name, spans: headOf(log, next)?.spans ?? new Map() });
+    else index.segments.push({ name, spans: spansBefore(log, next) });
   }
   return index;
+}
+
+/**
+ * Cuts the newest segment after the `length` bytes that a recovery has accepted, and makes its last group durable.
+ * Throws {@link DamagedRecordError} if that group was only in the system's cache, and has left the cache since.
+ */
+export function confirmSegment(log: SaltedDevice, segment: number, length: number): void {
+  let offset = 0;
+  for (const { end } of groupsFrom(log, { segment, offset: 0 })) if (end < length) offset = end;
+  log.device.cut(segment, length, offset);
+  const [last] = groupsFrom(log, { segment, offset });
+  if (last?.end !== length) throw damaged(`its segment ${segment} has changed from byte ${offset} on`);
+  for (const entry of last.entries) readValue(log.device, entry);
 }
 
 /** The segments that have a whole group, and the whole groups of the newest of them. */
@@ -76,6 +89,14 @@ function sealedGroupsOf(log: SaltedDevice, segment: number, next: number): Group
   const end = groups.at(-1)?.end ?? 0;
   if (segment + end !== next) throw damaged(`its segment ${segment} cannot be read from byte ${end} on`);
   return groups;
+}
+
+function spansBefore(log: SaltedDevice, segment: number): SegmentHead["spans"] {
+  try {
+    return headOf(log, segment)?.spans ?? new Map();
+  } catch {
+    return new Map(); // The disk cannot read the head. If the segment has live records, its replay throws.
+  }
 }
 
 function headOf(log: SaltedDevice, segment: number): SegmentHead | undefined {

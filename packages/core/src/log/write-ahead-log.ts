@@ -7,23 +7,20 @@ import {
   type LogKey,
   RecordKind,
   readValue,
-  type SaltedDevice,
   type StoredRecord,
 } from "./log-format.ts";
 import { encodeHead, type LogIndex, writeWatermarks } from "./log-index.ts";
-import { LogReader } from "./log-reader.ts";
-import { recoverLog } from "./recovery.ts";
+import { LogReader, type LogReaderOptions } from "./log-reader.ts";
+import { confirmSegment, recoverLog } from "./recovery.ts";
 
 /** The size after which the next group begins a new segment: 4 MiB. */
 export const SEGMENT_BYTES = 4_194_304;
 /** The most bytes of values in a group, unless one value has more: 16 MiB. Larger groups only add latency. */
 export const GROUP_BYTES_MAX = 16_777_216;
 
-export interface WriteAheadLogOptions extends SaltedDevice {
+export interface WriteAheadLogOptions extends LogReaderOptions {
   /** Kinds whose sequence number is no slot. Such records are never retired, only replaced. */
   readonly keptKinds: readonly number[];
-  /** The space that retired records may take before the oldest are deleted. */
-  readonly historyBytesMax: number;
   /** {@link SEGMENT_BYTES} if absent. */
   readonly segmentBytes?: number | undefined;
   /** Called after each group, when {@link WriteAheadLog.durablePosition} has advanced. */
@@ -52,11 +49,11 @@ export class WriteAheadLog {
     this.#options = options;
     this.#index = recoverLog(options, options.keptKinds);
     this.#position = this.#index.position;
-    this.reader = new LogReader(options, this.#index, options.historyBytesMax);
+    this.reader = new LogReader(options, this.#index);
   }
 
   /**
-   * Removes an incomplete last group, and makes the rest durable: a killed process may have written its last group without a sync.
+   * Removes an incomplete last group, and makes the rest durable: the sync of the last group may have failed, or never begun.
    * Must be called before the first flush, and before anything that depends on a record leaves the replica.
    */
   repair(): void {
@@ -64,7 +61,7 @@ export class WriteAheadLog {
     const { segments, end } = this.#index;
     for (const name of device.segments()) if (name >= end) device.remove(name);
     const newest = segments.at(-1)?.name;
-    if (newest !== undefined) device.cut(newest, end - newest);
+    if (newest !== undefined) confirmSegment(this.#options, newest, end - newest);
   }
 
   /** The position of the newest record. */

@@ -53,6 +53,22 @@ export class HotNodes {
     if (this.#damage !== null) throw this.#damage;
   }
 
+  /**
+   * Runs reads on which no result of this replica depends. At a damaged node, reports the damage and returns
+   * undefined, and {@link check} does not throw because of it.
+   */
+  readForPeer<T>(read: () => T): T | undefined {
+    this.check();
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof DamagedStateError)) throw error;
+      this.#damage = null;
+      this.#store.reportDamage?.(error);
+      return undefined;
+    }
+  }
+
   /** Estimated size of the cached nodes that are also on disk. */
   get bytes(): number {
     return this.#bytes;

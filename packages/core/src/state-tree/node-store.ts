@@ -24,6 +24,8 @@ export interface NodeStore {
   write(id: number, bytes: Uint8Array, former?: number): void;
   /** Hints that the writes so far belong to a state transfer, and need not yield to writes of the log. */
   hurry?(): void;
+  /** Tells the operator of a node that could not be read for a peer. The replica goes on. */
+  reportDamage?(error: Error): void;
 }
 
 /** A node store in memory, for replicas without a disk. */

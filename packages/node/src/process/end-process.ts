@@ -1,5 +1,6 @@
 import { closeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { DiskWait, diskWaits } from "@destiny/system/files/writing";
 import { STOP_SIGNALS } from "./stop-requests.ts";
 
 /** Requests that a thread of Node's pool works on, by their names in `process.getActiveResourcesInfo`. */
@@ -23,6 +24,8 @@ export async function endProcess(status: number): Promise<never> {
 }
 
 function isPoolBusy(): boolean {
+  // Node does not list LMDB's commits among its requests.
+  if ((diskWaits[DiskWait.BackgroundSeconds] ?? 0) > 0) return true;
   return process.getActiveResourcesInfo().some((name) => POOL_REQUEST.test(name));
 }
 

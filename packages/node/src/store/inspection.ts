@@ -13,6 +13,7 @@ import { finishCompaction } from "./compaction-files.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { DiskHealth } from "./file/disk-health.ts";
 import { logRange, METADATA_KEYS, parseLogKey, RANGES } from "./file/layout.ts";
+import { messageOf } from "./file/opening-errors.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
 import type { StoredAccount } from "./file/unit.ts";
 import { recoverOwnLog } from "./open-log.ts";
@@ -50,7 +51,9 @@ export interface Inspection {
     readonly nodes: number;
   } | null;
   readonly auditLog: InspectedAuditLog;
-  /** A sentence for each thing that is damaged; empty for a sound store. */
+  /** A sentence for each damaged part of the log that a checkpoint covers. The replica can run without these parts. */
+  readonly historyDamage: readonly string[];
+  /** A sentence for each other thing that is damaged; empty for a sound store. */
   readonly damage: readonly string[];
 }
 
@@ -84,19 +87,20 @@ export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () =>
 function inspect(database: SealedDatabase, dir: string, slotsBefore: SlotsBefore): Inspection {
   const { cluster, replica, epoch = 0 } = opening.identityIn(database, dir);
   const damage: string[] = [];
+  const historyDamage: string[] = [];
   readOrNoteDamage(damage, () => opening.checkAccount(database, dir));
   const account = readOrNoteDamage(damage, () => database.readJson<StoredAccount>(METADATA_KEYS.account));
   const records = lanesOf(
     account?.salt === undefined
       ? recordsInFile(database, epoch, damage)
-      : (readOrNoteDamage(damage, () => recordsInLog(dir, account, damage)) ?? []),
+      : (readOrNoteDamage(damage, () => recordsInLog(dir, account, damage, historyDamage)) ?? []),
   );
   const file = opening.openNodes(dir, true);
   try {
     const checkpoint = inspectCheckpoint(database, file, damage);
     readOrNoteDamage(damage, () => opening.checkNodes(dir, file));
     const auditLog = inspectAuditLog(dir, slotsBefore(epoch) + (checkpoint?.seq ?? 0));
-    return { cluster, replica, epoch, records, checkpoint, auditLog, damage };
+    return { cluster, replica, epoch, records, checkpoint, auditLog, historyDamage, damage };
   } finally {
     file.close();
   }
@@ -122,23 +126,27 @@ function* recordsInFile(
 }
 
 /** The newest record of each message's key in all segments, in key order. */
-function recordsInLog(dir: string, account: StoredAccount, damage: string[]): MeasuredRecord[] {
+function recordsInLog(
+  dir: string,
+  account: StoredAccount,
+  damage: string[],
+  historyDamage: string[],
+): MeasuredRecord[] {
   const health = new DiskHealth(() => undefined);
   health.close();
   const options = { dir, historyBytesMax: Number.POSITIVE_INFINITY, keptKinds: STATE_KINDS };
   const { index, reader } = recoverOwnLog(options, account, health).log;
-  const entries = index.segments.flatMap(({ name }, at) => {
-    const table = reader.tableOf(name);
-    const end = (table.at(-1)?.offset ?? 0) + (table.at(-1)?.length ?? 0);
-    if (name + end < (index.segments[at + 1]?.name ?? 0))
-      damage.push(`The log's segment ${name} cannot be read from byte ${end} on.`);
+  const entries = index.segments.flatMap(({ name }) => {
+    // The recovery has read the tables of all segments with live records.
+    const table = reader.tableOf(name, (_, cause) => historyDamage.push(messageOf(cause)));
     return table.filter(({ offset }) => name + offset >= index.epochStart);
   });
   // The sort is stable, so the newest of equal keys comes last.
   const newest = entries
     .sort(compareKeys)
     .filter((entry, at) => at + 1 === entries.length || compareKeys(entry, entries[at + 1] as LogKey) !== 0);
-  for (const entry of newest) readOrNoteDamage(damage, () => reader.valueAt(entry));
+  for (const entry of newest)
+    readOrNoteDamage(index.isRetired(entry) ? historyDamage : damage, () => reader.valueAt(entry));
   return newest.filter(({ kind }) => isMessage(kind));
 }
 

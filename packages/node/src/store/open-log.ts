@@ -50,7 +50,7 @@ export async function openLog(options: LogOptions, given: Surroundings): Promise
   const { dir } = options;
   const { database, health, kept } = given;
   const stored = opening.withReadAdvice(dir, () => opening.checkAccount(database, dir));
-  const writer = new UnitWriter(database, dir, stored);
+  const writer = new UnitWriter(given, dir, stored);
   try {
     if (stored.salt === undefined) await createLog(options, given, writer);
     const durable = recoverOwnLog(options, writer.account, health);
@@ -59,6 +59,7 @@ export async function openLog(options: LogOptions, given: Surroundings): Promise
     const epoch = opening.epochIn(database);
     if (log.index.epoch > epoch) throw damaged(dataPath(dir), "it is older than the log beside it");
     withAdvice(logPath(dir), () => log.repair());
+    if (stored.salt !== undefined) DataFile.confirm(dataPath(dir));
     for (const unit of removalsOfEarlierLog(database)) await writer.commit([unit]);
     // The file enters an epoch first, so a crash may have left the log of the epoch before.
     if (log.index.epoch < epoch) log.beginEpoch(epoch);
@@ -110,10 +111,12 @@ async function createLog(options: LogOptions, given: Surroundings, writer: UnitW
 class UnitWriter {
   account: StoredAccount;
   readonly #database: SealedDatabase;
+  readonly #health: DiskHealth;
   readonly #file: DataFile;
 
-  constructor(database: SealedDatabase, dir: string, account: StoredAccount) {
+  constructor({ database, health }: Surroundings, dir: string, account: StoredAccount) {
     this.#database = database;
+    this.#health = health;
     this.#file = new DataFile(dataPath(dir));
     this.account = account;
   }
@@ -123,7 +126,9 @@ class UnitWriter {
     const operations = units.flatMap((unit) => unit.operations);
     operations.push({ key: METADATA_KEYS.account, value: Buffer.from(JSON.stringify(this.account)) });
     const bytes = units.reduce((sum, unit) => sum + unit.bytes, 0);
-    await this.#file.reserve(operations.length, bytes, () => this.#database.commit(operations));
+    await this.#file.reserve(operations.length, bytes, () =>
+      this.#health.timed(this.#database.commit(operations)),
+    );
   }
 
   close(): void {

@@ -16,7 +16,7 @@ import {
   nodesPath,
   RANGES,
 } from "./file/layout.ts";
-import { openingError, withAdvice } from "./file/opening-errors.ts";
+import { messageOf, openingError, withAdvice } from "./file/opening-errors.ts";
 import { SealedDatabase } from "./file/sealed-database.ts";
 import { accountAfter, type Change, type LogMark, type StoredAccount, unitOf } from "./file/unit.ts";
 import { NodeFile } from "./state/node-file.ts";
@@ -214,8 +214,4 @@ export function withReadAdvice<T>(dir: string, read: () => T): T {
  */
 export function checkDataFile(dir: string): boolean {
   return withAdvice(dataPath(dir), () => DataFile.check(dataPath(dir)));
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

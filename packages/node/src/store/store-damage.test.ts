@@ -1,4 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -10,8 +19,11 @@ import { Store } from "./store.ts";
 let dir: string;
 let file: string;
 let segment: string;
+/** The files that the store has reported as damaged. */
+let reported: string[];
 
 beforeEach(() => {
+  reported = [];
   dir = mkdtempSync(join(tmpdir(), "store-damage-"));
   file = join(dir, "data.mdb");
   segment = join(dir, "log", "000000000000000.log");
@@ -19,11 +31,20 @@ beforeEach(() => {
 
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-function open(): Promise<Store> {
+function open(segmentBytes?: number): Promise<Store> {
   const failed = (failure: Error): never => {
     throw failure;
   };
-  return Store.open({ dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 1e6, failed });
+  const damaged = (path: string): void => void reported.push(path);
+  return Store.open({
+    dir,
+    segmentBytes,
+    damaged,
+    cluster: "c".repeat(32),
+    replica: 0,
+    historyBytesMax: 1e6,
+    failed,
+  });
 }
 
 const SEQ = 5;
@@ -74,7 +95,7 @@ test.each([100, 5_000, 500_000])(
     expect(read).toEqual([1, 2, 3, 4]);
     expect(error).toBeInstanceOf(DamagedRecordError);
     expect((error as DamagedRecordError).key).toEqual({ instance: 2, kind: 3, seq: SEQ });
-    expect(() => store.range({ instance: 2, kind: 3 }, 1, 9, 1e9)).toThrow(DamagedRecordError);
+    expect(store.range({ instance: 2, kind: 3 }, 4, 6, 1e9).map(({ seq }) => seq)).toEqual([4, 6]);
     await store.close();
 
     const { damage, records } = await inspectStore(dir);
@@ -88,6 +109,8 @@ test("a flipped bit in a page or in what came with the checkpoint is found", asy
   flipBitIn(textOf("page 0.", 60).toString());
   const store = await open();
   expect(() => store.loadCheckpoint()?.page(0)).toThrow(DamagedRecordError);
+  expect(store.pageForPeer(1, 0)).toBeUndefined();
+  expect(reported).toEqual([file]);
   await store.close();
   flipBitIn("meta!");
   await expect(open()).rejects.toThrow(ConfigurationError);
@@ -129,4 +152,40 @@ test("a damaged header is refused: LMDB would go back to the commit before", asy
     writeFileSync(file, bytes);
     await expect(open(), `offset ${offset}`).rejects.toThrow(ConfigurationError);
   }
+});
+
+test.each<[string, (path: string) => void]>([
+  ["has a flipped bit", (path) => flipBitIn("record 3.", path)],
+  ["is cut short", (path) => truncateSync(path, 10)],
+  ["is missing", (path) => rmSync(path)],
+  [
+    "cannot be read",
+    (path) => {
+      rmSync(path);
+      mkdirSync(path);
+    },
+  ],
+])("a retired segment that %s is reported once and left out, also after a restart", async (_, damage) => {
+  const lane = { instance: 2, kind: 3 };
+  let store = await open(1_000);
+  for (let seq = 1; seq < 10; seq += 1) {
+    store.append({ ...lane, seq }, textOf(`record ${seq}.`, 1_000));
+    store.retire([{ instance: 2, seq }]);
+    await store.flush();
+  }
+  const path = join(dir, "log", readdirSync(join(dir, "log")).sort()[2] ?? "");
+  damage(path);
+  const served = (first: number): number[] => store.range(lane, first, 5, 1e9).map(({ seq }) => seq);
+  expect([served(1), served(3)]).toEqual([
+    [1, 2, 4, 5],
+    [4, 5],
+  ]);
+  expect(reported).toEqual([path]);
+  await store.close();
+
+  store = await open(1_000);
+  expect(served(3)).toEqual([4, 5]);
+  expect(reported).toHaveLength(2);
+  await store.close();
+  expect(await inspectStore(dir)).toMatchObject({ damage: [], historyDamage: { length: 1 } });
 });

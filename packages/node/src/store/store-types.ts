@@ -1,6 +1,6 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { KeptRecord } from "@destiny/signer/journal/kept-records";
-import type { StoreFailure } from "./file/disk-health.ts";
+import type { DamageListener, StoreFailure } from "./file/disk-health.ts";
 import type { LogOptions } from "./log/durable-log.ts";
 
 /** Options of `Store.open`. */
@@ -10,6 +10,8 @@ export interface StoreOptions extends LogOptions {
   readonly replica: ReplicaId;
   /** Called at most once, when the disk has failed. The replica must stop. */
   readonly failed: (failure: StoreFailure) => void;
+  /** Called once for each file in which data for peers or followers cannot be read. The replica goes on. */
+  readonly damaged?: DamageListener | undefined;
   /**
    * Asks the signer what it remembers of this store: the newest mark of the log, or the newest records of a store
    * of format 3 or 4. Called after the directory is locked. Without the answer, an old copy is not noticed.

@@ -330,6 +330,7 @@ test("an inspection counts what there is and finds no damage", async () => {
 
   expect(await inspectStore(dir)).toEqual({
     auditLog: { bytes: 0, runs: [], damage: [] },
+    historyDamage: [],
     cluster: "63".repeat(32),
     epoch: 0,
     replica: 1,

@@ -8,20 +8,15 @@ import type { LogReader } from "@destiny/core/log/log-reader";
 import type { WriteAheadLog } from "@destiny/core/log/write-ahead-log";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { AuditLog } from "./audit/audit-log.ts";
-import { finishCompaction } from "./compaction-files.ts";
 import { DataFile } from "./file/data-file.ts";
-import { DirectoryLock } from "./file/directory-lock.ts";
-import { DiskHealth } from "./file/disk-health.ts";
 import { releaseAfterUse, releaseFilePages } from "./file/file-pages.ts";
 import { GroupCommit } from "./file/group-commit.ts";
 import { dataPath } from "./file/layout.ts";
-import type { SealedDatabase } from "./file/sealed-database.ts";
 import { type Unit, unitOf } from "./file/unit.ts";
 import type { DurableLog } from "./log/durable-log.ts";
-import { newestMark, type OpenLog, openLog } from "./open-log.ts";
+import { openParts, type StoreParts } from "./open-parts.ts";
 import * as opening from "./opening.ts";
 import { type Checkpoint, Checkpoints, type NewCheckpoint } from "./state/checkpoint.ts";
-import type { NodeFile } from "./state/node-file.ts";
 import { NodeTable } from "./state/node-table.ts";
 import type { StoreOptions, StoreStatistics } from "./store-types.ts";
 
@@ -34,13 +29,6 @@ export type { StoreOptions };
 const QUEUED_WRITES_MAX = 32;
 /** The same limit when the state is not a tree, so that each checkpoint carries its changed pages. */
 const QUEUED_PAGE_WRITES_MAX = 4;
-
-interface StoreParts extends OpenLog {
-  readonly lock: DirectoryLock;
-  readonly database: SealedDatabase;
-  readonly nodeFile: NodeFile;
-  readonly health: DiskHealth;
-}
 
 /**
  * The durable log and checkpoints of one replica. Records go into the append-only log. Checkpoints become units,
@@ -85,9 +73,8 @@ export class Store {
       stored: () => this.#onStored(),
     });
     this.#nodes = new NodeTable({
-      database,
-      file: nodeFile,
-      commit: (operations) => this.#groupCommit.commit(operations),
+      ...{ database, file: nodeFile, health },
+      commit: (operations) => health.timed(this.#groupCommit.commit(operations)),
       stored: () => this.#write(),
       failed: (reason) => health.fail(reason),
     });
@@ -106,37 +93,8 @@ export class Store {
    * @throws ConfigurationError when the directory is another replica's, is in use, is damaged or cannot be
    * written
    */
-  static async open(options: StoreOptions): Promise<Store> {
-    const { dir } = options;
-    opening.prepareDirectory(dir);
-    const lock = DirectoryLock.take(dir);
-    let store: Store | undefined;
-    // A failure during the opening is thrown instead.
-    const health = new DiskHealth((failure) => store && options.failed(failure));
-    const opened: { close(): unknown }[] = [health];
-    try {
-      finishCompaction(dir);
-      const expected = opening.identityOf(options.cluster, options.replica);
-      const exists = opening.checkDataFile(dir);
-      const kept = (await options.recall?.()) ?? [];
-      if (!exists) await opening.initialise(dir, expected, newestMark(kept));
-      const database = opening.openDatabase(dir);
-      opened.push(database);
-      opening.withReadAdvice(dir, () => opening.checkIdentity(database, dir, expected));
-      const log = await openLog(options, { database, health, kept });
-      opened.push(log.durable);
-      const nodeFile = opening.openNodes(dir);
-      opened.push(nodeFile);
-      store = opening.withReadAdvice(
-        dir,
-        () => new Store(options, { ...log, lock, database, nodeFile, health }),
-      );
-      return store;
-    } catch (error) {
-      for (const part of opened.reverse()) await part.close();
-      lock.release();
-      throw error;
-    }
+  static open(options: StoreOptions): Promise<Store> {
+    return openParts(options, (parts) => new Store(options, parts));
   }
 
   /** The store for the nodes of the state's tree. A written node is durable before the next checkpoint. */
@@ -265,6 +223,7 @@ export class Store {
       restored,
       stored: () => this.#write(),
       failed,
+      health: this.#parts.health,
     });
     this.#auditLog.skip(restored);
     return this.#auditLog;
@@ -295,6 +254,15 @@ export class Store {
    */
   page(seq: SequenceNumber, index: number): Uint8Array | undefined {
     return this.#checkpoints.page(seq, index);
+  }
+
+  /** Like {@link page}, but a page that cannot be read is reported and counts as absent. */
+  pageForPeer(seq: SequenceNumber, index: number): Uint8Array | undefined {
+    try {
+      return this.page(seq, index);
+    } catch (error) {
+      return void this.#parts.health.reportDamage(dataPath(this.#options.dir), error);
+    }
   }
 
   /**
@@ -379,9 +347,9 @@ export class Store {
     await this.#auditLog?.close();
     await this.#nodes.close(health.failure !== null);
     await this.#settle().catch(() => undefined); // The failure has been reported.
-    health.close();
     this.#durable.close();
     await database.close();
+    health.close();
     this.#file.close();
     lock.release();
   }

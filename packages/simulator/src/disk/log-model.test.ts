@@ -172,7 +172,9 @@ class Stage {
     const random = this.#random;
     const acknowledged = this.log.durablePosition;
     const chance = random.below(11) / 10;
-    if (random.chance(0.4)) this.device.kill();
+    const kind = random.below(10);
+    if (kind < 2) this.device.failSync();
+    else if (kind < 4) this.device.kill();
     else this.device.failPower(() => random.chance(chance));
     this.log = this.open();
     this.log.repair();

@@ -45,6 +45,15 @@ class SegmentFile {
 
   sync(): void {
     this.#keep(this.dirtyFrom, this.dirtyTo);
+    this.markClean();
+  }
+
+  dropCache(): void {
+    this.cached.set(this.durable);
+    this.markClean();
+  }
+
+  markClean(): void {
     this.dirtyFrom = Number.POSITIVE_INFINITY;
     this.dirtyTo = 0;
   }
@@ -98,9 +107,10 @@ export class MemoryDevice implements LogDevice {
     };
   }
 
-  cut(segment: number, length: number): void {
+  cut(segment: number, length: number, unsyncedFrom: number): void {
     const file = this.#file(segment);
     file.resize(length);
+    file.write(unsyncedFrom, file.cached.slice(unsyncedFrom));
     file.sync();
     this.#syncFolder();
   }
@@ -127,13 +137,19 @@ export class MemoryDevice implements LogDevice {
     this.#finish = null;
   }
 
+  /** The sync fails, and the process ends. As on Linux, the unwritten bytes can still be read, and no later sync writes them. */
+  failSync(): void {
+    this.kill();
+    for (const file of this.#files.values()) file.markClean();
+  }
+
   /** The power fails. `survives` is asked about each sector, new file and removal that was not synced. */
   failPower(survives: () => boolean): void {
     this.kill();
     for (const [name, file] of this.#files) {
       file.keepSectors(this.#sectorBytes, survives);
       if (!file.isListed && !survives()) this.#files.delete(name);
-      else if (file.dirtyTo > 0) this.#files.set(name, new SegmentFile(file.durable));
+      else file.dropCache();
     }
     for (const [name, file] of this.#removed)
       if (!this.#files.has(name) && !survives()) this.#files.set(name, new SegmentFile(file.durable));

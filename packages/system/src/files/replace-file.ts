@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { syncDirectory } from "./writing.ts";
+import { syncDirectory, syncNow } from "./writing.ts";
 
 /**
  * Writes a file durably. A crash leaves the old content or the new content. Each call has a draft of its own,
@@ -41,7 +41,7 @@ export function removeDraftsOf(path: string): void {
  */
 export function renameDurably(from: string, to: string, file?: number): void {
   if (file === undefined) syncWithSubfolders(from);
-  else fsyncSync(file);
+  else syncNow(file, fsyncSync);
   renameSync(from, to);
   syncDirectory(dirname(to));
   if (dirname(from) !== dirname(to)) syncDirectory(dirname(from));
@@ -52,7 +52,7 @@ function syncWithSubfolders(path: string): void {
   try {
     const entries = fstatSync(file).isDirectory() ? readdirSync(path, { withFileTypes: true }) : [];
     for (const entry of entries) if (entry.isDirectory()) syncWithSubfolders(join(path, entry.name));
-    fsyncSync(file);
+    syncNow(file, fsyncSync);
   } finally {
     closeSync(file);
   }

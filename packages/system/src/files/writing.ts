@@ -1,4 +1,13 @@
-import { closeSync, fdatasync, fsyncSync, openSync, write, writeSync } from "node:fs";
+import {
+  closeSync,
+  fdatasync,
+  fdatasyncSync,
+  fsyncSync,
+  openSync,
+  readSync,
+  write,
+  writeSync,
+} from "node:fs";
 import { promisify } from "node:util";
 
 /**
@@ -13,6 +22,39 @@ const writeTo = promisify(write);
 
 /** Makes the data of an open file durable, on another thread. */
 export const syncData: (fd: number) => Promise<void> = promisify(fdatasync);
+
+/** The cells of {@link diskWaits}. */
+export const DiskWait = {
+  /** The number of the sync that blocks this thread; 0 between syncs. */
+  BlockingSync: 0,
+  /** The seconds for which the oldest write on another thread has been under way. */
+  BackgroundSeconds: 1,
+} as const;
+
+/** Shows a watchdog's thread how this thread waits for the disk. */
+export const diskWaits: Int32Array = new Int32Array(new SharedArrayBuffer(8));
+let syncCount = 0;
+
+/** Makes the data of an open file durable, on this thread. With `fsyncSync` as `sync`, all its metadata too. */
+export function syncNow(fd: number, sync: (fd: number) => void = fdatasyncSync): void {
+  syncCount = (syncCount % 0x3fff_ffff) + 1;
+  diskWaits[DiskWait.BlockingSync] = syncCount;
+  try {
+    sync(fd);
+  } finally {
+    diskWaits[DiskWait.BlockingSync] = 0;
+  }
+}
+
+/**
+ * Writes a range of an open file over itself, and syncs the file. After a failed sync, Linux keeps the unwritten
+ * pages in its cache as clean: they can be read, and only a new write brings them to the disk.
+ */
+export function rewriteDurably(fd: number, start: number, end: number): void {
+  const bytes = new Uint8Array(end - start);
+  writeAll(fd, bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, start)), start);
+  syncNow(fd);
+}
 
 /** Writes all bytes at a position of an open file: one call may write fewer. */
 export function writeAll(file: number, bytes: Uint8Array, position: number): void {
@@ -38,7 +80,7 @@ export async function writeZeroes(
 export function syncDirectory(directory: string): void {
   const fd = openSync(directory, "r");
   try {
-    fsyncSync(fd);
+    syncNow(fd, fsyncSync);
   } finally {
     closeSync(fd);
   }

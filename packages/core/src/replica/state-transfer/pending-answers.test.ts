@@ -92,3 +92,20 @@ test("a peer with too many unfinished answers loses its own oldest ones", () => 
   const tickets = [100, ...Array.from({ length: PENDING_ANSWERS_MAX }, (_, index) => 3 + index)];
   expect(stage.sent).toMatchObject(tickets.map((ticket) => ({ ticket })));
 });
+
+test("a peer's request for a damaged node is reported to the store, gets no answer, and does not stop the replica", () => {
+  const reported: Error[] = [];
+  const store = Object.assign(new MemoryNodes(), {
+    reportDamage: (error: Error) => void reported.push(error),
+  });
+  const nodes = new HotNodes((bytes) => hash("sha256", bytes, "binary"), store);
+  const { root } = new StateTree(nodes).capture();
+  new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+  for (let id = 1; id < root.id; id += 1) store.write(id, Uint8Array.of(9));
+  const stage = new Stage();
+  stage.snapshots.onSaved(SEQ, new TreeSnapshot(nodes.rootAt(root.id), nodes));
+  stage.fetch(1, 1, 1);
+  expect(stage.effects).toEqual([]);
+  expect(reported).toMatchObject([{ name: "DamagedStateError" }]);
+  expect(() => nodes.check()).not.toThrow();
+});

@@ -34,7 +34,18 @@ export class TreeSnapshot implements Snapshot {
     return slice.value;
   }
 
+  /** A request for a damaged node gets no answer, and the peer asks another replica. */
   *answerInSlices(from: ReplicaId, request: Request, port: Port): Generator<void, boolean> {
+    const slices = this.#slices(from, request, port);
+    for (;;) {
+      const slice = this.#nodes.readForPeer(() => slices.next());
+      if (slice === undefined) return true;
+      if (slice.done === true) return slice.value;
+      yield;
+    }
+  }
+
+  *#slices(from: ReplicaId, request: Request, port: Port): Generator<void, boolean> {
     if (!(request instanceof FetchNodes)) return false;
     const { seq, ticket, places } = request;
     const found: Node[] = [];

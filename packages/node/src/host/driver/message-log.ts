@@ -58,7 +58,7 @@ export class MessageLog {
     }
   }
 
-  /** The frames that tell a peer the decisions of these slots. Throws `DamagedRecordError`. */
+  /** The frames that tell a peer the decisions of these slots, without those that the disk cannot read. */
   *history({ instance, first, last }: HistoryRequest): Generator<Uint8Array> {
     for (const kind of SERVED_KINDS) {
       const records = this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX);

@@ -4,17 +4,17 @@ import type { Store } from "../../store/store.ts";
 
 /** Reads pieces of saved pages for peers. The last page is cached, as one page may span many pieces. */
 export class PageReader {
-  readonly #store: Pick<Store, "page">;
+  readonly #store: Pick<Store, "pageForPeer">;
   #cachedPage: { readonly seq: SequenceNumber; readonly index: number; readonly bytes: Uint8Array } | null =
     null;
 
-  constructor(store: Pick<Store, "page">) {
+  constructor(store: Pick<Store, "pageForPeer">) {
     this.#store = store;
   }
 
   /**
    * The pieces of pages that a peer has requested; null if the store lacks the checkpoint or one of the
-   * pieces. Throws `DamagedRecordError`.
+   * pieces, or cannot read one.
    */
   pieces({ seq, pieces }: StateRequest): Uint8Array[] | null {
     const found: Uint8Array[] = [];
@@ -30,6 +30,6 @@ export class PageReader {
   #page(seq: SequenceNumber, index: number): Uint8Array | undefined {
     const last = this.#cachedPage;
     if (last !== null && last.seq === seq && last.index === index) return last.bytes;
-    return this.#store.page(seq, index);
+    return this.#store.pageForPeer(seq, index);
   }
 }

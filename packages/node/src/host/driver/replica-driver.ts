@@ -61,7 +61,7 @@ export type DriverStore = Pick<
   | "loadCheckpoint"
   | "records"
   | "range"
-  | "page"
+  | "pageForPeer"
   | "nodes"
   | "retire"
 >;

@@ -27,6 +27,9 @@ import { StopList } from "./stop-list.ts";
 /** The file with the member number for which a new machine has fetched the state. */
 const JOINED_AS_FILE = "joined-as";
 
+const DAMAGE_WARNING =
+  "stored data cannot be read, and is not served to others. The replica goes on: check its disk";
+
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** A machine's store and trusted signer, which stay open from one epoch to the next. */
@@ -74,6 +77,7 @@ export async function openDisk(
       ...{ dir: configuration.dataDirectory, cluster: preamble.cluster, replica: member, recall, failed },
       historyBytesMax: limits.historyBytesMax,
       keptKinds: STATE_KINDS,
+      damaged: (file, reason) => options.log("warn", DAMAGE_WARNING, { file, reason }),
       synced: (records, seconds) => options.recorder.groupSynced(records, seconds),
     });
     parts.onStop(() => store.close());

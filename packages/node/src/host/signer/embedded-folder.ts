@@ -1,13 +1,4 @@
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fdatasyncSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  statSync,
-} from "node:fs";
+import { closeSync, constants, existsSync, openSync, readFileSync, rmSync, statSync } from "node:fs";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -22,7 +13,7 @@ import { scanJournal } from "@destiny/signer/journal/journal-scan";
 import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { FileGuard } from "@destiny/signer/journal/rollback-guard";
 import { removeDraftsOf, replaceFile } from "@destiny/system/files/replace-file";
-import { writeAll } from "@destiny/system/files/writing";
+import { syncNow, writeAll } from "@destiny/system/files/writing";
 import { DirectoryLock } from "../../store/file/directory-lock.ts";
 import { withAdvice } from "../../store/file/opening-errors.ts";
 import type { LogMark } from "../../store/file/unit.ts";
@@ -115,7 +106,7 @@ export class EmbeddedFolder {
       const guardFile = openSync(this.#pathOf(LOG_GUARD_FILE), constants.O_RDWR | constants.O_CREAT, 0o600);
       try {
         writeAll(guardFile, encodeGuard(guard), 0);
-        fdatasyncSync(guardFile);
+        syncNow(guardFile);
         removeDraftsOf(this.#pathOf(STATE_FILE));
         const { binding, key } = this;
         this.#save({ owner: ownerOf(key), run, position, binding, minimumEpoch, boot: bootOfMachine() });
@@ -146,7 +137,7 @@ export class EmbeddedFolder {
     this.#running = null;
     try {
       if (running === null || this.#state === null) return;
-      fdatasyncSync(running.guardFile);
+      syncNow(running.guardFile);
       this.#save({ ...this.#state, position: running.mark.position, boot: null });
     } catch {
       // A full or failing disk. The next start takes this stop for a crash.

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { HistorySource } from "../../host/history/history-source.ts";
 import { decodeSpan, encodeRequest, encodeSpan, type Position, START } from "../../host/history/questions.ts";
 import { encodeRecord } from "../../host/history/records.ts";
+import { UNWATCHED } from "../file/disk-health.ts";
 import { Store } from "../store.ts";
 import { AuditLog } from "./audit-log.ts";
 import { inspectAuditLog } from "./audit-log-check.ts";
@@ -212,4 +213,17 @@ test("if the audit log cannot be written, the store fails and saves no checkpoin
   const again = await openStore(() => undefined);
   expect(again.loadCheckpoint()).toBeUndefined();
   await again.close();
+});
+
+test("a record that is damaged while the log is open is reported and not served, and its neighbours are served", async () => {
+  const health = { ...UNWATCHED, reportDamage: vi.fn() };
+  const log = new AuditLog({ dir, bytesMax: 1e9, restored: 0, stored() {}, failed() {}, health });
+  for (const slot of [1, 2, 3]) log.append(slot, recordOf(slot));
+  expect(ask(log, [2, 0, 3, 0])).toHaveLength(151);
+  const path = join(dir, "audit-1.log");
+  writeFileSync(path, readFileSync(path).fill(9, 250, 251));
+  expect(ask(log, [2, 90, 2, 110])).toBe("unknown");
+  for (const slot of [1, 3]) expect(ask(log, [slot, 0, slot + 1, 0])).toHaveLength(151);
+  expect(health.reportDamage.mock.calls).toEqual([[path, expect.any(Error)]]);
+  await log.close();
 });

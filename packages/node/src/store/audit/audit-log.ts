@@ -1,12 +1,21 @@
-import { closeSync, fdatasyncSync, ftruncateSync, openSync, readSync, rmSync } from "node:fs";
+import { closeSync, ftruncateSync, openSync, rmSync } from "node:fs";
 import { open, rm } from "node:fs/promises";
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { replaceFile } from "@destiny/system/files/replace-file";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { syncDirectory, syncNow } from "@destiny/system/files/writing";
+import { type DiskWatch, UNWATCHED } from "../file/disk-health.ts";
 import { withAdvice } from "../file/opening-errors.ts";
 import { SegmentWriter } from "./segment-writer.ts";
-import { newSegment, type Segment, type SegmentIndex, scanSegment, segmentsIn } from "./segments.ts";
+import {
+  damageAt,
+  newSegment,
+  readVerified,
+  type Segment,
+  type SegmentIndex,
+  scanSegment,
+  segmentsIn,
+} from "./segments.ts";
 
 /**
  * The size at which a segment (one file of the log) is closed, after the slot that reaches this size. The
@@ -37,6 +46,7 @@ export interface AuditLogOptions {
   readonly stored: () => void;
   /** Called when the disk has refused a write. The replica must stop. */
   readonly failed: (reason: unknown) => void;
+  readonly health?: DiskWatch;
 }
 
 /** The place of all records of one slot. */
@@ -78,7 +88,7 @@ export class AuditLog {
   constructor(options: AuditLogOptions) {
     const { dir, restored, bytesMax } = options;
     this.#options = options;
-    this.#segments = withAdvice(dir, () => cutAfter(dir, bytesMax === 0 ? 0 : restored));
+    this.#segments = withAdvice(dir, () => cutAfter(options, bytesMax === 0 ? 0 : restored));
     this.#end = restored + 1;
     this.#syncUpToSlot = restored;
     this.#durableSlot = restored;
@@ -174,18 +184,18 @@ export class AuditLog {
 
   /**
    * Fills `target` with bytes of a segment that `extents` has named. Returns false if the disk does not have
-   * them.
+   * them, or if a record among them is damaged.
    */
   read(path: string, start: number, target: Uint8Array): boolean {
-    this.#failOnError(() => this.#writers.find(({ segment }) => segment.path === path)?.writeNow());
-    let fd: number | undefined;
+    const segment = this.#segments.find((each) => each.path === path);
+    if (segment === undefined) return false;
+    this.#failOnError(() => this.#writers.find((each) => each.segment === segment)?.writeNow());
     try {
-      fd = openSync(path, "r");
-      return readSync(fd, target, 0, target.length, start) === target.length;
-    } catch {
+      target.set(readVerified(segment, this.#indexOf(segment), start, start + target.length));
+      return true;
+    } catch (error) {
+      this.#options.health?.reportDamage(path, error);
       return false; // The reader asks another replica.
-    } finally {
-      if (fd !== undefined) closeSync(fd);
     }
   }
 
@@ -220,15 +230,19 @@ export class AuditLog {
   async #writeInBackground(): Promise<void> {
     do {
       const [wanted, writers, current] = [this.#syncUpToSlot, [...this.#writers], this.#currentWriter];
-      await Promise.all(writers.map((writer) => writer.write()));
+      await this.#timed(writers.map((writer) => writer.write()));
       if (wanted <= this.#durableSlot) continue;
-      await Promise.all([...writers.map((writer) => writer.sync()), this.#syncFolder()]);
+      await this.#timed([...writers.map((writer) => writer.sync()), this.#syncFolder()]);
       for (const writer of writers) if (writer !== current) this.#closeWriter(writer);
       this.#durableSlot = Math.max(this.#durableSlot, wanted);
       this.#options.stored();
       await this.#deleteExcess();
     } while (this.#syncUpToSlot > this.#durableSlot && !this.#hasFailed);
     this.#backgroundWrite = null;
+  }
+
+  #timed(writes: readonly Promise<void>[]): Promise<unknown> {
+    return (this.#options.health ?? UNWATCHED).timed(Promise.all(writes));
   }
 
   async #syncFolder(): Promise<void> {
@@ -249,7 +263,7 @@ export class AuditLog {
     while (excess > 0 && this.#segments.length > this.#writers.length) {
       const { path, bytes } = this.#segments.shift() as Segment;
       excess -= bytes;
-      await rm(path, { force: true });
+      await this.#timed([rm(path, { force: true })]);
     }
   }
 
@@ -258,9 +272,12 @@ export class AuditLog {
     if (known !== undefined) return known;
     try {
       const index = scanSegment(segment);
+      if (index.damagedAt !== null)
+        this.#options.health?.reportDamage(segment.path, damageAt(index.damagedAt));
       this.#indexes.set(segment, index);
       return index;
-    } catch {
+    } catch (error) {
+      this.#options.health?.reportDamage(segment.path, error);
       return { slots: [], ends: [] }; // A file that cannot be read is a hole.
     }
   }
@@ -280,20 +297,21 @@ export class AuditLog {
 }
 
 /** Deletes the records after a slot, with any torn tail, and returns the segments that remain. */
-function cutAfter(dir: string, last: SequenceNumber): Segment[] {
+function cutAfter({ dir, health }: AuditLogOptions, last: SequenceNumber): Segment[] {
   const found = segmentsIn(dir);
   const kept = found.filter(({ first }) => first <= last);
   for (const { path } of found.slice(kept.length)) rmSync(path);
   const newest = kept.at(-1);
   if (newest !== undefined) {
-    const { ends, mayBeCut } = scanSegment(newest, last);
+    const { ends, mayBeCut, damagedAt } = scanSegment(newest, last);
+    if (damagedAt !== null) health?.reportDamage(newest.path, damageAt(damagedAt));
     // A replica that has crashed and then fetched a later state may have written only a part of its last
     // slot.
     newest.bytes = ends.at(mayBeCut ? -2 : -1) ?? 0;
     const fd = openSync(newest.path, "r+");
     try {
       ftruncateSync(fd, newest.bytes);
-      fdatasyncSync(fd);
+      syncNow(fd);
     } finally {
       closeSync(fd);
     }

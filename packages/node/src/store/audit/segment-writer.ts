@@ -1,6 +1,6 @@
-import { closeSync, fdatasync, fdatasyncSync, openSync, writev } from "node:fs";
+import { closeSync, fdatasync, openSync, writev } from "node:fs";
 import { promisify } from "node:util";
-import { writeAll } from "@destiny/system/files/writing";
+import { syncNow, writeAll } from "@destiny/system/files/writing";
 import { lengthOf } from "./frame.ts";
 import type { Segment, SegmentIndex } from "./segments.ts";
 
@@ -61,7 +61,7 @@ export class SegmentWriter {
 
   syncNow(): void {
     this.writeNow();
-    fdatasyncSync(this.#fd);
+    syncNow(this.#fd);
   }
 
   close(): void {

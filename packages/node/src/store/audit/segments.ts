@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
-import { bodyAt, FRAME_HEAD_BYTES } from "./frame.ts";
+import { readSegment } from "../file/segment-files.ts";
+import { bodyAt, FRAME_HEAD_BYTES, frameEnd } from "./frame.ts";
 
 /** The body of every record begins with the record's slot. */
 export const SLOT_BYTES = 6;
@@ -53,7 +54,7 @@ export function scanSegment(
   { path }: Segment,
   last: SequenceNumber = Number.POSITIVE_INFINITY,
 ): SegmentIndex & { readonly damagedAt: number | null; readonly mayBeCut: boolean } {
-  const bytes = readFileSync(path);
+  const bytes = readSegment(path);
   const slots: SequenceNumber[] = [];
   const ends: number[] = [];
   let endsInCheckpoint = false;
@@ -70,4 +71,26 @@ export function scanSegment(
     if (slot === last && endsInCheckpoint) break;
   }
   return { slots, ends, damagedAt: null, mayBeCut: !endsInCheckpoint && slots.at(-1) !== last };
+}
+
+/** Reads a range of a segment, and verifies the records that the range touches. Throws if one is damaged or cannot be read. */
+export function readVerified({ path }: Segment, { ends }: SegmentIndex, start: number, end: number): Buffer {
+  const from = ends.findLast((each) => each <= start) ?? 0;
+  const bytes = Buffer.alloc((ends.find((each) => each >= end) ?? end) - from);
+  const fd = openSync(path, "r");
+  try {
+    readSync(fd, bytes, 0, bytes.length, from);
+  } finally {
+    closeSync(fd);
+  }
+  for (let offset = 0; from + offset < end; offset = frameEnd(bytes, offset)) {
+    const isTouched = offset + FRAME_HEAD_BYTES > bytes.length || from + frameEnd(bytes, offset) > start;
+    if (isTouched && typeof bodyAt(bytes, offset) === "string") throw damageAt(from + offset);
+  }
+  return bytes.subarray(start - from, end - from);
+}
+
+/** The error for a damaged record of a segment. */
+export function damageAt(offset: number): Error {
+  return new Error(`The audit log's record at byte ${offset} is damaged or incomplete.`);
 }

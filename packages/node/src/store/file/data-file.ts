@@ -1,5 +1,6 @@
 import { closeSync, existsSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { rewriteDurably } from "@destiny/system/files/writing";
 import { PageUsage } from "../checks/page-usage.ts";
 import { TreeCheck, type TreeHeader } from "../checks/tree-check.ts";
 import { pageHead } from "../checks/tree-page.ts";
@@ -94,6 +95,16 @@ export class DataFile {
       closeSync(fd);
     }
     return true;
+  }
+
+  /** Makes the headers of a checked file durable. The last process may have ended while it wrote one, or failed to write it. */
+  static confirm(path: string): void {
+    const fd = openSync(path, "r+");
+    try {
+      rewriteDurably(fd, 0, 2 * newestHeader(fd, path).pageBytes);
+    } finally {
+      closeSync(fd);
+    }
   }
 
   /**

@@ -1,3 +1,4 @@
+import { DiskWait, diskWaits } from "@destiny/system/files/writing";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { DiskHealth, type StoreFailure } from "./disk-health.ts";
 
@@ -30,4 +31,12 @@ test("time in which the process was stopped does not count", async () => {
   await vi.advanceTimersByTimeAsync(5_000);
   expect(failures).toEqual([]);
   vi.restoreAllMocks();
+});
+
+test("the watchdog sees the age of a timed write until the write ends", async () => {
+  void new DiskHealth(() => {}).timed(new Promise((resolve) => setTimeout(resolve, 12_500)));
+  await vi.advanceTimersByTimeAsync(12_000);
+  expect(diskWaits[DiskWait.BackgroundSeconds]).toBe(11);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(diskWaits[DiskWait.BackgroundSeconds]).toBe(0);
 });

@@ -1,9 +1,12 @@
+import { DiskWait, diskWaits } from "@destiny/system/files/writing";
+import { messageOf } from "./opening-errors.ts";
+
 /**
  * The disk counts as failed when a write is still under way after this many checks. Counting checks instead of
  * time excludes periods in which the process was suspended.
  */
-const CHECKS_MAX = 12;
-const CHECK_MILLIS = 5_000;
+const CHECKS_MAX = 60;
+const CHECK_MILLIS = 1_000;
 
 /**
  * The disk has refused a write or a sync, or no longer answers. The replica must stop, because its log is not
@@ -12,6 +15,9 @@ const CHECK_MILLIS = 5_000;
 export class StoreFailure extends Error {
   override readonly name = "StoreFailure";
 }
+
+/** Is told of a damaged or missing file that the replica can run without. */
+export type DamageListener = (file: string, reason: string) => void;
 
 interface Waiter {
   readonly isReached: () => boolean;
@@ -22,14 +28,17 @@ interface Waiter {
 /** Whether the disk of a store works. After the first failure of any file, nothing more becomes durable. */
 export class DiskHealth {
   readonly #failed: (failure: StoreFailure) => void;
+  readonly #damaged: DamageListener | undefined;
+  readonly #damagedFiles = new Set<string>();
   readonly #timer = setInterval(() => this.#check(), CHECK_MILLIS).unref();
   /** The writes that are under way on other threads. */
   readonly #writes = new Set<{ checks: number }>();
   #waiters: Waiter[] = [];
   #failure: StoreFailure | null = null;
 
-  /** `failed` is called at most once. */
-  constructor(failed: (failure: StoreFailure) => void) {
+  /** `failed` is called at most once, and `damaged` at most once for each file. */
+  constructor(failed: (failure: StoreFailure) => void, damaged?: DamageListener) {
+    this.#damaged = damaged;
     this.#failed = failed;
   }
 
@@ -46,7 +55,17 @@ export class DiskHealth {
         this.#writes.delete(watched);
         if (this.#failure === null) done();
       })
-      .catch((reason: unknown) => this.fail(reason));
+      .catch((reason: unknown) => {
+        this.#writes.delete(watched);
+        this.fail(reason);
+      });
+  }
+
+  /** Returns the outcome of a write, whose errors the caller handles. A write that hangs is a failure of the disk. */
+  timed<T>(write: Promise<T>): Promise<T> {
+    const watched = { checks: 0 };
+    this.#writes.add(watched);
+    return write.finally(() => this.#writes.delete(watched));
   }
 
   /** Resolves when `isReached` holds, now or at a call of {@link progress}. Rejects with {@link StoreFailure}. */
@@ -66,24 +85,32 @@ export class DiskHealth {
     }
   }
 
+  /** Reports damage that does not stop the replica. */
+  reportDamage(file: string, cause: unknown): void {
+    if (this.#damagedFiles.has(file)) return;
+    this.#damagedFiles.add(file);
+    this.#damaged?.(file, messageOf(cause));
+  }
+
   fail(reason: unknown): void {
     if (this.#failure !== null) return;
-    const what = reason instanceof Error ? reason.message : String(reason);
     const failure = new StoreFailure(
-      `The store's disk failed: ${what}. The replica must stop. Free or replace the disk, then start it again.`,
+      `The store's disk failed: ${messageOf(reason)}. The replica must stop. Free or replace the disk, then start it again.`,
       { cause: reason },
     );
     this.#failure = failure;
-    this.close();
     for (const { reject } of this.#waiters.splice(0)) reject(failure);
     this.#failed(failure);
   }
 
   close(): void {
     clearInterval(this.#timer);
+    diskWaits[DiskWait.BackgroundSeconds] = 0;
   }
 
   #check(): void {
+    const [oldest] = this.#writes;
+    diskWaits[DiskWait.BackgroundSeconds] = ((oldest?.checks ?? 0) * CHECK_MILLIS) / 1_000;
     for (const write of this.#writes) {
       write.checks += 1;
       if (write.checks > CHECKS_MAX)
@@ -91,3 +118,9 @@ export class DiskHealth {
     }
   }
 }
+
+/** What the parts of a store that write on their own use of its {@link DiskHealth}. */
+export type DiskWatch = Pick<DiskHealth, "timed" | "reportDamage">;
+
+/** For files that no running replica uses. */
+export const UNWATCHED: DiskWatch = { timed: (write) => write, reportDamage: () => undefined };

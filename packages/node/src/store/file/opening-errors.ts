@@ -23,7 +23,7 @@ const DAMAGE_CODES: readonly number[] = [-30_797, -30_796, -30_795, -30_794, -30
 /** Explains why a store's file could not be opened or read, and distinguishes damage from system errors. */
 export function openingError(path: string, error: unknown): ConfigurationError {
   if (error instanceof ConfigurationError) return error;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   const code = codeOf(error);
   if (code === null || DAMAGE_CODES.includes(Number(code))) return damaged(path, message);
   const remedy = REMEDIES[code] ?? "The file may well be sound: leave it where it is, and mend the cause.";
@@ -49,4 +49,9 @@ function codeOf(error: unknown): string | null {
   if (typeof code === "string") return code.startsWith("ERR_") ? null : code;
   if (typeof code !== "number") return null;
   return code > 0 ? getSystemErrorName(-code) : String(code);
+}
+
+/** The text of anything that was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

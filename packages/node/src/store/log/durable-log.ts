@@ -50,12 +50,15 @@ export class DurableLog {
     const { dir, historyBytesMax, keptKinds = [], segmentBytes = SEGMENT_BYTES } = options;
     const device = new LogFiles({ folder: logPath(dir), segmentBytes, health });
     const durable = (): void => this.#onDurable();
+    const unreadable = (segment: number, cause: unknown): void =>
+      health.reportDamage(device.pathOf(segment), cause);
     this.#files = device;
     this.#health = health;
     this.#synced = options.synced;
     this.log = withAdvice(
       logPath(dir),
-      () => new WriteAheadLog({ device, salt, keptKinds, historyBytesMax, segmentBytes, durable }),
+      () =>
+        new WriteAheadLog({ device, salt, keptKinds, historyBytesMax, segmentBytes, durable, unreadable }),
     );
     this.#reportedPosition = this.log.durablePosition;
   }

@@ -1,7 +1,6 @@
 import {
   closeSync,
   existsSync,
-  fdatasyncSync,
   fstatSync,
   ftruncateSync,
   mkdirSync,
@@ -16,7 +15,7 @@ import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type { LogDevice } from "@destiny/core/log/log-device";
-import { syncData, syncDirectory, writeAll } from "@destiny/system/files/writing";
+import { rewriteDurably, syncData, syncDirectory, syncNow, writeAll } from "@destiny/system/files/writing";
 import type { DiskHealth } from "../file/disk-health.ts";
 import { DiskSpeed } from "./disk-speed.ts";
 
@@ -52,7 +51,7 @@ export class LogFiles implements LogDevice {
   }
 
   read(segment: number, offset: number, length: number): Uint8Array {
-    const fd = openSync(this.#pathOf(segment), "r");
+    const fd = openSync(this.pathOf(segment), "r");
     try {
       const bytes = new Uint8Array(Math.max(0, Math.min(length, fstatSync(fd).size - offset)));
       return bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, offset));
@@ -78,18 +77,18 @@ export class LogFiles implements LogDevice {
       if (writevSync(fd, parts, offset) < bytes) writeAll(fd, Buffer.concat(parts), offset);
       if (offset === 0) return health.watch(Promise.all([syncData(fd), syncFolder(folder)]), synced);
       if (bytes >= LARGE_GROUP_BYTES || this.#speed.isSlow) return health.watch(syncData(fd), synced);
-      fdatasyncSync(fd);
+      syncNow(fd);
     } catch (error) {
       return health.fail(error);
     }
     synced();
   }
 
-  cut(segment: number, length: number): void {
-    const fd = openSync(this.#pathOf(segment), "r+");
+  cut(segment: number, length: number, unsyncedFrom: number): void {
+    const fd = openSync(this.pathOf(segment), "r+");
     try {
       ftruncateSync(fd, length);
-      fdatasyncSync(fd);
+      rewriteDurably(fd, unsyncedFrom, length);
     } finally {
       closeSync(fd);
     }
@@ -97,7 +96,7 @@ export class LogFiles implements LogDevice {
   }
 
   remove(segment: number): void {
-    rmSync(this.#pathOf(segment), { force: true });
+    rmSync(this.pathOf(segment), { force: true });
   }
 
   checksum(bytes: Uint8Array): number {
@@ -113,14 +112,14 @@ export class LogFiles implements LogDevice {
     const { folder, segmentBytes } = this.#options;
     this.close();
     if (mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined) syncDirectory(dirname(folder));
-    const fd = openSync(this.#pathOf(segment), offset === 0 ? "wx" : "r+", 0o600);
+    const fd = openSync(this.pathOf(segment), offset === 0 ? "wx" : "r+", 0o600);
     this.#written = { segment, fd };
     // A sync is cheaper if the file's size does not change. The file stays sparse, so no byte is written twice.
     if (offset < segmentBytes) ftruncateSync(fd, segmentBytes);
     return fd;
   }
 
-  #pathOf(segment: number): string {
+  pathOf(segment: number): string {
     return join(this.#options.folder, `${String(segment).padStart(15, "0")}.log`);
   }
 }

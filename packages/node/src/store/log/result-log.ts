@@ -1,12 +1,13 @@
-import { closeSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, openSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import { syncDirectory, writeAll } from "@destiny/system/files/writing";
+import { syncDirectory, syncNow, writeAll } from "@destiny/system/files/writing";
 import { withAdvice } from "../file/opening-errors.ts";
+import { readSegment } from "../file/segment-files.ts";
 
 /** Checksums of the outcome of executing one entry of the order. */
 export interface EntryResults {
@@ -57,7 +58,7 @@ export class ResultLog {
     const saved = savedSeq();
     for (const { path, number } of segmentsIn(dir)) {
       const segment = { path, lastSeq: 0 };
-      for (const record of decodeRecords(withAdvice(path, () => readFileSync(path)))) {
+      for (const record of decodeRecords(withAdvice(path, () => readSegment(path)))) {
         segment.lastSeq = Math.max(segment.lastSeq, record.seq);
         if (record.seq > saved) this.#earlierResults.set(keyOf(record), record);
       }
@@ -106,7 +107,7 @@ export class ResultLog {
     const { fd } = this.#openSegment;
     this.#openSegment = null;
     try {
-      fdatasyncSync(fd);
+      syncNow(fd);
     } finally {
       closeSync(fd);
     }

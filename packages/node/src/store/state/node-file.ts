@@ -3,6 +3,7 @@ import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { writeAll } from "@destiny/system/files/writing";
+import { type DiskWatch, UNWATCHED } from "../file/disk-health.ts";
 import { prefetchFilePages } from "../file/file-pages.ts";
 import { FreeBlocks } from "./free-blocks.ts";
 import { PLACES_END } from "./place-group.ts";
@@ -63,6 +64,7 @@ interface OpenBlock {
  * location is a number, its place; the caller keeps the mapping from nodes to places.
  */
 export class NodeFile {
+  readonly path: string;
   /** Null if the file was opened read-only and does not exist. */
   readonly #fd: number | null;
   readonly #blocks = new FreeBlocks();
@@ -73,6 +75,7 @@ export class NodeFile {
   readonly #draft: Draft = newDraft();
 
   constructor(path: string, readOnly = false) {
+    this.path = path;
     const exists = existsSync(path);
     const flags = exists ? "r+" : "wx+";
     this.#fd = readOnly && !exists ? null : openSync(path, readOnly ? "r" : flags, 0o600);
@@ -130,12 +133,12 @@ export class NodeFile {
   }
 
   /** Writes nodes and syncs the file. Returns their places in the same order. Calls must not overlap. */
-  async write(nodes: readonly NewNode[]): Promise<readonly number[]> {
+  async write(nodes: readonly NewNode[], health: DiskWatch = UNWATCHED): Promise<readonly number[]> {
     const places = this.#arrange(nodes, this.#draft);
     for (const { block, at, blocks } of this.#draft.runs.splice(0))
-      await this.#write(at, blocks * BLOCK_BYTES, block * BLOCK_BYTES);
+      await health.timed(this.#write(at, blocks * BLOCK_BYTES, block * BLOCK_BYTES));
     this.#draft.end = 0;
-    await syncData(this.#fd as number);
+    await health.timed(syncData(this.#fd as number));
     return places;
   }
 

@@ -1,6 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { present } from "@destiny/core/kernel/invariant";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
+import type { DiskWatch } from "../file/disk-health.ts";
 import { nodeKey, nodeNumber, RANGES } from "../file/layout.ts";
 import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import type { NewNode, NodeFile } from "./node-file.ts";
@@ -42,6 +43,7 @@ export interface NodeTableOptions {
   /** Called after each piece of nodes has become durable. */
   readonly stored: () => void;
   readonly failed: (reason: unknown) => void;
+  readonly health?: DiskWatch;
   /** Replaces `HELD_BYTES_MAX`. Only tests set this. */
   readonly heldBytesMax?: number;
 }
@@ -133,6 +135,10 @@ export class NodeTable implements NodeStore {
 
   prefetch(ids: readonly number[]): void {
     this.#options.file.prefetch(this.#places.usedBy(ids));
+  }
+
+  reportDamage(error: Error): void {
+    this.#options.health?.reportDamage(this.#options.file.path, error);
   }
 
   write(id: number, bytes: Uint8Array, former = 0): void {
@@ -290,11 +296,11 @@ export class NodeTable implements NodeStore {
    * space of deleted nodes is released only after that commit.
    */
   async #store(nodes: readonly NewNode[]): Promise<void> {
-    const { file, commit } = this.#options;
+    const { file, commit, health } = this.#options;
     this.#lastIdInPiece = nodes.at(-1)?.id ?? 0;
     const [written, writtenBytes] = [[...this.#unsyncedPlaces], this.#unsyncedBytes];
     const stored = await this.#shortenAll(nodes);
-    const places = nodes.length + written.length === 0 ? [] : await file.write(stored);
+    const places = nodes.length + written.length === 0 ? [] : await file.write(stored, health);
     const isWaiting = (id: number): boolean => this.#waiting.has(id) || this.#unsyncedPlaces.has(id);
     const next = this.#idsToDelete.slice(0, DELETIONS_PER_COMMIT_MAX);
     const kept = next.filter(isWaiting);

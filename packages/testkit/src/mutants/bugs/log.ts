@@ -63,7 +63,15 @@ export const LOG_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "relies on a group that a killed process wrote and never synced",
     source,
     file: LOG,
-    find: "if (newest !== undefined) device.cut(newest, end - newest);",
+    find: "if (newest !== undefined) confirmSegment(this.#options, newest, end - newest);",
+  },
+  "log-repair-trusts-cache": {
+    title: "does not write the last group again, although its sync may have failed",
+    source,
+    file: RECOVERY,
+    find: "log.device.cut(segment, length, offset);",
+    replace: "log.device.cut(segment, length, length);",
+    test: [MODEL_TEST, "crashes at any write"],
   },
   "log-carry-nothing": {
     title: "does not copy old live records into the new segment",

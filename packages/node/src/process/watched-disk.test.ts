@@ -1,0 +1,49 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { hasAddon } from "@destiny/crypto/native-addon";
+import { expect, test } from "vitest";
+
+const built = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
+const BLOCK = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30_000)";
+
+/** Runs statements in a watched process, and returns its exit status and its log. `signal` is sent after the first line. */
+async function watched(statements: string, signal?: NodeJS.Signals): Promise<unknown> {
+  const program = `import { watchDisk } from ${built("../../dist/process/watched-disk.js")};
+    import { DiskWait, diskWaits, syncNow } from ${built("../../../system/dist/files/writing.js")};
+    process.on("SIGTERM", () => undefined);
+    watchDisk({ member: 2, dataDirectory: "data" }, { isLevelEnabled: () => true }, null, 2);
+    ${statements}`;
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program]);
+  const lines: unknown[] = [];
+  createInterface(child.stderr).on("line", (line) => {
+    if (lines.push(JSON.parse(line)) === 1 && signal !== undefined) child.kill(signal);
+  });
+  const [status] = await once(child, "close");
+  return { status, lines };
+}
+
+test("a sync that blocks the event loop is logged after 10 s, and ends the process after 60 s", async () => {
+  expect(await watched(`syncNow(0, () => ${BLOCK});`)).toMatchObject({
+    status: hasAddon() ? 1 : null,
+    lines: [
+      {
+        level: "error",
+        replica: 2,
+        folder: "data",
+        msg: expect.stringContaining("disk has not answered for 10 s"),
+      },
+      { level: "fatal", seconds: 60 },
+    ],
+  });
+});
+
+test.runIf(hasAddon())(
+  "SIGTERM ends a process whose disk hangs, although its event loop is blocked",
+  async () => {
+    expect(await watched(`diskWaits[DiskWait.BackgroundSeconds] = 10; ${BLOCK};`, "SIGTERM")).toMatchObject({
+      status: 1,
+      lines: [{ level: "error" }, { level: "fatal", seconds: 10 }],
+    });
+  },
+);
