@@ -2,7 +2,7 @@ import { KeyValueClient } from "@destiny/client/key-value-client";
 import { expect, test } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
-test("a client is coordinated by the replica that its program names, and the cluster remembers it", async () => {
+test("a client is coordinated by the replica that its program names, and the key's next session is not", async () => {
   const cluster = await TestCluster.start({ replicas: 3 });
   try {
     const seed = cluster.seedAt(0);
@@ -18,7 +18,7 @@ test("a client is coordinated by the replica that its program names, and the clu
 
     const third = await cluster.client({ seed, coordinator: "assigned" });
     const { value } = await new KeyValueClient(third).get("a");
-    expect([new TextDecoder().decode(value), third.coordinator]).toEqual(["3", 2]);
+    expect([new TextDecoder().decode(value), third.coordinator]).toEqual(["3", 0]);
   } finally {
     await cluster.close();
   }

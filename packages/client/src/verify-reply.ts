@@ -12,7 +12,7 @@ export { replyFromJson, replyToJson } from "./proofs/reply-json.ts";
 
 /**
  * Verifies a reply's proof offline: that the cluster executed the client's request with that timestamp, at
- * that position in the global order and with those outcomes. The proof does not cover the request's
+ * that position in the global order and with those outcomes. The proof does not show the request's
  * operations. Returns false for a reply without a proof. Passing `verifier` avoids opening a new one; that
  * verifier also accepts results that it has already verified with another certificate.
  */

@@ -11,8 +11,8 @@ import { openReceipt, type ReceiptOptions } from "./receipt.ts";
 /** What `connect` may be told. All have defaults. */
 export interface ConnectOptions extends CommonOptions {
   /**
-   * The client's key: a file as `destiny init` writes it (`client.key`), or the 32 bytes of an Ed25519 seed. One process at a
-   * time may use a key. Without it, the client makes one of its own, for clusters that admit anyone.
+   * The client's key: a file as `destiny init` writes it (`client.key`), or the 32 bytes of an Ed25519 seed. Processes may
+   * share a key. Without it, the client makes one of its own, for clusters that admit anyone.
    */
   readonly key?: string | URL | Uint8Array;
 }

@@ -41,7 +41,7 @@ export type ErrorCode =
   | "REFUSED"
   /** A key, a value or a command is above its limit, or the argument is no plain data or does not fit its schema. */
   | "BAD_ARGUMENT"
-  /** Another process uses the same key. */
+  /** Another process uses the same key, in a cluster below feature level 5. */
   | "KEY_IN_USE"
   /** Too many calls are waiting. */
   | "OVERLOADED"

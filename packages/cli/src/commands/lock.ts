@@ -64,8 +64,8 @@ async function lock(name: string, command: readonly string[], options: LockOptio
     await hold(held, command, options).finally(() => held.release());
   };
   if (options.key !== undefined) return useConnection(options, work);
-  // Uses a new key. Contenders on one machine would otherwise share client.key, which only one process may
-  // use at a time.
+  // Uses a new key. Contenders on one machine would otherwise share client.key, which makes calls fail
+  // below feature level 5.
   try {
     await useConnection(options, work, randomBytes(SEED_BYTES));
   } catch (error) {

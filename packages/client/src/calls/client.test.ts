@@ -47,7 +47,8 @@ async function connectTo(
   options: Partial<ConnectOptions> = {},
 ): Promise<Client> {
   const description = cluster.description(fakes.map(({ address }) => address));
-  const client = await openClient({ cluster: description, proofs, seed, retryMillis: 50, ...options });
+  const defaults = { proofs, seed, retryMillis: 50, coordinator: "assigned" } as const;
+  const client = await openClient({ cluster: { ...description, featureLevel: 5 }, ...defaults, ...options });
   open.push(client);
   return client;
 }
@@ -82,7 +83,7 @@ test("connects to its home, says who it is, and gets a reply that holds offline"
   expect(fakes[HOME]?.received[0]).toEqual({
     type: "hello",
     cluster: cluster.preamble.cluster,
-    client: client.id,
+    client: client.id + reply.request?.session,
   });
 });
 
@@ -334,7 +335,7 @@ test("clients that share connections get each its own replies, over breaks too, 
     Promise.all([first.submit(Uint8Array.of(1)), second.submit(Uint8Array.of(2))]);
   await both();
   expect(defaultCoordinator?.connections).toBe(1);
-  expect(requestsAt(defaultCoordinator).map(({ client }) => client)).toEqual([first.id, second.id]);
+  expect(requestsAt(defaultCoordinator).map(({ identity }) => identity)).toEqual([first.id, second.id]);
 
   defaultCoordinator?.cut();
   await both();

@@ -1,6 +1,9 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import type { ClientId } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
+import { toDigest } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
@@ -18,14 +21,12 @@ import { SharedLinks } from "../links/shared-links.ts";
 import type { ProofVerifier } from "../proof-verifier.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
-import { RequestSigner } from "../session/request-signer.ts";
 import { Session } from "../session/session.ts";
 import type { ProofJob, SessionPort, Settlement } from "../session/session-port.ts";
 import { Submission } from "../session/submission.ts";
-import { Timestamps } from "../session/timestamps.ts";
 import { checkMillis, type FullOptions, type SubmitOptions } from "./connect-options.ts";
 import { keepNearest } from "./nearest.ts";
-import { positionIn, sessionOptionsOf } from "./session-options.ts";
+import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
 
 const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };
 
@@ -41,6 +42,10 @@ interface ClientParts {
   readonly cluster: ClusterDescription;
   readonly options: FullOptions;
   readonly key: Ed25519Key;
+  /** Whether the key was made for this client, so that no other connection has it. */
+  readonly hasNewKey: boolean;
+  /** The replica at which the client session begins, if one was chosen. */
+  readonly first: ReplicaId | undefined;
   readonly proofs: ProofVerifier | null;
   readonly pool: LinkSource;
   readonly openLocalLink?: OpenLocalLink | undefined;
@@ -60,7 +65,7 @@ interface ClientParts {
  * Session}; this class supplies the links, timers and proof verification.
  */
 export class Client {
-  /** The client's public key, which identifies the client in requests, in replies and in the cluster's list. */
+  /** The client's public key: its identity for the service, for access rules and in the cluster's list. */
   readonly id: Digest;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
@@ -73,8 +78,8 @@ export class Client {
    * names no replica.
    */
   #chosenCoordinator: ReplicaId | undefined;
-  /** The encoded first message that this client sends on each link. */
-  readonly #hello: Uint8Array;
+  /** The key, from feature level 5 with the session of this connection. */
+  #clientId: ClientId;
   readonly #links = new Map<ReplicaId, LocalLink>();
   readonly #pending = new Map<number, PendingSubmission>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
@@ -97,16 +102,17 @@ export class Client {
   /** Called only by `openClient`, which creates the parts. */
   constructor(parts: ClientParts) {
     const { cluster, options, key, pool } = parts;
-    const signer = new RequestSigner(cluster, key, new Timestamps());
-    this.id = signer.client;
+    this.id = toDigest(key.publicKey);
     this.#parts = parts;
     this.#pool = new SharedLinks(pool);
-    this.#hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client: signer.client });
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
     this.#proofs = new EpochVerifiers(cluster, parts.proofs);
     this.#proofs.enter(this.#cluster);
     this.#chosenCoordinator = positionIn(this.#cluster, cluster, options.coordinator);
-    const session = sessionOptionsOf(this.#cluster, options, this.#chosenCoordinator ?? this.id);
+    const first = this.#chosenCoordinator ?? positionIn(this.#cluster, cluster, parts.first) ?? this.id;
+    const signer = createSigner(parts, this.#cluster, first);
+    this.#clientId = signer.client;
+    const session = sessionOptionsOf(this.#cluster, options, first);
     this.#session = new Session(session, signer, this.#createSessionPort());
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => this.#leaveEpoch(),
@@ -133,7 +139,7 @@ export class Client {
     const { cluster, key, proofs, pool } = this.#parts;
     this.#reader ??= new CertifiedReader({
       ...{ cluster, key, links: this.#pool, isRelayed: !(pool instanceof LinkPool) },
-      ...{ proofs: proofs ?? undefined, first: this.coordinator ?? undefined },
+      ...{ proofs: proofs ?? undefined, first: this.coordinator ?? undefined, client: this.#clientId },
     });
     if (this.#lifetime.signal.aborted) void this.#reader.close();
     return this.#reader;
@@ -223,7 +229,12 @@ export class Client {
    */
   seekNearest(): void {
     if (this.#parts.options.coordinator !== "nearest") return;
-    keepNearest(this, (replica) => this.#session.prefer(replica, now()), this.#lifetime.signal);
+    keepNearest(
+      this,
+      (replica) => this.#session.prefer(replica, now()),
+      this.#lifetime.signal,
+      this.#parts.first !== undefined,
+    );
   }
 
   /** Called when an epoch has ended. Closes the links, because replica ids may change. */
@@ -244,12 +255,28 @@ export class Client {
     this.#cluster = next;
     this.#lineage = undefined;
     this.#proofs.enter(next);
-    this.#session = this.#session.follow(sessionOptionsOf(next, options, first ?? this.id));
+    const isDraining = rulesOf(next).clientSessions && this.#clientId === this.id;
+    this.#session = this.#session.follow({
+      ...sessionOptionsOf(next, options, first ?? this.id),
+      isDraining,
+    });
     this.start();
     // Load the new epoch's public keys while the links connect. An error is ignored here, because the
     // verification of a proof meets the same error.
     if (this.#pending.size > 0) this.#proofs.of(next.epoch ?? 0).catch(() => undefined);
     notifyEpoch(onEpoch, next);
+  }
+
+  /** Continues in a client session, once the cluster has reached feature level 5 and no request without a session is in flight. */
+  #beginClientSession(): void {
+    if (this.#clientId !== this.id || this.#lifetime.signal.aborted) return;
+    const first = this.#chosenCoordinator ?? this.coordinator ?? this.id;
+    const signer = createSigner(this.#parts, this.#cluster, first);
+    this.#leaveEpoch();
+    this.#clientId = signer.client;
+    this.#reader?.reconnectAs(signer.client);
+    this.#session = this.#session.follow(sessionOptionsOf(this.#cluster, this.#parts.options, first), signer);
+    this.start();
   }
 
   async #close(): Promise<void> {
@@ -270,13 +297,19 @@ export class Client {
       trusts: (replica) => this.#links.get(replica)?.isTrusted === true,
       verify: (job) => void this.#verify(job),
       settle: (ticket, settlement) => this.#settle(ticket, settlement),
+      drained: () => queueMicrotask(() => this.#beginClientSession()),
       wake: (at) => this.#setSessionTimer(at),
       report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
     };
   }
 
   #dial(replica: ReplicaId): void {
-    const user = { client: this.id, hello: this.#hello, events: this.#createLinkEvents() };
+    const hello = encodeClientMessage({
+      type: "hello",
+      cluster: this.#cluster.cluster,
+      client: this.#clientId,
+    });
+    const user = { client: this.#clientId, hello, events: this.#createLinkEvents() };
     const { replicas, epoch = 0 } = this.#cluster;
     const address = replicas[replica];
     const link =

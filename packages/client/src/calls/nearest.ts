@@ -6,6 +6,7 @@ import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
+import { drawClientId } from "../links/draw-session.ts";
 import { type Link, LinkPool } from "../links/link-pool.ts";
 import type { FullOptions } from "./connect-options.ts";
 
@@ -32,16 +33,21 @@ const SEEK_MILLIS = 3_000;
  */
 const SEEK_AGAIN_MILLIS = 600_000;
 
-/** Generates the seed of a new key whose initial coordinator is the preferred replica, if there is one. */
-export async function drawSeed(
+/** The replica at which a new client should begin, if the options prefer one. `client` is a key that the cluster admits. */
+export async function firstCoordinator(
   cluster: ClusterDescription,
   { coordinator, connectMillis }: FullOptions,
-): Promise<Uint8Array> {
-  const wanted =
-    coordinator === "nearest"
-      ? await drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)))
-      : coordinator;
-  return typeof wanted === "number" ? seedFor(wanted, cluster.faults.n) : randomBytes(SEED_BYTES);
+  client?: Digest,
+): Promise<ReplicaId | undefined> {
+  if (coordinator === "nearest")
+    return drawNearest(cluster, AbortSignal.timeout(Math.ceil(connectMillis / 2)), client);
+  return coordinator === "assigned" ? undefined : coordinator;
+}
+
+/** Generates the seed of a new key whose initial coordinator is the preferred replica, if there is one. */
+export async function drawSeed(cluster: ClusterDescription, options: FullOptions): Promise<Uint8Array> {
+  const wanted = await firstCoordinator(cluster, options);
+  return wanted === undefined ? randomBytes(SEED_BYTES) : seedFor(wanted, cluster.faults.n);
 }
 
 interface LocatedClient {
@@ -51,24 +57,25 @@ interface LocatedClient {
 }
 
 /**
- * Calls `prefer` with the nearest replica shortly after the start, and later with any replica that is clearly
+ * Calls `prefer` with the nearest replica shortly after the start, unless the client `isPlaced` there, and later with any replica that is clearly
  * nearer than the client's coordinator. Stops when the signal aborts.
  */
 export function keepNearest(
   client: LocatedClient,
   prefer: (replica: ReplicaId) => void,
   signal: AbortSignal,
+  isPlaced = false,
 ): void {
   const seek = async (isFirst: boolean): Promise<void> => {
     const { id, cluster, coordinator } = client;
     let found: ReplicaId | undefined;
-    if (isFirst) found = await drawNearest(cluster, signal);
+    if (isFirst) found = await drawNearest(cluster, signal, id);
     else if (coordinator !== null) found = await findNearer(cluster, id, coordinator, signal);
     if (signal.aborted) return;
     if (found !== undefined && cluster === client.cluster) prefer(found);
     timer = setTimeout(() => void seek(false), SEEK_AGAIN_MILLIS).unref();
   };
-  let timer = setTimeout(() => void seek(true), SEEK_MILLIS).unref();
+  let timer = setTimeout(() => void seek(!isPlaced), isPlaced ? SEEK_AGAIN_MILLIS : SEEK_MILLIS).unref();
   signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
 }
 
@@ -88,8 +95,8 @@ export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {
 export async function drawNearest(
   cluster: ClusterDescription,
   signal: AbortSignal,
+  client: Digest = toDigest(randomBytes(DIGEST_BYTES)),
 ): Promise<ReplicaId | undefined> {
-  const client = toDigest(randomBytes(DIGEST_BYTES));
   const replicas = sampleReplicas(cluster);
   return chooseFrom(
     await measureRoundTrips({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS }),
@@ -165,7 +172,8 @@ export interface Answers {
 
 /** Sends a hello to each replica over a new connection, and measures the round-trip times. */
 async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
-  const { cluster, client, replicas, signal, graceMillis } = survey;
+  const { cluster, replicas, signal, graceMillis } = survey;
+  const client = drawClientId(cluster, survey.client);
   const hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client });
   const pool = new LinkPool(cluster);
   const trips = new Map<ReplicaId, Micros>();

@@ -1,3 +1,5 @@
+import { rulesOf } from "@destiny/core/kernel/rules";
+import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { LinkPool } from "../links/link-pool.ts";
@@ -5,7 +7,7 @@ import type { OpenLocalLink } from "../links/local-links.ts";
 import { openProofVerifier } from "../proof-verifier.ts";
 import { Client } from "./client.ts";
 import { type ConnectOptions, withDefaults } from "./connect-options.ts";
-import { drawSeed } from "./nearest.ts";
+import { drawSeed, firstCoordinator } from "./nearest.ts";
 
 const SEED_BYTES = 32;
 
@@ -22,6 +24,9 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
   if (seed.length !== SEED_BYTES)
     throw new RangeError(`a client's seed has ${SEED_BYTES} bytes, not ${seed.length}`);
   const key = openEd25519().keyFromSeed(seed);
+  const hasNewKey = options.seed === undefined;
+  const choosesFirst = !hasNewKey && rulesOf(cluster).clientSessions && options.awaitReplicas !== false;
+  const first = choosesFirst ? await firstCoordinator(cluster, full, toDigest(key.publicKey)) : undefined;
   const opened =
     options.proofs === undefined
       ? await openProofVerifier(cluster, options.log)
@@ -37,11 +42,11 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
     release: opened.close,
   };
   const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
-  const client = new Client({ ...shared, options: { ...full, connectMillis }, key });
+  const client = new Client({ ...shared, options: { ...full, connectMillis }, key, hasNewKey, first });
   try {
     client.start();
     if (options.awaitReplicas !== false) await client.reached();
-    if (options.seed !== undefined) client.seekNearest();
+    if (!hasNewKey) client.seekNearest();
     return client;
   } catch (error) {
     await client.close();

@@ -1,8 +1,13 @@
+import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
+import { drawSession } from "../links/draw-session.ts";
+import { RequestSigner } from "../session/request-signer.ts";
 import type { SessionOptions } from "../session/session-port.ts";
+import { Timestamps } from "../session/timestamps.ts";
 import type { FullOptions } from "./connect-options.ts";
 
 /**
@@ -27,6 +32,20 @@ export function sessionOptionsOf(
     retryMicros: options.retryMillis * 1000,
     retryMaxMicros: options.retryMaxMillis * 1000,
   };
+}
+
+/**
+ * Creates the signer of a connection that begins in the epoch `current`: with a session that starts at `first` if the epoch has client
+ * sessions, and otherwise with reserved timestamps, unless the key was made for this connection.
+ */
+export function createSigner(
+  { cluster, key, hasNewKey }: { cluster: ClusterDescription; key: Ed25519Key; hasNewKey: boolean },
+  current: ClusterDescription,
+  first: ReplicaId | Digest,
+): RequestSigner {
+  const withoutSession = hasNewKey ? {} : { randomBytes };
+  const separation = rulesOf(current).clientSessions ? { session: drawSession(first) } : withoutSession;
+  return new RequestSigner(cluster, key, new Timestamps(), separation);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { COUNTER_MAX, DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { Shape } from "@destiny/core/kernel/json-shape";
+import { SESSION_BYTES } from "@destiny/core/wire/client-id";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { PATH_MAX } from "@destiny/core/wire/merkle";
@@ -18,9 +19,10 @@ const ENTRY_INDEX_MAX = 0xffff;
 
 /** The reply as a JSON value: digests and bytes in hexadecimal. */
 export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
-  const { client, timestamp, seq, entry, outcomes, proof, epochs } = reply;
+  const { client, request, timestamp, seq, entry, outcomes, proof, epochs } = reply;
   return {
     client: toHex(client),
+    ...(request && { request: { session: toHex(request.session), digest: toHex(request.digest) } }),
     timestamp,
     seq,
     entry,
@@ -42,6 +44,7 @@ export function replyFromJson(json: unknown): VerifiedReply {
   const proof = shape.field("proof");
   return {
     client: toDigest(fromHex(shape.hex("client", DIGEST_BYTES))),
+    ...(shape.has("request") && { request: readRequest(shape.field("request")) }),
     timestamp: shape.integer("timestamp", 0, COUNTER_MAX),
     seq: shape.integer("seq", 0, COUNTER_MAX),
     entry: shape.integer("entry", 0, ENTRY_INDEX_MAX),
@@ -57,6 +60,11 @@ export function replyFromJson(json: unknown): VerifiedReply {
   };
 }
 
+function readRequest(shape: Shape): VerifiedReply["request"] {
+  const session = String.fromCharCode(...fromHex(shape.hex("session", SESSION_BYTES)));
+  return { session, digest: toDigest(fromHex(shape.hex("digest", DIGEST_BYTES))) };
+}
+
 function readOutcomes(shape: Shape): Outcome[] {
   const results = shape.hexesUpTo("results", OUTCOME_BYTES_MAX, LIMITS.requestCommandsMax);
   return results.map((result) => decodeOutcome(fromHex(result)));
@@ -67,8 +75,9 @@ function readOutcomes(shape: Shape): Outcome[] {
  * of an untrusted proof cannot override the reply's own fields.
  */
 export function claimOf(reply: VerifiedReply, proof: ReplyProof): ProvenReply {
-  const { client, timestamp, seq, entry, outcomes } = reply;
+  const { request, timestamp, seq, entry, outcomes } = reply;
+  const [client, digest] = [reply.client + (request?.session ?? ""), request?.digest];
   const { aggregate, index, count, path } = proof;
   const results = outcomes.map(encodeOutcome);
-  return { type: "proven", client, timestamp, seq, entry, index, count, path, aggregate, results };
+  return { type: "proven", client, digest, timestamp, seq, entry, index, count, path, aggregate, results };
 }

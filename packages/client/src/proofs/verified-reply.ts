@@ -1,4 +1,5 @@
-import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
+import { DIGEST_BYTES, type Digest, type SequenceNumber } from "@destiny/core/kernel/ids";
+import { hasSession, identityOf } from "@destiny/core/wire/client-id";
 import { decodeOutcome, type Outcome, type PlainReply, type ProvenReply } from "@destiny/core/wire/reply";
 import type { Lineage } from "../epochs/lineage.ts";
 
@@ -19,7 +20,10 @@ export interface ReplyProof {
 
 /** The outcome of a request that was executed once, at position (`seq`, `entry`) of the global order. */
 export interface VerifiedReply {
+  /** The key that has signed the request. */
   readonly client: Digest;
+  /** The request's client session and digest, from feature level 5. */
+  readonly request?: { readonly session: string; readonly digest: Digest } | undefined;
   readonly timestamp: number;
   readonly seq: SequenceNumber;
   readonly entry: number;
@@ -49,7 +53,9 @@ export interface Executed {
 export function toVerifiedReply(reply: ProvenReply | PlainReply, proof: ReplyProof | null): VerifiedReply {
   const { client, timestamp, seq, entry } = reply;
   const outcomes = reply.results.map(decodeCopy);
-  return { client, timestamp, seq, entry, outcomes, proof };
+  if (!hasSession(client)) return { client, timestamp, seq, entry, outcomes, proof };
+  const request = { session: client.slice(DIGEST_BYTES), digest: reply.digest ?? "" };
+  return { client: identityOf(client), request, timestamp, seq, entry, outcomes, proof };
 }
 
 function decodeCopy(bytes: Uint8Array): Outcome {

@@ -1,8 +1,9 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { ClientId } from "@destiny/core/wire/client-id";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/client-reads";
 import { QUESTION_BYTES_MAX } from "@destiny/core/wire/read-messages";
-import { unlessMalformed } from "@destiny/core/wire/reader";
+import { toDigest, unlessMalformed } from "@destiny/core/wire/reader";
 import { type Ed25519Key, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { ClosedError, ReadRefusedError } from "../client-errors.ts";
@@ -10,6 +11,7 @@ import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import { findVoucher, followLineage, type Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
+import { drawClientId } from "../links/draw-session.ts";
 import { LinkPool, type LinkSource } from "../links/link-pool.ts";
 import { type ProofVerifier, verifierFor, withProofs } from "../proof-verifier.ts";
 import { ReadLinks } from "./read-links.ts";
@@ -26,6 +28,8 @@ export interface CertifiedReaderOptions {
   /** Seed of the client's Ed25519 key, 32 bytes. Without a seed or a key, a new key is made, for clusters that admit anyone. */
   readonly seed?: Uint8Array | undefined;
   readonly key?: Ed25519Key | undefined;
+  /** The id under which the reader says hello, if it shares the links of a `Client`. */
+  readonly client?: ClientId | undefined;
   /**
    * Opens the links to the replicas. A pool has only one link for each key and replica, so a program that has
    * a `Client` with the same key must use that client's `reader`.
@@ -96,6 +100,7 @@ export class CertifiedReader {
     cluster,
     seed,
     key,
+    client,
     links,
     proofs,
     first,
@@ -106,7 +111,12 @@ export class CertifiedReader {
     const signer = key ?? openEd25519().keyFromSeed(seed ?? randomBytes(32));
     const pool: LinkSource = links ?? new LinkPool(cluster);
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
-    this.#links = new ReadLinks(cluster, signer, pool);
+    this.#links = new ReadLinks(
+      cluster,
+      signer,
+      pool,
+      client ?? drawClientId(this.#cluster, toDigest(signer.publicKey)),
+    );
     this.#proofs = new EpochVerifiers(cluster, proofs);
     this.#proofs.enter(this.#cluster);
     this.#firstReplica = first ?? randomInt(this.#cluster.faults.n);
@@ -123,6 +133,13 @@ export class CertifiedReader {
         notifyEpoch(onEpoch, next);
       },
     });
+  }
+
+  /** Opens the links again under another id, and repeats the pending reads. */
+  reconnectAs(client: ClientId): void {
+    for (const { stop } of this.#pendingReads) stop();
+    this.#links.close(client);
+    for (const { start } of this.#pendingReads) start(this.#firstReplica);
   }
 
   /** The description of the newest epoch that the reader knows. */

@@ -1,8 +1,8 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { ClientId } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { encodeReadMessage, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";
-import { toDigest } from "@destiny/core/wire/reader";
 import { type Preamble, readRequestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
@@ -33,7 +33,7 @@ export interface Poll {
 export class ReadLinks {
   readonly #preamble: Preamble;
   readonly #key: Ed25519Key;
-  readonly #client: string;
+  #client: ClientId;
   readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, Link>();
   /** For each replica whose link is down, the reason. */
@@ -43,10 +43,10 @@ export class ReadLinks {
   #nextId = 0;
   #idleTimer: NodeJS.Timeout | undefined;
 
-  constructor(preamble: Preamble, key: Ed25519Key, pool: LinkSource) {
+  constructor(preamble: Preamble, key: Ed25519Key, pool: LinkSource, client: ClientId) {
     this.#preamble = preamble;
     this.#key = key;
-    this.#client = toDigest(key.publicKey);
+    this.#client = client;
     this.#pool = pool;
   }
 
@@ -72,8 +72,9 @@ export class ReadLinks {
     };
   }
 
-  /** Closes all links. A later poll opens them again. */
-  close(): void {
+  /** Closes all links. A later poll opens them again, under the id `client`. */
+  close(client: ClientId = this.#client): void {
+    this.#client = client;
     clearTimeout(this.#idleTimer);
     for (const link of this.#links.values()) link.close();
     this.#links.clear();

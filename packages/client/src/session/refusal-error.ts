@@ -7,6 +7,6 @@ export function errorOfRefusal(code: RefusalCode, replicas: readonly ReplicaId[]
   if (code === RefusalCode.Expired) return new DeadlineError(describeRefusal(code), true);
   if (code !== RefusalCode.TimestampUsed) return new RefusedError(code, replicas);
   return new SupersededError(
-    "later requests of this client have executed, perhaps this one too: its reply is not kept",
+    "later requests of this client have executed, perhaps this one too: its reply is not kept. Below feature level 5, the usual cause is another process with the same key",
   );
 }

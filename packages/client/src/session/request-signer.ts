@@ -1,10 +1,12 @@
-import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { type ClientId, clientIdOf, sessionOf } from "@destiny/core/wire/client-id";
 import { AssignRequest } from "@destiny/core/wire/messages";
 import { toDigest } from "@destiny/core/wire/reader";
 import { PREDECESSOR_DISTANCE_MAX, Request } from "@destiny/core/wire/request";
 import { assignStatement, type Preamble, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import { Reservation } from "./reservation.ts";
 import type { Timestamps } from "./timestamps.ts";
 
 /** Signs a request. `key` must be the key that `fields.client` names, and `preamble` the one that lasts through all epochs. */
@@ -16,29 +18,46 @@ export function signRequest(
   return Request.create(fields, digestOf, (digest) => key.sign(requestStatement(preamble, digest)));
 }
 
+/**
+ * How a connection keeps its requests apart from those of other connections with its key: by a random session from feature level 5, and
+ * below that level by reserved timestamps. A key that no other connection has ever had needs neither.
+ */
+export interface Separation {
+  readonly session?: Uint8Array;
+  /** The randomness for a {@link Reservation}. */
+  readonly randomBytes?: (length: number) => Uint8Array;
+}
+
 /** Signs a client's requests and assignment requests, with strictly increasing timestamps and nonces. */
 export class RequestSigner {
-  /** The client's public key, which identifies the client. */
-  readonly client: Digest;
+  readonly client: ClientId;
+  readonly reservation: Reservation | undefined;
   readonly #preamble: Preamble;
   readonly #key: Ed25519Key;
   readonly timestamps: Timestamps;
 
-  constructor(preamble: Preamble, key: Ed25519Key, timestamps: Timestamps) {
-    this.client = toDigest(key.publicKey);
+  constructor(preamble: Preamble, key: Ed25519Key, timestamps: Timestamps, separation: Separation = {}) {
+    const { session, randomBytes } = separation;
+    const identity = toDigest(key.publicKey);
+    this.client = session === undefined ? identity : clientIdOf(identity, session);
+    this.reservation = randomBytes && new Reservation(timestamps, randomBytes);
     this.#preamble = preamble;
     this.#key = key;
     this.timestamps = timestamps;
   }
 
   request(operations: readonly Uint8Array[]): Request {
-    const fields = { client: this.client, timestamp: this.timestamps.next(), operations };
+    const fields = {
+      client: this.client,
+      timestamp: (this.reservation ?? this.timestamps).next(),
+      operations,
+    };
     return signRequest(fields, this.#key, this.#preamble);
   }
 
   /** Signs a request that names a predecessor. Returns null if the predecessor is too old to be named. */
   requestAfter(predecessor: number, operations: readonly Uint8Array[]): Request | null {
-    const timestamp = this.timestamps.next();
+    const timestamp = (this.reservation ?? this.timestamps).next();
     if (timestamp - predecessor > PREDECESSOR_DISTANCE_MAX) return null;
     return signRequest(
       { client: this.client, timestamp, predecessor, operations },
@@ -50,7 +69,10 @@ export class RequestSigner {
   /** Signs a request to assign this client to `coordinator` (DQBFT 3.2.6). */
   assign(coordinator: ReplicaId): AssignRequest {
     const nonce = this.timestamps.next();
-    const signature = this.#key.sign(assignStatement(this.#preamble, coordinator, nonce));
+    this.reservation?.pass(nonce);
+    const signature = this.#key.sign(
+      assignStatement(this.#preamble, coordinator, nonce, sessionOf(this.client)),
+    );
     return new AssignRequest({ client: this.client, coordinator, nonce, signature });
   }
 }

@@ -38,6 +38,8 @@ export interface SessionPort {
   settle(ticket: number, settlement: Settlement): void;
   /** Calls {@link Session.tick} at this time or soon after. Only the latest call counts. */
   wake(at: Micros): void;
+  /** Reports that a session with the option `isDraining` has no request in flight. It may be called repeatedly. */
+  drained?(): void;
   /** Reports that a replica sent a message that no correct replica would send. */
   report(replica: ReplicaId, misbehaviour: Misbehaviour): void;
 }
@@ -53,6 +55,8 @@ export interface SessionOptions {
   readonly plainReplies: boolean;
   /** Whether each request names the previous one that is in flight, which needs feature level 4; false by default. */
   readonly namesPredecessors?: boolean;
+  /** Whether the session signs no further request, because the client will continue under another id; false by default. */
+  readonly isDraining?: boolean;
   /** The replica that is asked first for this client's coordinator. */
   readonly firstReplica: ReplicaId;
   /** Whether the client leaves a working coordinator if another one is faster. */

@@ -3,6 +3,7 @@ import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import {
+  isStale,
   isStamped,
   type PlainReply,
   type ProvenReply,
@@ -62,9 +63,10 @@ export class Session {
     this.#coordination = new Coordination(options.faults);
     this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
     this.#retrySchedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
-    this.#busyPause = new BusyPause(signer.client.charCodeAt(0));
+    const seed = signer.client.charCodeAt(signer.client.length - 1);
+    this.#busyPause = new BusyPause(seed);
     this.#pastTimestamps = new PastTimestamps(options.faults);
-    const comparison = options.leavesSlow ? new LatencyComparison(signer.client.charCodeAt(1)) : null;
+    const comparison = options.leavesSlow ? new LatencyComparison(seed) : null;
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
   }
 
@@ -86,11 +88,12 @@ export class Session {
 
   /**
    * Ends this session and returns one for a later epoch. Only the submissions carry over, because replica ids
-   * may change. The driver closes the old links, then starts the new session.
+   * may change. The driver closes the old links, then starts the new session. The signer may change only while no request is in flight.
    */
-  follow(options: SessionOptions): Session {
+  follow(options: SessionOptions, signer: RequestSigner = this.#signer): Session {
     this.#closed = true;
-    return new Session(options, this.#signer, this.#port, this.#submissions);
+    if (signer !== this.#signer) this.#submissions.dropReservation();
+    return new Session(options, signer, this.#port, this.#submissions);
   }
 
   /** Asks to move to this coordinator, if the protocol allows that. Requests in flight are still answered. */
@@ -145,6 +148,7 @@ export class Session {
     if (this.#closed) return;
     this.#coordination.hintChoice(replica, assigns);
     if (crowded && replica === this.coordinator) this.#coordinatorChoice.crowded();
+    this.#signer.reservation?.pass(latest);
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
     if (this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming)) this.#links.dialAll();
@@ -164,6 +168,7 @@ export class Session {
   receive(replica: ReplicaId, reply: Reply, now: Micros): void {
     if (this.#closed) return;
     const submission = this.#submissions.byTimestamp(reply.timestamp);
+    this.#signer.reservation?.pass(reply.timestamp);
     if (reply.client !== this.#signer.client) this.#port.report(replica, Misbehaviour.NotForUs);
     // A reply to a settled submission is not misbehaviour, because several replicas may answer.
     else if (submission !== undefined) this.#onReply(replica, reply, submission, now);
@@ -208,9 +213,11 @@ export class Session {
 
   #onReply(replica: ReplicaId, reply: Reply, submission: Submission, now: Micros): void {
     if (reply.type === "refusal") return this.#onRefusal(replica, reply, submission, now);
-    if (reply.results.length !== submission.operations.length) {
-      return this.#port.report(replica, Misbehaviour.WrongResult);
-    }
+    // Another connection with this key may have claimed the same range. The other replicas then refuse this claim.
+    if (!submission.matches(reply))
+      return submission.isClaim
+        ? this.#broadcastNow(now)
+        : this.#port.report(replica, Misbehaviour.WrongResult);
     if (reply.type === "proven") this.#onProvenReply(replica, reply, submission);
     else this.#onPlainReply(replica, reply, submission, now);
   }
@@ -242,6 +249,8 @@ export class Session {
     // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
     // signature says nothing about the genuine request.
     if (code === RefusalCode.BadSignature) return this.#broadcastNow(now);
+    if (isStale(code)) this.#submissions.dropReservation();
+    if (isStale(code) && submission.isClaim) return this.#leapOver(submission.timestamp);
     if (this.#neverExecutes(submission, code)) return this.#submissions.skip(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
     this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
@@ -261,16 +270,16 @@ export class Session {
    * Whether a correct replica's refusal proves that a request has not executed and never will, so that
    * signing the same operations with a new timestamp executes them at most once. `TimestampUsed` proves this
    * only for the last request that we signed: if that request had executed, it would be the client's latest,
-   * for which replicas send the reply or `Expired`.
+   * for which replicas send the reply or `Expired`. With a shared key, later requests may have displaced the reply.
    */
   #neverExecutes(submission: Submission, code: RefusalCode): boolean {
     if (code === RefusalCode.Superseded) return true;
-    return code === RefusalCode.TimestampUsed && this.#submissions.isYoungest(submission);
+    const isSoleSender = this.#signer.reservation === undefined;
+    return code === RefusalCode.TimestampUsed && isSoleSender && this.#submissions.isYoungest(submission);
   }
 
-  #resolveSkipped(): void {
-    const skipped = this.#submissions.resolveSkipped();
-    // If the replicas have not reported the latest used timestamp, guess by skipping ahead.
+  /** Guesses the latest used timestamp by skipping ahead, unless the replicas have reported it. */
+  #leapOver(skipped: number): void {
     if (this.#pastTimestamps.confirmed < skipped) this.#signer.timestamps.leap();
   }
 
@@ -358,23 +367,26 @@ export class Session {
     this.#sender.broadcast();
   }
 
-  #dispatch(submission: Submission): void {
-    const everybody = this.#retrySchedule.step >= RetryStep.Broadcast;
-    this.#sender.sendOne(submission, everybody ? this.#links.up() : [this.coordinator]);
+  #signAndSend(now: Micros): void {
+    if (this.#options.isDraining === true)
+      return this.#submissions.underWay ? undefined : this.#port.drained?.();
+    if (this.#busyPause.active) return;
+    for (const submission of this.#submissions.admit(this.#signer, now)) {
+      const everybody = this.#retrySchedule.step >= RetryStep.Broadcast;
+      this.#sender.sendOne(submission, everybody ? this.#links.up() : [this.coordinator]);
+    }
   }
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   #advance(now: Micros): void {
-    this.#resolveSkipped();
+    this.#leapOver(this.#submissions.resolveSkipped());
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);
     const preferred =
       signs <= now && !this.#signer.timestamps.exhausted ? this.#coordinatorChoice.take() : null;
     if (preferred !== null) this.#moveTo(preferred);
-    if (!this.#busyPause.active && signs <= now) {
-      for (const submission of this.#submissions.admit(this.#signer, now)) this.#dispatch(submission);
-    }
+    if (signs <= now) this.#signAndSend(now);
     this.#retrySchedule.run(this.#submissions.underWay, now);
     if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#broadcastNow(now);
     const { deadline } = this.#submissions;
@@ -394,8 +406,7 @@ export class Session {
 
   /**
    * Returns the time until which signing is suspended. The session waits briefly while it is unknown whether
-   * our clock is behind: a reused timestamp would be refused, or would match an identical old request, whose
-   * reply would be mistaken for the new reply.
+   * our clock is behind: a reused timestamp would be refused.
    */
   #mayNotSignUntil(now: Micros): Micros {
     const open = this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming);

@@ -1,7 +1,8 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { OperationKind } from "@destiny/core/service/operation";
+import { hasSession } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
-import type { RefusalCode } from "@destiny/core/wire/reply";
+import type { PlainReply, ProvenReply, RefusalCode } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 
 /**
@@ -10,6 +11,8 @@ import type { Request } from "@destiny/core/wire/request";
  */
 export class Submission {
   readonly ticket: number;
+  /** Whether this is a claim of a `Reservation`, which has a negative ticket and no caller. */
+  readonly isClaim: boolean;
   readonly operations: readonly Uint8Array[];
   readonly deadline: Micros;
   /** Index of the request among all requests that this client has signed. Not valid before signing. */
@@ -17,6 +20,8 @@ export class Submission {
   /** The signed request, encoded as a message; null while the submission waits for room in the pipeline. */
   message: Uint8Array | null = null;
   timestamp = 0;
+  /** The digest of the signed request. */
+  digest: Digest = "";
   /** The timestamp of the request that the signed request names as its predecessor, or 0. */
   predecessor = 0;
   /** Whether the caller has got an error already, and the request stays in flight only because a later one names it. */
@@ -40,6 +45,7 @@ export class Submission {
 
   constructor(ticket: number, operations: readonly Uint8Array[], deadline: Micros) {
     this.ticket = ticket;
+    this.isClaim = ticket < 0;
     this.operations = operations;
     this.deadline = deadline;
   }
@@ -48,9 +54,15 @@ export class Submission {
   sign(request: Request, place: number): void {
     this.message = encodeClientMessage({ type: "submit", request });
     this.timestamp = request.timestamp;
+    this.digest = request.digest;
     this.predecessor = request.predecessor;
     this.place = place;
     this.forgetResponses();
+  }
+
+  /** Whether a reply with this request's timestamp is about this request, and not about another one with that timestamp. */
+  matches({ client, digest, results }: PlainReply | ProvenReply): boolean {
+    return results.length === this.operations.length && (digest === this.digest || !hasSession(client));
   }
 
   /** Discards a skipped request, so that the submission counts as not sent. */

@@ -1,14 +1,12 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import type { Request } from "@destiny/core/wire/request";
+import { REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
 import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
 import type { RequestSigner } from "./request-signer.ts";
+import type { Reservation } from "./reservation.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
-import type { Submission } from "./submission.ts";
-
-/** Bytes of a request besides its operations: client, timestamp, count and signature. */
-const REQUEST_OVERHEAD_BYTES = 32 + 6 + 4 + 64;
+import { Submission } from "./submission.ts";
 
 type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors">;
 
@@ -32,6 +30,9 @@ export class Submissions {
   /** The number of submissions in flight whose requests the replicas have skipped. */
   #skippedCount = 0;
   #hasHadReply = false;
+  /** The unanswered claims of `#reservation`. No call is signed while there are any. */
+  readonly #claims = new Set<Submission>();
+  #reservation: Reservation | undefined;
   #deadline: Micros = Number.POSITIVE_INFINITY;
 
   constructor(options: Options, port: Pick<SessionPort, "settle">) {
@@ -104,8 +105,12 @@ export class Submissions {
   /** Signs and returns queued submissions, in order of arrival, while the pipeline has room. */
   admit(signer: RequestSigner, now: Micros): Submission[] {
     const admitted: Submission[] = [];
-    for (const submission of this.#queued.values()) {
-      const request = this.#hasRoom() ? this.#sign(signer, submission) : null;
+    const { reservation } = signer;
+    if (reservation !== undefined) this.#reserve(reservation, now);
+    for (const submission of this.#claims.size > 0 ? this.#claims : this.#queued.values()) {
+      if (submission.message !== null) continue;
+      const maySign = this.#hasRoom() && reservation?.hasTimestamp(now) !== false;
+      const request = maySign ? this.#sign(signer, submission) : null;
       if (request === null) break;
       this.#queued.delete(submission.ticket);
       submission.sign(request, this.#signedCount);
@@ -116,6 +121,30 @@ export class Submissions {
       admitted.push(submission);
     }
     return admitted;
+  }
+
+  /** Claims a new range of timestamps if a call waits for one, and drops the claims if no call waits any longer. */
+  #reserve(reservation: Reservation, now: Micros): void {
+    this.#reservation = reservation;
+    if (this.#queued.size === 0 && this.#claims.size > 0) this.dropReservation();
+    if (this.#queued.size === 0 || this.underWay || reservation.hasTimestamp(now)) return;
+    for (const operations of reservation.claim(now))
+      this.#claims.add(new Submission(-1, operations, Number.POSITIVE_INFINITY));
+  }
+
+  /** Gives up the reserved range of timestamps, if there is one, with its unanswered claims. */
+  dropReservation(): void {
+    for (const claim of this.#claims) this.#remove(claim);
+    this.#claims.clear();
+    this.#reservation?.drop();
+  }
+
+  /** A refused claim fails the oldest waiting call, which the cluster would refuse for the same reason. */
+  #settleClaim(claim: Submission, settlement: Settlement): void {
+    if (settlement.ok) return void this.#claims.delete(claim);
+    this.dropReservation();
+    const [waiting] = this.#queued.values();
+    if (waiting !== undefined) this.settle(waiting, settlement);
   }
 
   /** Returns null if the newest request in flight is too old to be named. The submission then waits for that request. */
@@ -151,7 +180,8 @@ export class Submissions {
   settle(submission: Submission, settlement: Settlement): void {
     this.#remove(submission);
     this.#hasHadReply ||= settlement.ok;
-    if (!submission.isAbandoned) this.#port.settle(submission.ticket, settlement);
+    if (submission.isClaim) this.#settleClaim(submission, settlement);
+    else if (!submission.isAbandoned) this.#port.settle(submission.ticket, settlement);
   }
 
   /**
@@ -178,6 +208,7 @@ export class Submissions {
   }
 
   rejectAll(error: (isSent: boolean) => Error): void {
+    this.dropReservation();
     for (const submission of this.all())
       this.settle(submission, { ok: false, error: error(submission.message !== null) });
   }
@@ -202,7 +233,7 @@ export class Submissions {
     const [oldest] = this.#signed.values();
     if (oldest === undefined) return true;
     if (this.#skippedCount > 0) return false;
-    return this.#hasHadReply && this.#signedCount - oldest.place < this.#options.pipeline;
+    return (this.#hasHadReply || oldest.isClaim) && this.#signedCount - oldest.place < this.#options.pipeline;
   }
 }
 

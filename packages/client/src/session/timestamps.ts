@@ -52,6 +52,13 @@ export class Timestamps {
     return this.#lastTimestamp;
   }
 
+  /** Uses up the next `size` timestamps that begin at a multiple of `size`, and returns the first of them. */
+  takeRange(size: number): number {
+    const start = Math.min(Math.ceil(this.upcoming / size) * size, COUNTER_MAX + 1 - size);
+    this.#lastTimestamp = start + size - 1;
+    return start;
+  }
+
   /**
    * Marks all timestamps up to this one as used. If the clock is behind this timestamp, the clock is shifted
    * forward permanently. Merely counting on would be too slow: replicas refuse timestamps below a floor,

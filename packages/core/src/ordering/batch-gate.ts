@@ -5,7 +5,9 @@ import { isWellFormedBatch, requestsOf } from "../wire/batch.ts";
 import { Body } from "../wire/catch-up.ts";
 import type { Check } from "../wire/check.ts";
 import { addRequestChecks, assignCheck } from "../wire/client-checks.ts";
+import { hasSession } from "../wire/client-id.ts";
 import { type AssignRequest, type Message, Proposal } from "../wire/messages.ts";
+import { isSupported } from "../wire/request.ts";
 import type { Hash, Value } from "../wire/value.ts";
 
 /** What the verdict on a batch depends on, apart from the batch. */
@@ -21,8 +23,9 @@ export interface BatchRules {
 export function judgeBatch(value: Value, { hash, parameters }: BatchRules): Verdict {
   if (!isWellFormedBatch(value, hash)) return Verdict.Fault;
   const requests = requestsOf(value, hash);
+  const rules = rulesOf(parameters);
   // At earlier feature levels such a batch executes as a no-op, so its other requests would only seem to be served.
-  if (!rulesOf(parameters).predecessors && requests.some(({ predecessor }) => predecessor > 0))
+  if (!rules.clientSessions && !requests.every((request) => isSupported(request, rules)))
     return Verdict.Fault;
   return requests.every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
 }
@@ -37,7 +40,13 @@ export interface BatchWithMoves {
  * Whether the batch and its assignments are valid. Depends only on their bytes, so correct replicas agree.
  */
 export function isValidWithMoves({ value, assignments }: BatchWithMoves, rules: BatchRules): boolean {
-  return judgeBatch(value, rules) === Verdict.Accept && assignments.every(({ valid }) => valid === true);
+  return judgeBatch(value, rules) === Verdict.Accept && areValidMoves(assignments, rules);
+}
+
+/** Whether the assignments are signed, and all replicas of the epoch can decode them. */
+export function areValidMoves(assignments: readonly AssignRequest[], { parameters }: BatchRules): boolean {
+  const { clientSessions } = rulesOf(parameters);
+  return assignments.every(({ valid, client }) => valid === true && (clientSessions || !hasSession(client)));
 }
 
 /** The checks of the client signatures in a batch and its assignments that are not verified yet. */

@@ -10,6 +10,18 @@ const ADVISED_DIVISOR = 4;
  */
 const STEP_MAX = 2 ** 20;
 
+/** One identity may have this fraction of `clientsMax` as sessions. */
+const SESSIONS_DIVISOR = 16;
+/** The sessions that each listed identity may have when the table has more than twice `clientsMax` records. */
+const CROWDED_SESSIONS_MAX = 64;
+
+/** The number of sessions above which an identity loses its oldest ones, in a table with `size` records. */
+export function sessionsMaxOf(clientsMax: number, size: number): number {
+  const share = Math.max(2, Math.ceil(clientsMax / SESSIONS_DIVISOR));
+  // Where anyone may submit, eviction keeps the table far below twice its limit.
+  return size > 2 * clientsMax ? Math.min(share, CROWDED_SESSIONS_MAX) : share;
+}
+
 /** The clients that are evicted from a full client table, and the resulting bounds for new timestamps. */
 export interface Eviction {
   readonly evicted: readonly Digest[];

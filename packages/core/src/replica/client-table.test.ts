@@ -88,3 +88,33 @@ test("pages of another shape are refused", () => {
   pages[0] = Uint8Array.of(1, 0, 0, 0);
   expect(() => table.load(pages)).toThrow(DecodeError);
 });
+
+const sessionOf = (identity: number, number: number): string => client(identity) + `${number}`.padStart(16);
+
+test("an identity with too many sessions loses the oldest under its own floor, also in a loaded copy", () => {
+  const [table, copy] = [0, 1].map(() => new ClientTable(5, 4, undefined, 32)) as [ClientTable, ClientTable];
+  table.record(sessionOf(2, 1), reply(5));
+  for (const number of [1, 2, 3]) table.record(sessionOf(1, number), reply(10 * number));
+  table.evictSessions();
+  copy.loadRecords(table.takeRecords(true).flatMap(([, record]) => record?.slice() ?? []));
+
+  for (const each of [table, copy]) {
+    expect([1, 2, 3].map((number) => each.has(sessionOf(1, number)))).toEqual([false, true, true]);
+    expect(each.hasExpired(sessionOf(1, 1), 10)).toBe(true);
+    expect(each.assign(sessionOf(1, 1), 0, 10)).toBe(false);
+    // An assignment brings the session back, but not its used timestamps.
+    expect(each.assign(sessionOf(1, 1), 0, 11)).toBe(true);
+    expect([sessionOf(1, 1), sessionOf(2, 1), sessionOf(2, 2)].map((id) => each.last(id))).toEqual([
+      10, 5, 0,
+    ]);
+  }
+});
+
+test("the large replies of one identity's sessions do not displace the reply of another identity", () => {
+  const table = new ClientTable(5, 4);
+  table.record(sessionOf(2, 1), reply(1));
+  const large = reply(1, 1_000_000);
+  for (let seq = 4; seq < 304; seq += 1) table.record(sessionOf(1, seq), { ...large, seq });
+  const isKept = (id: string): boolean => table.reply(id, 1) !== undefined;
+  expect([sessionOf(2, 1), sessionOf(1, 4), sessionOf(1, 303)].map(isKept)).toEqual([true, false, true]);
+});

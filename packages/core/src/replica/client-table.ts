@@ -1,26 +1,20 @@
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { PagedState } from "../service/service.ts";
-import { LIMITS } from "../wire/limits.ts";
-import { PATH_MAX } from "../wire/merkle.ts";
+import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../wire/client-id.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
-import { OUTCOME_BYTES_MAX } from "../wire/reply.ts";
 import { Writer } from "../wire/writer.ts";
-import { chooseEviction } from "./client-eviction.ts";
-import { CLIENT_BYTES_MAX, KeptReplies, type KeptReply, type QueuedReply, queued } from "./kept-replies.ts";
-
-interface ClientRecord {
-  /** Timestamp of the last executed request. No request at or below it executes again. Never decreases. */
-  last: number;
-  /** The assigned coordinator, or null for the default coordinator derived from the client's key. */
-  coordinator: ReplicaId | null;
-  /** Nonce of the last executed assignment. Never decreases. */
-  nonce: number;
-  /** The kept replies to the client's latest requests, oldest first. */
-  replies: QueuedReply[];
-  /** Total size of the results in `replies`. */
-  bytes: number;
-}
+import { chooseEviction, type Eviction, sessionsMaxOf } from "./client-eviction.ts";
+import { type ClientRecord, type IdentityRecords, readRecord, writeRecord } from "./client-record.ts";
+import {
+  CLIENT_BYTES_MAX,
+  IDENTITY_BYTES_MAX,
+  inOrderOfExecution,
+  KeptReplies,
+  type KeptReply,
+  type QueuedReply,
+  queued,
+} from "./kept-replies.ts";
 
 const PAGES = 64;
 /** Bytes of the floor and the advised timestamp in the state. Every client's record is longer. */
@@ -37,15 +31,20 @@ const FLOOR_BYTES = 12;
  *
  * Evicting a client raises the *floor* to that client's latest timestamp. No request or assignment at or
  * below the floor executes, so an evicted client's requests cannot be replayed (docs/adr/client-eviction.md).
+ * An identity with too many sessions loses the oldest ones in the same way, under a floor of its own.
  */
 export class ClientTable implements PagedState {
   readonly pageCount: number = PAGES;
-  readonly #records = new Map<Digest, ClientRecord>();
+  readonly #records = new Map<ClientId, ClientRecord>();
   /** The same records, divided into the pages of the state. */
-  readonly #pages: Map<Digest, ClientRecord>[] = Array.from({ length: PAGES }, () => new Map());
+  readonly #pages: Map<ClientId, ClientRecord>[] = Array.from({ length: PAGES }, () => new Map());
   readonly #dirtyPages = new Set<number>(Array.from({ length: PAGES }, (_, index) => index));
   /** Clients whose records have changed since the last call of `takeDirty` or `takeRecords`. */
-  readonly #changedClients = new Set<Digest>();
+  readonly #changedClients = new Set<ClientId>();
+  readonly #identities = new Map<Digest, IdentityRecords>();
+  /** The identities that have gained a session since the last call of `evictSessions`. */
+  readonly #grownIdentities = new Set<Digest>();
+  readonly #clientsMax: number;
   readonly #n: number;
   readonly #repliesMax: number;
   readonly #keptReplies: KeptReplies;
@@ -54,7 +53,13 @@ export class ClientTable implements PagedState {
   #advisedTimestamp = 0;
 
   /** `keptBytesMax` limits the replies of all clients together. It must be the same at every replica. */
-  constructor(n: number, repliesMax: number, keptBytesMax?: number) {
+  constructor(
+    n: number,
+    repliesMax: number,
+    keptBytesMax?: number,
+    clientsMax: number = Number.POSITIVE_INFINITY,
+  ) {
+    this.#clientsMax = clientsMax;
     this.#n = n;
     this.#repliesMax = repliesMax;
     this.#keptReplies = new KeptReplies(keptBytesMax);
@@ -65,33 +70,36 @@ export class ClientTable implements PagedState {
     return this.#records.size;
   }
 
-  has(client: Digest): boolean {
+  has(client: ClientId): boolean {
     return this.#records.get(client) !== undefined;
   }
 
   /** The highest timestamp that is used up for this client: only requests with a higher timestamp execute. */
-  last(client: Digest): number {
-    return Math.max(this.#records.get(client)?.last ?? 0, this.#timestampFloor);
+  last(client: ClientId): number {
+    const record = this.#records.get(client);
+    if (record === undefined) return this.#floorOf(client);
+    return Math.max(record.last, record.identity?.evicted?.last ?? 0, this.#timestampFloor);
   }
 
   /** The timestamp above which the client should sign its next request or assignment. */
-  latest(client: Digest): number {
-    return Math.max(this.last(client), this.nonce(client), this.#advisedTimestamp);
+  latest(client: ClientId): number {
+    const advised = Math.max(this.#advisedTimestamp, this.#evictedOf(client)?.nonce ?? 0);
+    return Math.max(this.last(client), this.nonce(client), advised);
   }
 
   /** The client's coordinator: the assigned replica, or else the default derived from the client's key. */
-  coordinator(client: Digest): ReplicaId {
+  coordinator(client: ClientId): ReplicaId {
     const assigned = this.#records.get(client)?.coordinator ?? null;
     // A coordinator that was assigned in an earlier, larger epoch may no longer exist. The default applies
     // then.
     return assigned !== null && assigned < this.#n ? assigned : defaultCoordinatorOf(client, this.#n);
   }
 
-  nonce(client: Digest): number {
+  nonce(client: ClientId): number {
     return this.#records.get(client)?.nonce ?? 0;
   }
 
-  reply(client: Digest, timestamp: number): KeptReply | undefined {
+  reply(client: ClientId, timestamp: number): KeptReply | undefined {
     return this.#records.get(client)?.replies.find(({ reply }) => reply.timestamp === timestamp)?.reply;
   }
 
@@ -99,7 +107,7 @@ export class ClientTable implements PagedState {
    * Whether the timestamp is older than all kept replies of the client, so that its request may have
    * executed.
    */
-  hasForgotten(client: Digest, timestamp: number): boolean {
+  hasForgotten(client: ClientId, timestamp: number): boolean {
     const record = this.#records.get(client);
     if (record === undefined || timestamp > record.last) return false;
     const [oldest] = record.replies;
@@ -110,52 +118,90 @@ export class ClientTable implements PagedState {
    * For a timestamp without a kept reply: whether the request may have executed as its client's latest one. Such a request must
    * not be signed again.
    */
-  hasExpired(client: Digest, timestamp: number): boolean {
-    return timestamp <= this.#timestampFloor || timestamp === this.#records.get(client)?.last;
+  hasExpired(client: ClientId, timestamp: number): boolean {
+    return timestamp <= this.#floorOf(client) || timestamp === this.#records.get(client)?.last;
   }
 
   /** Evicts clients if the table holds more than `clientsMax`. Returns the evicted clients whose coordinator changes by that. */
-  evict(clientsMax: number): readonly Digest[] {
-    const clients: Digest[] = [];
-    if (this.#records.size <= clientsMax) return clients;
-    const timestamps = new Float64Array(this.#records.size);
-    for (const page of this.#pages) {
-      for (const [client, { last, nonce }] of page) {
-        timestamps[clients.length] = Math.max(last, nonce);
-        clients.push(client);
-      }
-    }
-    const { evicted, floor, advised } = chooseEviction(clients, timestamps, clientsMax);
-    const moved = evicted.filter(
-      (client) => this.coordinator(client) !== defaultCoordinatorOf(client, this.#n),
-    );
-    for (const client of evicted) this.#remove(client);
+  evict(clientsMax: number): readonly ClientId[] {
+    const moved: ClientId[] = [];
+    if (this.#records.size <= clientsMax) return moved;
+    const { floor, advised } = this.#evictFrom(this.#records, clientsMax, moved);
     this.#timestampFloor = Math.max(this.#timestampFloor, floor);
     this.#advisedTimestamp = Math.max(this.#advisedTimestamp, advised);
     this.#dirtyPages.add(0);
     return moved;
   }
 
-  #remove(client: Digest): void {
-    for (const entry of this.#recordFor(client).replies) this.#keptReplies.forget(entry);
+  /**
+   * Evicts the oldest sessions of each identity that has gained a session and has too many. Returns the evicted clients whose
+   * coordinator changes by that, or null if no session was evicted.
+   */
+  evictSessions(): readonly ClientId[] | null {
+    if (this.#grownIdentities.size === 0) return null;
+    let moved: ClientId[] | null = null;
+    const sessionsMax = sessionsMaxOf(this.#clientsMax, this.#records.size);
+    for (const identity of this.#grownIdentities) {
+      const sessions = this.#identities.get(identity)?.sessions;
+      if (sessions === undefined || sessions.size <= sessionsMax) continue;
+      moved ??= [];
+      const { floor, advised } = this.#evictFrom(sessions, sessionsMax, moved);
+      const evicted = this.#recordFor(identity + EVICTED_SESSIONS);
+      evicted.last = Math.max(evicted.last, floor);
+      evicted.nonce = Math.max(evicted.nonce, advised);
+    }
+    this.#grownIdentities.clear();
+    return moved;
+  }
+
+  #evictFrom(records: ReadonlyMap<ClientId, ClientRecord>, max: number, moved: ClientId[]): Eviction {
+    const timestamps = Float64Array.from(records.values(), ({ last, nonce }) => Math.max(last, nonce));
+    const eviction = chooseEviction([...records.keys()], timestamps, max);
+    for (const client of eviction.evicted) {
+      if (this.coordinator(client) !== defaultCoordinatorOf(client, this.#n)) moved.push(client);
+      this.#remove(client);
+    }
+    return eviction;
+  }
+
+  #remove(client: ClientId): void {
+    const record = this.#recordFor(client);
+    while (record.replies.length > 0) this.#forgetOldest(record);
     this.#pages[pageOf(client)]?.delete(client);
     this.#records.delete(client);
+    const { identity } = record;
+    if (identity === null) return;
+    if (!identity.sessions.delete(client)) identity.evicted = null;
+    if (identity.sessions.size === 0 && identity.evicted === null)
+      this.#identities.delete(identityOf(client));
+  }
+
+  /** The timestamp up to which requests of an evicted client with this id may have executed. */
+  #floorOf(client: ClientId): number {
+    return Math.max(this.#timestampFloor, this.#evictedOf(client)?.last ?? 0);
+  }
+
+  #evictedOf(client: ClientId): ClientRecord | null | undefined {
+    return hasSession(client) ? this.#identities.get(identityOf(client))?.evicted : null;
   }
 
   /** Records an executed request and keeps its reply. Drops the oldest replies if a limit is exceeded. */
-  record(client: Digest, reply: KeptReply): void {
+  record(client: ClientId, reply: KeptReply): void {
     const record = this.#recordFor(client);
     invariant(reply.timestamp > record.last, "a client's requests execute in the order of their timestamps");
     record.last = reply.timestamp;
+    const { identity } = record;
     const entry = queued(client, reply);
     record.replies.push(entry);
     record.bytes += entry.resultBytes;
+    if (identity !== null) identity.keptBytes += entry.bytes;
     this.#keptReplies.add(entry);
     while (
       record.replies.length > this.#repliesMax ||
       (record.bytes > CLIENT_BYTES_MAX && record.replies.length > 1)
     )
       this.#forgetOldest(record);
+    if (identity !== null && identity.keptBytes > IDENTITY_BYTES_MAX) this.#trimReplies(identity);
     for (let excess = this.#keptReplies.excess; excess !== null; excess = this.#keptReplies.excess) {
       const owner = this.#recordFor(excess.client);
       invariant(owner.replies[0] === excess, "the oldest of all replies is its client's oldest");
@@ -163,17 +209,27 @@ export class ClientTable implements PagedState {
     }
   }
 
+  /** Forgets an identity's oldest replies, down to three quarters of its limit so that they are rarely sorted. */
+  #trimReplies(identity: IdentityRecords): void {
+    const replies = [...identity.sessions.values()].flatMap((record) => record.replies);
+    for (const { client } of replies.sort(inOrderOfExecution)) {
+      if (identity.keptBytes <= (IDENTITY_BYTES_MAX / 4) * 3) return;
+      this.#forgetOldest(this.#recordFor(client));
+    }
+  }
+
   /** Forgets the oldest reply of a client that has one. */
   #forgetOldest(record: ClientRecord): void {
     const oldest = record.replies.shift() as QueuedReply;
     record.bytes -= oldest.resultBytes;
+    if (record.identity !== null) record.identity.keptBytes -= oldest.bytes;
     this.#keptReplies.forget(oldest);
   }
 
   /** Applies an assignment. Returns false and changes nothing if its nonce is stale. */
-  assign(client: Digest, coordinator: ReplicaId, nonce: number): boolean {
+  assign(client: ClientId, coordinator: ReplicaId, nonce: number): boolean {
     if (nonce <= this.nonce(client)) return false;
-    if (nonce <= this.#timestampFloor) return false;
+    if (nonce <= this.#floorOf(client)) return false;
     const record = this.#recordFor(client);
     record.coordinator = coordinator;
     record.nonce = nonce;
@@ -191,9 +247,9 @@ export class ClientTable implements PagedState {
    * The encoded records of all clients, or of the clients changed since the last call. The record of an
    * evicted client is null.
    */
-  takeRecords(all: boolean): readonly (readonly [Digest, Uint8Array | null])[] {
+  takeRecords(all: boolean): readonly (readonly [ClientId, Uint8Array | null])[] {
     const clients = all ? this.#pages.flatMap((page) => [...page.keys()]) : [...this.#changedClients];
-    const records = clients.map((client): readonly [Digest, Uint8Array | null] => {
+    const records = clients.map((client): readonly [ClientId, Uint8Array | null] => {
       const record = this.#records.get(client);
       if (record === undefined) return [client, null];
       const out = Writer.pooled(256 * (record.replies.length + 1) + record.bytes);
@@ -213,8 +269,7 @@ export class ClientTable implements PagedState {
 
   /** Replaces the whole table by the clients' records and the floor's record, if there is one. Throws {@link DecodeError}. */
   loadRecords(records: readonly Uint8Array[]): void {
-    this.#records.clear();
-    for (const page of this.#pages) page.clear();
+    this.#clear();
     this.#loadFloor(records.find((bytes) => bytes.length === FLOOR_BYTES));
     const ofClients = records.filter((bytes) => bytes.length !== FLOOR_BYTES);
     for (const bytes of ofClients) {
@@ -228,7 +283,7 @@ export class ClientTable implements PagedState {
   }
 
   page(index: number): Uint8Array {
-    const page = this.#pages[index] ?? new Map<Digest, ClientRecord>();
+    const page = this.#pages[index] ?? new Map<ClientId, ClientRecord>();
     const out = new Writer(256).u32(page.size);
     for (const client of [...page.keys()].sort()) {
       const record = page.get(client);
@@ -240,17 +295,20 @@ export class ClientTable implements PagedState {
 
   load(pages: readonly Uint8Array[]): void {
     if (pages.length !== PAGES) throw new DecodeError("a client table of another shape");
-    this.#records.clear();
+    this.#clear();
     for (const [index, bytes] of pages.entries()) {
       const input = new Reader(bytes.slice());
-      const page = readPage(input);
+      for (let left = input.count(input.remaining, 50); left > 0; left -= 1)
+        this.#insert(...readRecord(input));
       if (index === 0) this.#loadFloor(input.remaining === 0 ? undefined : input.raw(FLOOR_BYTES));
       input.end();
-      this.#pages[index] = page;
-      for (const [client, record] of page) this.#records.set(client, record);
       this.#dirtyPages.add(index);
     }
     this.#keptReplies.load(this.#allReplies());
+  }
+
+  #clear(): void {
+    for (const map of [this.#records, this.#identities, ...this.#pages]) map.clear();
   }
 
   #loadFloor(record: Uint8Array = new Uint8Array(FLOOR_BYTES)): void {
@@ -263,80 +321,47 @@ export class ClientTable implements PagedState {
     return [...this.#records.values()].flatMap(({ replies }) => replies);
   }
 
-  #insert(client: Digest, record: ClientRecord): void {
+  #insert(client: ClientId, record: ClientRecord): void {
     this.#records.set(client, record);
     this.#pages[pageOf(client)]?.set(client, record);
+    if (!hasSession(client)) return;
+    const identity = this.#identities.get(identityOf(client)) ?? {
+      sessions: new Map(),
+      evicted: null,
+      keptBytes: 0,
+    };
+    this.#identities.set(identityOf(client), identity);
+    record.identity = identity;
+    for (const { bytes } of record.replies) identity.keptBytes += bytes;
+    if (client.endsWith(EVICTED_SESSIONS)) identity.evicted = record;
+    else identity.sessions.set(client, record);
   }
 
-  #recordFor(client: Digest): ClientRecord {
+  #recordFor(client: ClientId): ClientRecord {
     this.#dirtyPages.add(pageOf(client));
     this.#changedClients.add(client);
     const found = this.#records.get(client);
     if (found !== undefined) return found;
-    const record: ClientRecord = { last: 0, coordinator: null, nonce: 0, replies: [], bytes: 0 };
+    const record: ClientRecord = {
+      last: 0,
+      coordinator: null,
+      nonce: 0,
+      replies: [],
+      bytes: 0,
+      identity: null,
+    };
     this.#insert(client, record);
+    if (hasSession(client)) this.#grownIdentities.add(identityOf(client));
     return record;
   }
 }
 
-/** Default coordinator of a client, derived from its key. Keys are close enough to uniformly distributed. */
-export function defaultCoordinatorOf(client: Digest, n: number): ReplicaId {
-  // Uses bytes near the end of the key, because the first byte selects the page.
-  return (client.charCodeAt(29) * 256 + client.charCodeAt(30)) % n;
+/** Default coordinator of a client, derived from its session or else from its key. */
+export function defaultCoordinatorOf(client: ClientId, n: number): ReplicaId {
+  // Uses bytes near the end of the id, because the first byte selects the page.
+  return (client.charCodeAt(client.length - 3) * 256 + client.charCodeAt(client.length - 2)) % n;
 }
 
-function pageOf(client: Digest): number {
+function pageOf(client: ClientId): number {
   return client.charCodeAt(0) % PAGES;
-}
-
-function writeRecord(client: Digest, record: ClientRecord, out: Writer): void {
-  out.digest(client).u48(record.last).u48(record.nonce);
-  out.u16(record.coordinator === null ? 0xffff : record.coordinator).u32(record.replies.length);
-  for (const { reply } of record.replies) {
-    out.u48(reply.timestamp).digest(reply.request).u48(reply.seq).u16(reply.entry);
-    out.u32(reply.index).u32(reply.count).u8(reply.path.length);
-    out.digests(reply.path).u32(reply.results.length);
-    for (const result of reply.results) out.bytes(result);
-  }
-}
-
-function readPage(input: Reader): Map<Digest, ClientRecord> {
-  const page = new Map<Digest, ClientRecord>();
-  const count = input.count(input.remaining, 50);
-  for (let i = 0; i < count; i += 1) {
-    const [client, record] = readRecord(input);
-    page.set(client, record);
-  }
-  return page;
-}
-
-function readRecord(input: Reader): readonly [Digest, ClientRecord] {
-  const client = input.digest();
-  const last = input.u48();
-  const nonce = input.u48();
-  const assigned = input.u16();
-  const coordinator = assigned === 0xffff ? null : assigned;
-  const replies = readReplies(input).map((reply) => queued(client, reply));
-  const bytes = replies.reduce((sum, { resultBytes }) => sum + resultBytes, 0);
-  return [client, { last, nonce, coordinator, replies, bytes }];
-}
-
-function readReplies(input: Reader): KeptReply[] {
-  const count = input.count(LIMITS.requestCommandsMax, 50);
-  const replies: KeptReply[] = [];
-  for (let i = 0; i < count; i += 1) replies.push(readReply(input));
-  return replies;
-}
-
-function readReply(input: Reader): KeptReply {
-  const place = { timestamp: input.u48(), request: input.digest(), seq: input.u48(), entry: input.u16() };
-  const leaf = { index: input.u32(), count: input.u32() };
-  const length = input.u8();
-  if (length > PATH_MAX) throw new DecodeError("a path that no tree has");
-  const path: Digest[] = [];
-  for (let i = 0; i < length; i += 1) path.push(input.digest());
-  const resultCount = input.count(LIMITS.requestCommandsMax, 4);
-  const results: Uint8Array[] = [];
-  for (let i = 0; i < resultCount; i += 1) results.push(input.bytes(OUTCOME_BYTES_MAX));
-  return { path, results, ...place, ...leaf };
 }

@@ -72,7 +72,7 @@ export interface ExecutionState extends StateParts {
 /** Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries on the same state. */
 export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
   const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
-  const clients = new ClientTable(faults.n, parameters.pipeline, options.keptBytesMax);
+  const clients = new ClientTable(faults.n, parameters.pipeline, options.keptBytesMax, parameters.clientsMax);
   const administrators = options.epoch?.administrators;
   const members = new Membership({ self, hash, identities, administrators, push });
   const convert = (change: Change): boolean => options.convert?.(change, time.pendingCommands) ?? true;

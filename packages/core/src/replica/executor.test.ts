@@ -243,3 +243,19 @@ test("below level 4, a batch that names a predecessor is a no-op, as in versions
   const stage = new Stage({ featureLevel: 3 });
   expect(stage.run(0, request(client("a"), 5, [COMMAND, 5]), successor(client("a"), 5, 7))).toBeNull();
 });
+
+test.each([
+  [5, ["apply 1", "apply 2"]],
+  [4, []],
+])(
+  "at feature level %i, two sessions of a listed key with equal timestamps execute %j",
+  (featureLevel, asked) => {
+    const clientPolicy = { type: "list", clients: new Set([a]) } as const;
+    const stage = new Stage({ featureLevel, clientPolicy, partitioned: false });
+    const senders = [a + "1".repeat(16), a + "2".repeat(16), client("b") + "3".repeat(16)];
+    const requests = senders.map((sender, index) => request(sender, 1, [COMMAND, index + 1]));
+    stage.run(0, ...requests);
+    stage.run(0, ...requests);
+    expect(stage.asked).toEqual(asked);
+  },
+);

@@ -4,11 +4,12 @@ import { rulesOf } from "../kernel/rules.ts";
 import type { BatchObserver, Delivery } from "../ordering/orderer.ts";
 import { admissionOf } from "../wire/admission.ts";
 import { requestsOf } from "../wire/batch.ts";
+import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../wire/client-id.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { MerkleTree } from "../wire/merkle.ts";
 import type { AssignRequest } from "../wire/messages.ts";
 import { encodeOutcome, OutcomeCode, requestLeaf, sameBytes } from "../wire/reply.ts";
-import type { Request } from "../wire/request.ts";
+import { isSupported, type Request } from "../wire/request.ts";
 import type { Hash } from "../wire/value.ts";
 import { isTooFarAhead } from "./client-eviction.ts";
 import type { ClientTable } from "./client-table.ts";
@@ -35,9 +36,10 @@ export type ClientPolicy =
     }
   | { readonly type: "list"; readonly clients: ReadonlySet<Digest> };
 
-/** Whether the policy admits a key. Where anyone may submit, the client table may still lack room. */
-export function isAdmitted(policy: ClientPolicy, client: Digest): boolean {
-  return policy.type === "list" ? policy.clients.has(client) : policy.removed?.has(client) !== true;
+/** Whether the policy admits a client's key. Where anyone may submit, the client table may still lack room. */
+export function isAdmitted(policy: ClientPolicy, client: ClientId): boolean {
+  const identity = identityOf(client);
+  return policy.type === "list" ? policy.clients.has(identity) : policy.removed?.has(identity) !== true;
 }
 
 /**
@@ -198,6 +200,8 @@ export class Executor {
    * order it.
    */
   wants({ client, nonce }: AssignRequest): boolean {
+    if (hasSession(client) && !rulesOf(this.#options.parameters).clientSessions) return false;
+    if (client.endsWith(EVICTED_SESSIONS)) return false;
     const isNew = nonce > this.#options.clients.nonce(client);
     return isNew && this.maySubmit(client) && !this.isTooFarAhead(client, nonce);
   }
@@ -213,8 +217,8 @@ export class Executor {
   /** Whether the client policy lets this client submit requests in the current state. */
   maySubmit(client: Digest): boolean {
     const { clientPolicy, clients } = this.#options;
-    if (clientPolicy.type === "list") return clientPolicy.clients.has(client);
-    if (clientPolicy.removed?.has(client) === true) return false;
+    if (clientPolicy.type === "list") return clientPolicy.clients.has(identityOf(client));
+    if (clientPolicy.removed?.has(identityOf(client)) === true) return false;
     return this.#evictsAbove !== null || clients.has(client) || clients.size < clientPolicy.clientsMax;
   }
 
@@ -245,12 +249,12 @@ export class Executor {
     return request.timestamp > last && (request.predecessor <= last || this.isAdmission(request));
   }
 
-  /** Earlier versions cannot decode a batch in which a request names a predecessor. At their levels, that batch is a no-op. */
+  /** Earlier versions cannot decode a batch in which a request names a predecessor or a session. At their levels, that batch is a no-op. */
   #requestsOf({ value }: Delivery): readonly Request[] {
     const { hash, parameters = {} } = this.#options;
     const requests = requestsOf(value, hash);
-    if (rulesOf(parameters).predecessors) return requests;
-    return requests.some(({ predecessor }) => predecessor > 0) ? [] : requests;
+    const rules = rulesOf(parameters);
+    return rules.clientSessions || requests.every((request) => isSupported(request, rules)) ? requests : [];
   }
 
   /**
@@ -281,6 +285,8 @@ export class Executor {
 
   #evict(): void {
     const { clients, evicted } = this.#options;
+    const ended = clients.evictSessions();
+    if (ended !== null) evicted?.(ended);
     if (this.#evictsAbove === null || clients.size <= this.#evictsAbove) return;
     const moved = clients.evict(this.#evictsAbove);
     evicted?.(moved);

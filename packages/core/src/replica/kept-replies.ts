@@ -4,6 +4,8 @@ import type { Digest, SequenceNumber } from "../kernel/ids.ts";
 export const CLIENT_BYTES_MAX = 1_048_576;
 /** Maximum size of the kept replies of all clients together, including overhead: 256 MiB. */
 export const KEPT_BYTES_MAX = 268_435_456;
+/** Maximum size of the kept replies of all sessions of one identity, including overhead: 64 MiB. */
+export const IDENTITY_BYTES_MAX = 67_108_864;
 /** Estimated overhead of one reply, excluding its results and its path. */
 const REPLY_BYTES = 256;
 const DIGEST_BYTES = 32;
@@ -96,6 +98,7 @@ export class KeptReplies {
   }
 }
 
-function inOrderOfExecution({ reply: a }: QueuedReply, { reply: b }: QueuedReply): number {
+/** Compares replies by their position in the global order. */
+export function inOrderOfExecution({ reply: a }: QueuedReply, { reply: b }: QueuedReply): number {
   return a.seq - b.seq || a.entry - b.entry || a.index - b.index;
 }

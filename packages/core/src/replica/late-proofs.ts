@@ -7,6 +7,7 @@ import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
 import type { ExecutionClaim } from "../wire/claim.ts";
+import { identityOf } from "../wire/client-id.ts";
 import { rootFromPath } from "../wire/merkle.ts";
 import { ExecProof, ExecSig } from "../wire/messages.ts";
 import { requestLeaf } from "../wire/reply.ts";
@@ -14,7 +15,7 @@ import type { Hash } from "../wire/value.ts";
 import type { Answered } from "./executor.ts";
 import type { KeptReply } from "./kept-replies.ts";
 
-/** The repeated requests of one client that a replica serves per status period. */
+/** The repeated requests of one identity that a replica serves per status period. */
 export const LATE_PROOFS_MAX = 256;
 /** Limits the repeated requests of all clients in a status period, and the entries that a replica remembers. */
 const ALL_LATE_PROOFS_MAX = 2 * LATE_PROOFS_MAX;
@@ -50,7 +51,7 @@ interface LateProof {
 export class LateProofs {
   readonly #options: LateProofsOptions;
   readonly #proofs = new BoundedMap<string, LateProof>(ALL_LATE_PROOFS_MAX);
-  readonly #askedByClient = new Map<Digest, number>();
+  readonly #askedByIdentity = new Map<Digest, number>();
   #asked = 0;
   #hasStartedAnyProof = false;
 
@@ -60,15 +61,15 @@ export class LateProofs {
 
   /** Resets the budget at the start of a status period. */
   renew(): void {
-    this.#askedByClient.clear();
+    this.#askedByIdentity.clear();
     this.#asked = 0;
   }
 
   ask(client: Digest, kept: KeptReply): void {
-    const own = (this.#askedByClient.get(client) ?? 0) + 1;
+    const own = (this.#askedByIdentity.get(identityOf(client)) ?? 0) + 1;
     if (!isWithinShare(own, this.#asked + 1, ALL_LATE_PROOFS_MAX)) return;
 
-    this.#askedByClient.set(client, own);
+    this.#askedByIdentity.set(identityOf(client), own);
     this.#asked += 1;
     const { timestamp } = kept;
     const late = this.#proofs.get(keyOf(kept)) ?? this.#beginProof(client, kept);
@@ -88,7 +89,7 @@ export class LateProofs {
   #beginProof(client: Digest, kept: KeptReply): LateProof {
     const { self, hash, jobs, port } = this.#options;
     const { seq, entry, timestamp, results, path } = kept;
-    const leaf = requestLeaf({ client, timestamp }, results, hash);
+    const leaf = requestLeaf({ client, timestamp, digest: kept.request }, results, hash);
     const root = present(rootFromPath(leaf, kept, path, hash), "a kept reply has a path to its root");
     const claim = { type: "execution", seq, entry, root } as const;
     const late: LateProof = {

@@ -1,6 +1,4 @@
 import type { Digest } from "../kernel/ids.ts";
-import { rulesOf } from "../kernel/rules.ts";
-import type { Parameters } from "../parameters.ts";
 import type { Request } from "../wire/request.ts";
 import type { ClientTable } from "./client-table.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
@@ -9,7 +7,6 @@ import type { RequestQueue } from "./request-queue.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
 
 interface PredecessorsOptions {
-  readonly parameters: Parameters;
   readonly clients: ClientTable;
   readonly executor: Pick<Executor, "isAdmission">;
   readonly time?: AgreedTime;
@@ -27,11 +24,6 @@ export class Predecessors {
   constructor(options: PredecessorsOptions, queue: RequestQueue) {
     this.#options = options;
     this.#queue = queue;
-  }
-
-  /** Whether the request names a predecessor below the feature level for that. */
-  isUnsupported(request: Request): boolean {
-    return request.predecessor > 0 && !rulesOf(this.#options.parameters).predecessors;
   }
 
   /** Whether the request names a predecessor that is neither ordered nor held. */

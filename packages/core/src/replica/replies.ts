@@ -1,4 +1,5 @@
 import type { Digest } from "../kernel/ids.ts";
+import { hasSession } from "../wire/client-id.ts";
 import type { ExecProof } from "../wire/messages.ts";
 import { isStamped, RefusalCode, type Reply } from "../wire/reply.ts";
 import type { Request } from "../wire/request.ts";
@@ -55,8 +56,8 @@ function refusalCodeOf({ client, timestamp }: Request, clients: ClientTable): Re
 }
 
 /** A kept reply without a proof. */
-export function plain(client: Digest, { timestamp, seq, entry, results }: KeptReply): Reply {
-  return { type: "plain", client, timestamp, seq, entry, results };
+export function plain(client: Digest, { timestamp, request: digest, seq, entry, results }: KeptReply): Reply {
+  return { type: "plain", client, timestamp, seq, entry, results, ...(hasSession(client) && { digest }) };
 }
 
 /** A kept reply with the proof of its entry. */
@@ -73,5 +74,6 @@ export function proven(client: Digest, kept: KeptReply, proof: ExecProof): Reply
     path,
     results,
     aggregate: proof.aggregate,
+    ...(hasSession(client) && { digest: kept.request }),
   };
 }

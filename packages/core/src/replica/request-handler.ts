@@ -1,12 +1,13 @@
 import type { Port } from "../effects/port.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import { type Rules, rulesOf } from "../kernel/rules.ts";
 import type { Orderer } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import { Forward } from "../wire/forward.ts";
 import type { ExecProof } from "../wire/messages.ts";
 import { type Refusal, RefusalCode, type Reply } from "../wire/reply.ts";
-import type { Request } from "../wire/request.ts";
+import { isSupported, type Request } from "../wire/request.ts";
 import type { ClientTable } from "./client-table.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
@@ -47,6 +48,7 @@ export interface RequestHandlerOptions {
  */
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;
+  readonly #rules: Rules;
   readonly #queue: RequestQueue;
   readonly #predecessors: Predecessors;
   readonly #hostWaits: HostRequestWaits;
@@ -57,6 +59,7 @@ export class RequestHandler {
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
+    this.#rules = rulesOf(options.parameters);
     const { pipeline, intakeBytesMax, batchBytes } = options.parameters;
     this.#queue = new RequestQueue({ pipeline, bytesMax: intakeBytesMax, batchBytes });
     this.#predecessors = new Predecessors(options, this.#queue);
@@ -88,7 +91,7 @@ export class RequestHandler {
   submit(request: Request): void {
     const { client, timestamp } = request;
     if (request.valid !== true) return this.#refuse(request, RefusalCode.BadSignature);
-    if (this.#predecessors.isUnsupported(request)) return this.#refuse(request, RefusalCode.Malformed);
+    if (!isSupported(request, this.#rules)) return this.#refuse(request, RefusalCode.Malformed);
     if (this.#isHostRequest(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
     if (!this.#isNew(request)) return this.#answerAgain(request);
     const refusal = this.#policyRefusal(client);
@@ -119,7 +122,7 @@ export class RequestHandler {
    */
   onForward(from: ReplicaId, { request }: Forward): void {
     const { client, timestamp } = request;
-    if (request.valid !== true || this.#predecessors.isUnsupported(request))
+    if (request.valid !== true || !isSupported(request, this.#rules))
       return this.#options.port.report(from, Misbehaviour.BadValue);
     const spent = (this.#forwardedBytes.get(from) ?? 0) + request.bytes.length;
     if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE) return;

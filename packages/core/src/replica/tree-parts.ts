@@ -1,6 +1,8 @@
 import type { PagedState } from "../service/service.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
-import { DecodeError, fromDigest } from "../wire/reader.ts";
+import { writeClient } from "../wire/client-id.ts";
+import { DecodeError } from "../wire/reader.ts";
+import { Writer } from "../wire/writer.ts";
 import type { ClientTable } from "./client-table.ts";
 
 /** First byte of every key in the tree: the part of the state that the entry belongs to. */
@@ -140,8 +142,9 @@ export class ClientPart implements CopiedPart {
 
   copyToTree(all: boolean): void {
     for (const [client, record] of this.#clients.takeRecords(all)) {
-      if (record === null) this.#entries.delete(fromDigest(client));
-      else this.#entries.put(fromDigest(client), record);
+      const name = writeClient(new Writer(64), client).finish();
+      if (record === null) this.#entries.delete(name);
+      else this.#entries.put(name, record);
     }
     const floor = this.#clients.floorRecord();
     if (floor !== null) this.#entries.put(FLOOR_NAME, floor);

@@ -81,7 +81,12 @@ export type ClientStatement =
   | { readonly type: "approval"; readonly change: Digest }
   | { readonly type: "signerApproval"; readonly replacement: Digest }
   | { readonly type: "request"; readonly digest: Digest }
-  | { readonly type: "assign"; readonly coordinator: ReplicaId; readonly nonce: number };
+  | {
+      readonly type: "assign";
+      readonly coordinator: ReplicaId;
+      readonly nonce: number;
+      readonly session?: Uint8Array;
+    };
 
 /** Holds the result of verifying a client's signature; `valid` is null until the signature is verified. */
 export interface Authenticity {

@@ -2,6 +2,7 @@ import { admissionOf } from "./admission.ts";
 import { checksOfApprovals } from "./approval.ts";
 import { approvalChecks, changeOf } from "./change.ts";
 import type { Check, ClientCheck, ClientStatement } from "./check.ts";
+import { identityOf, sessionOf } from "./client-id.ts";
 import type { AssignRequest } from "./messages.ts";
 import type { Request } from "./request.ts";
 import {
@@ -19,12 +20,12 @@ export function clientStatementOf(statement: ClientStatement, preamble: Preamble
   if (statement.type === "request") return requestStatement(lasting, statement.digest);
   if (statement.type === "approval") return approvalStatement(lasting, statement.change);
   if (statement.type === "signerApproval") return signerApprovalStatement(lasting, statement.replacement);
-  return assignStatement(lasting, statement.coordinator, statement.nonce);
+  return assignStatement(lasting, statement.coordinator, statement.nonce, statement.session);
 }
 
 /** The client's signature over its request. */
 export function requestCheck(request: Request): ClientCheck {
-  const { client, digest, signature } = request;
+  const { identity: client, digest, signature } = request;
   return { type: "client", client, statement: { type: "request", digest }, signature, subject: request };
 }
 
@@ -56,8 +57,8 @@ export function assignCheck(request: AssignRequest): ClientCheck {
   const { client, coordinator, nonce, signature } = request;
   return {
     type: "client",
-    client,
-    statement: { type: "assign", coordinator, nonce },
+    client: identityOf(client),
+    statement: { type: "assign", coordinator, nonce, session: sessionOf(client) },
     signature,
     subject: request,
   };

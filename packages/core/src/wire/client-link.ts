@@ -1,4 +1,4 @@
-import type { Digest } from "../kernel/ids.ts";
+import { type ClientId, readClient, writeClient } from "./client-id.ts";
 import { DecodeError, Reader } from "./reader.ts";
 import { PROTOCOL_VERSION } from "./statement.ts";
 import { Writer } from "./writer.ts";
@@ -15,7 +15,7 @@ export const HEARTBEAT: Uint8Array = Uint8Array.of(PROTOCOL_VERSION, Kind.Heartb
 
 /** A replica sends a notice before its welcome, and whenever the client uses an outdated timestamp. */
 export interface Notice {
-  readonly client: Digest;
+  readonly client: ClientId;
   /** The latest timestamp of the client that has executed, nonces of its assignments included; 0 if there is none. */
   readonly latest: number;
   /**
@@ -35,8 +35,7 @@ export function isHeartbeat(frame: Uint8Array): boolean {
 
 export function encodeNotice({ client, latest, assigns, crowded }: Notice): Uint8Array {
   const out = new Writer(64).u8(PROTOCOL_VERSION).u8(Kind.Notice);
-  return out
-    .digest(client)
+  return writeClient(out, client)
     .u48(latest)
     .u8(assigns ? 1 : 0)
     .u8(crowded ? 1 : 0)
@@ -47,7 +46,7 @@ export function encodeNotice({ client, latest, assigns, crowded }: Notice): Uint
 export function decodeNotice(frame: Uint8Array): Notice | null {
   if (frame[0] !== PROTOCOL_VERSION || frame[1] !== Kind.Notice) return null;
   const input = new Reader(frame.subarray(2));
-  const [client, latest] = [input.digest(), input.u48()];
+  const [client, latest] = [readClient(input), input.u48()];
   const [assigns, crowded] = [readFlag(input), readFlag(input)];
   input.end();
   return { client, latest, assigns, crowded };

@@ -1,9 +1,11 @@
 import { type Digest, REPLICAS_MAX, type ReplicaId } from "../kernel/ids.ts";
+import { ASSIGNMENT } from "./assignments.ts";
+import { type ClientId, hasSession, readClient, writeClient } from "./client-id.ts";
 import { LIMITS } from "./limits.ts";
 import { PATH_MAX } from "./merkle.ts";
-import { AssignRequest } from "./messages.ts";
+import type { AssignRequest } from "./messages.ts";
 import { DecodeError, Reader } from "./reader.ts";
-import { type ProvenReply, type Refusal, RefusalCode, type Reply } from "./reply.ts";
+import { type PlainReply, type ProvenReply, type Refusal, RefusalCode, type Reply } from "./reply.ts";
 import { Request } from "./request.ts";
 import { PROTOCOL_VERSION } from "./statement.ts";
 import type { Hash } from "./value.ts";
@@ -15,7 +17,6 @@ import { Writer } from "./writer.ts";
  */
 const Kind = { Hello: 1, Welcome: 2, Submit: 3, Assign: 4, Proven: 5, Plain: 6, Refusal: 7 } as const;
 
-const SIGNATURE_BYTES = 64;
 /** Maximum size of a frame between a client and a replica: 4 MiB. */
 export const REPLY_BYTES_MAX = 4_194_304;
 
@@ -25,7 +26,7 @@ export type ClientMessage =
    * The first message of a connection. It names the cluster, and the client whose replies go to this
    * connection.
    */
-  | { readonly type: "hello"; readonly cluster: Digest; readonly client: Digest }
+  | { readonly type: "hello"; readonly cluster: Digest; readonly client: ClientId }
   | { readonly type: "submit"; readonly request: Request }
   | { readonly type: "assign"; readonly assign: AssignRequest };
 
@@ -40,13 +41,12 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
   );
   switch (message.type) {
     case "hello":
-      return out.u8(Kind.Hello).digest(message.cluster).digest(message.client).finish();
+      return writeClient(out.u8(Kind.Hello).digest(message.cluster), message.client).finish();
     case "submit":
       return out.u8(Kind.Submit).bytes(message.request.bytes).finish();
-    case "assign": {
-      const { client, coordinator, nonce, signature } = message.assign;
-      return out.u8(Kind.Assign).digest(client).u16(coordinator).u48(nonce).raw(signature).finish();
-    }
+    case "assign":
+      ASSIGNMENT.write(message.assign, out.u8(Kind.Assign));
+      return out.finish();
   }
 }
 
@@ -61,31 +61,25 @@ export function decodeClientMessage(bytes: Uint8Array, hash: Hash): ClientMessag
 function readClientMessage(input: Reader, hash: Hash): ClientMessage {
   switch (input.u8()) {
     case Kind.Hello:
-      return { type: "hello", cluster: input.digest(), client: input.digest() };
+      return { type: "hello", cluster: input.digest(), client: readClient(input) };
     case Kind.Submit:
       return { type: "submit", request: Request.read(input, hash) };
-    case Kind.Assign: {
-      const fields = { client: input.digest(), coordinator: input.u16(), nonce: input.u48() };
-      return {
-        type: "assign",
-        assign: new AssignRequest({ ...fields, signature: input.raw(SIGNATURE_BYTES).slice() }),
-      };
-    }
+    case Kind.Assign:
+      return { type: "assign", assign: ASSIGNMENT.read(input) };
     default:
       throw new DecodeError("an unknown kind of message from a client");
   }
 }
 
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
-  const out = Writer.pooled(512).u8(PROTOCOL_VERSION);
+  const out = Writer.pooled(640).u8(PROTOCOL_VERSION);
   switch (message.type) {
     case "welcome":
       return out.u8(Kind.Welcome).u16(message.replica).u16(message.coordinator).finish();
     case "proven":
       return writeProven(message, out.u8(Kind.Proven)).finish();
     case "plain":
-      out.u8(Kind.Plain).digest(message.client).u48(message.timestamp).u48(message.seq).u16(message.entry);
-      return writeResults(message.results, out).finish();
+      return writeResults(message.results, writeHead(message, out.u8(Kind.Plain))).finish();
     case "refusal":
       return writeRefusal(message, out.u8(Kind.Refusal)).finish();
   }
@@ -106,14 +100,7 @@ function readReplicaMessage(input: Reader): ReplicaMessage {
     case Kind.Proven:
       return readProven(input);
     case Kind.Plain:
-      return {
-        type: "plain",
-        client: input.digest(),
-        timestamp: input.u48(),
-        seq: input.u48(),
-        entry: input.u16(),
-        results: readResults(input),
-      };
+      return readPlain(input);
     case Kind.Refusal:
       return readRefusal(input);
     default:
@@ -129,7 +116,7 @@ const EXPIRED_BIT = 0x8000;
 
 function writeRefusal(refusal: Refusal, out: Writer): Writer {
   const { client, timestamp, code, coordinator, away = [] } = refusal;
-  out.digest(client).u48(timestamp);
+  writeClient(out, client).u48(timestamp);
   if (code === RefusalCode.Expired) return out.u8(RefusalCode.Busy).u16(coordinator | EXPIRED_BIT);
   out.u8(code).u16(coordinator);
   if (code !== RefusalCode.NoHome) return out;
@@ -139,7 +126,7 @@ function writeRefusal(refusal: Refusal, out: Writer): Writer {
 }
 
 function readRefusal(input: Reader): Refusal {
-  const about = { client: input.digest(), timestamp: input.u48() };
+  const about = { client: readClient(input), timestamp: input.u48() };
   const code = input.u8() as RefusalCode;
   const refusal: Refusal = { type: "refusal", ...about, code, coordinator: input.u16() };
   if (code === RefusalCode.Expired) throw new DecodeError("an expiry that is not encoded as Busy");
@@ -152,14 +139,29 @@ function readRefusal(input: Reader): Refusal {
   return away.length === 0 ? refusal : { ...refusal, away };
 }
 
+function writeHead(
+  { client, digest = "", timestamp, seq, entry }: PlainReply | ProvenReply,
+  out: Writer,
+): Writer {
+  writeClient(out, client);
+  return (hasSession(client) ? out.digest(digest) : out).u48(timestamp).u48(seq).u16(entry);
+}
+
+function readPlain(input: Reader): PlainReply {
+  const client = readClient(input);
+  const named = hasSession(client) && { digest: input.digest() };
+  const [timestamp, seq, entry] = [input.u48(), input.u48(), input.u16()];
+  return { type: "plain", client, timestamp, seq, entry, results: readResults(input), ...named };
+}
+
 function writeProven(reply: ProvenReply, out: Writer): Writer {
-  out.digest(reply.client).u48(reply.timestamp).u48(reply.seq).u16(reply.entry);
-  out.u32(reply.index).u32(reply.count).u8(reply.path.length);
+  writeHead(reply, out).u32(reply.index).u32(reply.count).u8(reply.path.length);
   return writeResults(reply.results, out.digests(reply.path).bytes(reply.aggregate));
 }
 
 function readProven(input: Reader): ProvenReply {
-  const client = input.digest();
+  const client = readClient(input);
+  const named = hasSession(client) && { digest: input.digest() };
   const timestamp = input.u48();
   const seq = input.u48();
   const entry = input.u16();
@@ -182,6 +184,7 @@ function readProven(input: Reader): ProvenReply {
     path,
     aggregate,
     results: readResults(input),
+    ...named,
   };
 }
 

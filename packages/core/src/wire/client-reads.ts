@@ -1,4 +1,4 @@
-import type { Digest } from "../kernel/ids.ts";
+import { type ClientId, readClient, writeClient } from "./client-id.ts";
 import { LIMITS } from "./limits.ts";
 import { ANSWER_BYTES_MAX, QUESTION_BYTES_MAX } from "./read-messages.ts";
 import { Reader } from "./reader.ts";
@@ -39,7 +39,7 @@ export type ReadRefusal = (typeof ReadRefusal)[keyof typeof ReadRefusal];
 
 /** Identifies one read among the reads of a connection. The client chooses `id`. */
 export interface ReadId {
-  readonly client: Digest;
+  readonly client: ClientId;
   readonly id: number;
 }
 
@@ -79,7 +79,7 @@ export function isReadMessage(frame: Uint8Array): boolean {
 /** Decodes a frame for which {@link isReadMessage} holds. Throws `DecodeError`. */
 export function decodeReadMessage(frame: Uint8Array): ReadMessage {
   const input = new Reader(frame.subarray(2));
-  const name = { client: input.digest(), id: input.u32() };
+  const name = { client: readClient(input), id: input.u32() };
   const message: ReadMessage =
     frame[1] === Kind.Cancel
       ? { type: "cancel", ...name }
@@ -107,7 +107,7 @@ export function encodeReadReply({ outcome, ...name }: ReadReply): Uint8Array {
 export function decodeReadReply(frame: Uint8Array): ReadReply | null {
   if (frame[0] !== PROTOCOL_VERSION || (frame[1] !== Kind.Answer && frame[1] !== Kind.Refusal)) return null;
   const input = new Reader(frame.subarray(2));
-  const name = { client: input.digest(), id: input.u32() };
+  const name = { client: readClient(input), id: input.u32() };
   const outcome =
     frame[1] === Kind.Refusal
       ? input.u8()
@@ -121,5 +121,5 @@ export function decodeReadReply(frame: Uint8Array): ReadReply | null {
 }
 
 function writeHeader(kind: number, { client, id }: ReadId): Writer {
-  return new Writer(64).u8(PROTOCOL_VERSION).u8(kind).digest(client).u32(id);
+  return writeClient(new Writer(128).u8(PROTOCOL_VERSION).u8(kind), client).u32(id);
 }

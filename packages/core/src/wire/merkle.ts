@@ -3,7 +3,15 @@ import { invariant, violated } from "../kernel/invariant.ts";
 import type { Hash } from "./value.ts";
 
 /** Tags for domain separation: a leaf cannot be confused with an inner node or with another kind of leaf. */
-export const Leaf = { Node: 0, Request: 1, Result: 2, Page: 3, TreePage: 4, TreeBranch: 5 } as const;
+export const Leaf = {
+  Node: 0,
+  Request: 1,
+  Result: 2,
+  Page: 3,
+  TreePage: 4,
+  TreeBranch: 5,
+  SessionRequest: 6,
+} as const;
 
 /** The maximum length of a Merkle path, which suffices for 2^32 leaves. */
 export const PATH_MAX = 32;

@@ -1,5 +1,6 @@
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, View } from "../kernel/ids.ts";
 import type { Authenticity } from "./check.ts";
+import type { ClientId } from "./client-id.ts";
 import type { Value } from "./value.ts";
 
 /**
@@ -323,8 +324,7 @@ export class Status implements Message {
 /** A client's signed request for another coordinator, which is forwarded to the O-primary (DQBFT 3.2.6). */
 export class AssignRequest implements Message, Authenticity {
   readonly kind: MessageKind = MessageKind.AssignRequest;
-  /** The client's public key. */
-  readonly client: Digest;
+  readonly client: ClientId;
   readonly coordinator: ReplicaId;
   /** Increases with every reassignment request of this client, so that an old request cannot be replayed. */
   readonly nonce: number;

@@ -1,4 +1,5 @@
-import type { Digest, ReplicaId, SequenceNumber } from "../kernel/ids.ts";
+import { DIGEST_BYTES, type Digest, type ReplicaId, type SequenceNumber } from "../kernel/ids.ts";
+import { type ClientId, writeClient } from "./client-id.ts";
 import { LIMITS } from "./limits.ts";
 import { Leaf, merkleRoot, rootFromPath } from "./merkle.ts";
 import { DecodeError, Reader } from "./reader.ts";
@@ -47,8 +48,10 @@ export type OutcomeCode = (typeof OutcomeCode)[keyof typeof OutcomeCode];
 /** Results of a request, with the one proof that a client needs (linear-hybster.md 5). */
 export interface ProvenReply {
   readonly type: "proven";
-  readonly client: Digest;
+  readonly client: ClientId;
   readonly timestamp: number;
+  /** The digest of the request. It is sent only to a client session. */
+  readonly digest?: Digest | undefined;
   /** The position of the request's batch in the global order: slot `seq`, entry `entry`. */
   readonly seq: SequenceNumber;
   readonly entry: number;
@@ -66,8 +69,10 @@ export interface ProvenReply {
  */
 export interface PlainReply {
   readonly type: "plain";
-  readonly client: Digest;
+  readonly client: ClientId;
   readonly timestamp: number;
+  /** The digest of the request. It is sent only to a client session. */
+  readonly digest?: Digest | undefined;
   readonly seq: SequenceNumber;
   readonly entry: number;
   readonly results: readonly Uint8Array[];
@@ -102,10 +107,17 @@ export const RefusalCode = {
 } as const;
 export type RefusalCode = (typeof RefusalCode)[keyof typeof RefusalCode];
 
+/** Whether a refusal means that the request's timestamp has passed. */
+export function isStale(code: RefusalCode): boolean {
+  return (
+    code === RefusalCode.TimestampUsed || code === RefusalCode.Superseded || code === RefusalCode.Expired
+  );
+}
+
 /** One replica's refusal of a request. It is a hint without proof. */
 export interface Refusal {
   readonly type: "refusal";
-  readonly client: Digest;
+  readonly client: ClientId;
   readonly timestamp: number;
   readonly code: RefusalCode;
   /** The client's coordinator, for `NotCoordinator`. */
@@ -197,20 +209,20 @@ export function resultLeaf(result: Uint8Array, hash: Hash): Digest {
 
 /**
  * The Merkle leaf of one request in the tree of its entry. It covers the client, the timestamp and all
- * results.
+ * results, and for a client session also the digest of the request.
  */
 export function requestLeaf(
-  request: { readonly client: Digest; readonly timestamp: number },
+  { client, timestamp, digest = "" }: Pick<ProvenReply, "client" | "timestamp" | "digest">,
   results: readonly Uint8Array[],
   hash: Hash,
 ): Digest {
   const leaves: Digest[] = [];
   for (const result of results) leaves.push(resultLeaf(result, hash));
-  const out = Writer.pooled(75)
-    .u8(Leaf.Request)
-    .digest(request.client)
-    .u48(request.timestamp)
-    .u32(leaves.length);
+  const out =
+    client.length === DIGEST_BYTES
+      ? Writer.pooled(75).u8(Leaf.Request).digest(client)
+      : writeClient(Writer.pooled(139).u8(Leaf.SessionRequest), client).digest(digest);
+  out.u48(timestamp).u32(leaves.length);
   return hash(out.digest(merkleRoot(leaves, hash)).finish());
 }
 

@@ -1,6 +1,8 @@
-import type { Digest } from "../kernel/ids.ts";
+import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
+import type { Rules } from "../kernel/rules.ts";
 import type { Authenticity } from "./check.ts";
+import { type ClientId, clientIdOf, SESSION_BYTES, sessionOf } from "./client-id.ts";
 import { mayBeControl } from "./control-operations.ts";
 import { LIMITS } from "./limits.ts";
 import { DecodeError, Reader } from "./reader.ts";
@@ -12,6 +14,10 @@ export const SIGNATURE_BYTES = 64;
 const HEADER_BYTES = 32 + 6 + 4;
 /** One 32-bit word has the number of commands in its low bits, and the distance to the predecessor (0 for none) in the others. */
 const COUNT_BITS = 13;
+/** A request of a client session has the count 0 in that word, and continues with its real count and its session. */
+const SESSION_HEADER_BYTES = HEADER_BYTES + 2 + SESSION_BYTES;
+/** The most bytes that a request has beside its operations and their lengths. */
+export const REQUEST_OVERHEAD_BYTES: number = SESSION_HEADER_BYTES + SIGNATURE_BYTES;
 /** The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's clock. */
 export const PREDECESSOR_DISTANCE_MAX: number = 2 ** (32 - COUNT_BITS) - 1;
 
@@ -23,8 +29,8 @@ const CREATED_BUNDLES = new WeakMap<Request, readonly Uint8Array[]>();
  * reply.
  */
 export class Request implements Authenticity {
-  /** The client's Ed25519 public key, which is also its id. */
-  readonly client: Digest;
+  /** The sender, to which timestamps, replies and the coordinator belong. */
+  readonly client: ClientId;
   /** The Ed25519 public key that signs the request. Leases, access rules and shares belong to it. */
   readonly identity: Digest;
   /** Increases with every request of this client (DQBFT 3.2.6). */
@@ -53,7 +59,8 @@ export class Request implements Authenticity {
   outcome: { readonly results: readonly Uint8Array[]; readonly leaf: Digest } | null = null;
 
   private constructor(fields: {
-    client: Digest;
+    client: ClientId;
+    identity: Digest;
     timestamp: number;
     predecessor: number;
     count: number;
@@ -63,7 +70,7 @@ export class Request implements Authenticity {
     bytes: Uint8Array;
   }) {
     this.client = fields.client;
-    this.identity = fields.client;
+    this.identity = fields.identity;
     this.timestamp = fields.timestamp;
     this.predecessor = fields.predecessor;
     this.count = fields.count;
@@ -82,7 +89,9 @@ export class Request implements Authenticity {
     if (this.soleOperation !== undefined) return [this.soleOperation];
     const created = CREATED_BUNDLES.get(this);
     if (created !== undefined) return created;
-    const body = new Reader(this.bytes.subarray(HEADER_BYTES));
+    const body = new Reader(
+      this.bytes.subarray(this.client === this.identity ? HEADER_BYTES : SESSION_HEADER_BYTES),
+    );
     const operations: Uint8Array[] = [];
     for (let i = 0; i < this.count; i += 1) operations.push(body.raw(body.u32()));
     return operations;
@@ -102,7 +111,7 @@ export class Request implements Authenticity {
 
   /** Makes a request. `sign` gets the digest and returns 64 bytes. */
   static create(
-    fields: { client: Digest; timestamp: number; predecessor?: number; operations: readonly Uint8Array[] },
+    fields: { client: ClientId; timestamp: number; predecessor?: number; operations: readonly Uint8Array[] },
     hash: Hash,
     sign: (digest: Digest) => Uint8Array,
   ): Request {
@@ -112,10 +121,16 @@ export class Request implements Authenticity {
       predecessor === 0 || (distance > 0 && distance <= PREDECESSOR_DISTANCE_MAX),
       "a predecessor is earlier than its request, and within the largest distance",
     );
-    let size = HEADER_BYTES + SIGNATURE_BYTES;
+    const identity = client.slice(0, DIGEST_BYTES);
+    let size = (client === identity ? HEADER_BYTES : SESSION_HEADER_BYTES) + SIGNATURE_BYTES;
     for (const operation of operations) size += 4 + operation.length;
-    const out = new Writer(size).digest(client).u48(timestamp);
-    out.u32(distance * 2 ** COUNT_BITS + operations.length);
+    const out = new Writer(size).digest(identity).u48(timestamp);
+    if (client === identity) out.u32(distance * 2 ** COUNT_BITS + operations.length);
+    else
+      out
+        .u32(distance * 2 ** COUNT_BITS)
+        .u16(operations.length)
+        .raw(sessionOf(client));
     for (const operation of operations) out.bytes(operation);
     const digest = hash(out.finish());
     const signature = sign(digest);
@@ -125,6 +140,7 @@ export class Request implements Authenticity {
     const soleOperation = count === 1 ? operations[0] : undefined;
     const request = new Request({
       client,
+      identity,
       timestamp,
       predecessor,
       count,
@@ -141,21 +157,37 @@ export class Request implements Authenticity {
   static read(input: Reader, hash: Hash): Request {
     const bytes = input.bytes(LIMITS.requestBytesMax);
     const body = new Reader(bytes);
-    const client = body.digest();
+    const identity = body.digest();
     const timestamp = body.u48();
     const word = body.u32();
-    const count = word % 2 ** COUNT_BITS;
+    const count = word % 2 ** COUNT_BITS || body.u16();
+    if (count === 0) throw new DecodeError("a request without commands");
+    const client = word % 2 ** COUNT_BITS === 0 ? clientIdOf(identity, body.raw(SESSION_BYTES)) : identity;
     const distance = word >>> COUNT_BITS;
     if (count > LIMITS.requestCommandsMax) throw new DecodeError("more items than allowed");
     if (distance > 0 && distance >= timestamp)
       throw new DecodeError("a predecessor below the first timestamp");
     const predecessor = distance === 0 ? 0 : timestamp - distance;
-    if (count === 0) throw new DecodeError("a request without commands");
     const soleOperation = count === 1 ? body.bytes(LIMITS.operationBytesMax) : undefined;
     if (count > 1) for (let i = 0; i < count; i += 1) body.skipBytes(LIMITS.operationBytesMax);
     const digest = hash(bytes.subarray(0, bytes.length - body.remaining));
     const signature = body.raw(SIGNATURE_BYTES);
     body.end();
-    return new Request({ client, timestamp, predecessor, count, soleOperation, signature, digest, bytes });
+    return new Request({
+      client,
+      identity,
+      timestamp,
+      predecessor,
+      count,
+      soleOperation,
+      signature,
+      digest,
+      bytes,
+    });
   }
+}
+
+/** Whether all replicas of an epoch with these rules can decode the request. Earlier versions know no predecessors or sessions. */
+export function isSupported({ client, identity, predecessor }: Request, rules: Rules): boolean {
+  return (predecessor === 0 || rules.predecessors) && (client === identity || rules.clientSessions);
 }

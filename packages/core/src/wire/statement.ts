@@ -211,8 +211,13 @@ export function requestStatement(preamble: Preamble, request: Digest): Uint8Arra
 }
 
 /** The statement that a client signs to ask for another coordinator (DQBFT 3.2.6). */
-export function assignStatement(preamble: Preamble, coordinator: ReplicaId, nonce: number): Uint8Array {
-  return writePreamble(preamble, Purpose.Assign).u16(coordinator).u48(nonce).finish();
+export function assignStatement(
+  preamble: Preamble,
+  coordinator: ReplicaId,
+  nonce: number,
+  session: Uint8Array = new Uint8Array(0),
+): Uint8Array {
+  return writePreamble(preamble, Purpose.Assign).u16(coordinator).u48(nonce).raw(session).finish();
 }
 
 /**

@@ -24,7 +24,7 @@ export interface TestCluster {
   readonly gateways: readonly string[];
   /** The connection of the client with this name, whose id is `testId(name)`. Each name connects once. */
   as(name: string): Promise<Connection>;
-  /** The path of a file with that client's key, for another process. One process at a time may use a key. */
+  /** The path of a file with that client's key, for another process. */
   keyFile(name: string): string;
   /** Kills a replica's process. Replicas are numbered from 0. */
   kill(replica: number): Promise<void>;

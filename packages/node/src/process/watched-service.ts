@@ -135,7 +135,7 @@ export class WatchedService {
       buffer === body.buffer && byteOffset + length === body.byteOffset + body.length;
     const requests = this.#delivery === null ? [] : requestsOf(this.#delivery.value, digestOf);
     const request = requests.find(({ operations }) => operations.some(contains));
-    return request === undefined ? null : toHex(request.client);
+    return request === undefined ? null : toHex(request.identity);
   }
 }
 

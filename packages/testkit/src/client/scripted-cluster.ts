@@ -2,6 +2,7 @@ import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { hasSession } from "@destiny/core/wire/client-id";
 import { MerkleTree } from "@destiny/core/wire/merkle";
 import {
   encodeOutcome,
@@ -19,12 +20,13 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 export interface Asked {
   readonly client: Digest;
   readonly timestamp: number;
+  readonly digest?: Digest | undefined;
   readonly operations: readonly Uint8Array[];
 }
 
 /** The fields of a request, with some of them changed. */
-export function askedOf({ client, timestamp, operations }: Asked, changes: Partial<Asked>): Asked {
-  return { client, timestamp, operations, ...changes };
+export function askedOf({ client, timestamp, digest, operations }: Asked, changes: Partial<Asked>): Asked {
+  return { client, timestamp, digest, operations, ...changes };
 }
 
 /** Where a request executed. */
@@ -70,18 +72,29 @@ export class ScriptedCluster {
     results: readonly Uint8Array[] = this.results(asked),
   ): ProvenReply {
     const { client, timestamp } = asked;
-    const leaf = requestLeaf({ client, timestamp }, results, digestOf);
+    const leaf = requestLeaf(asked, results, digestOf);
     const leaves = [0, 1, 2, 3, 4].map((i) => (i === 2 ? leaf : digestOf(Uint8Array.of(i))));
     const tree = new MerkleTree(leaves, digestOf);
     const path = tree.path(2);
     const aggregate = this.certify(tree.root, place);
-    return { type: "proven", client, timestamp, ...place, index: 2, count: 5, path, aggregate, results };
+    return {
+      type: "proven",
+      client,
+      timestamp,
+      ...place,
+      index: 2,
+      count: 5,
+      path,
+      aggregate,
+      results,
+      ...(hasSession(client) && { digest: asked.digest }),
+    };
   }
 
   /** One replica's word. */
-  plain({ client, timestamp, operations }: Asked, place: OrderPosition = PLACE): PlainReply {
+  plain({ client, digest, timestamp, operations }: Asked, place: OrderPosition = PLACE): PlainReply {
     const results = this.results({ client, timestamp, operations });
-    return { type: "plain", client, timestamp, ...place, results };
+    return { type: "plain", client, timestamp, ...place, results, ...(hasSession(client) && { digest }) };
   }
 
   refusal({ client, timestamp }: Asked, code: RefusalCode, coordinator: ReplicaId = 0): Refusal {

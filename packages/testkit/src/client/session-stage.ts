@@ -1,4 +1,4 @@
-import { RequestSigner } from "@destiny/client/session/request-signer";
+import { RequestSigner, type Separation } from "@destiny/client/session/request-signer";
 import { Session } from "@destiny/client/session/session";
 import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
 import { Submission } from "@destiny/client/session/submission";
@@ -21,7 +21,7 @@ export interface Sent {
 }
 
 /** `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again. */
-type StageOptions = Partial<SessionOptions> & { readonly hangsUp?: boolean };
+type StageOptions = Partial<SessionOptions> & Separation & { readonly hangsUp?: boolean };
 
 const SEED = new Uint8Array(32).fill(7);
 const MILLI: Micros = 1000;
@@ -46,7 +46,7 @@ export class SessionStage {
   constructor(n: number, options: StageOptions = {}, wallMillis: () => number = () => 1000) {
     this.cluster = new ScriptedCluster(n);
     const key = openEd25519().keyFromSeed(SEED);
-    const signer = new RequestSigner(this.cluster.preamble, key, new Timestamps(wallMillis));
+    const signer = new RequestSigner(this.cluster.preamble, key, new Timestamps(wallMillis), options);
     this.client = signer.client;
     const full = {
       faults: this.cluster.faults,

@@ -185,10 +185,11 @@ export class Instances {
       evidence: ({ evidence }) => completeEvidence(evidence, this.#options.header),
       proposed: ({ seq, value }) => {
         const order = present(value, "an accepted proposal has its value");
-        this.#queueNotice({ type: "ordering", seq, list: orderListOf(order) });
+        this.#queueNotice({ type: "ordering", seq, list: orderListOf(order, limits.rules) });
       },
       contradicted: (first, second) => this.#onContradicted(this.orderInstance, first, second),
-      committed: (seq, value) => this.#queueNotice({ type: "ordered", seq, list: orderListOf(value) }),
+      committed: (seq, value) =>
+        this.#queueNotice({ type: "ordered", seq, list: orderListOf(value, limits.rules) }),
     };
   }
 

@@ -1,4 +1,6 @@
 import type { InstanceId, SequenceNumber } from "../../kernel/ids.ts";
+import type { Rules } from "../../kernel/rules.ts";
+import { clientIdOf, hasSession, identityOf, SESSION_BYTES, sessionOf } from "../../wire/client-id.ts";
 import { AssignRequest } from "../../wire/messages.ts";
 import { DecodeError, Reader, unlessMalformed } from "../../wire/reader.ts";
 import { type Hash, Value } from "../../wire/value.ts";
@@ -6,6 +8,7 @@ import { Writer } from "../../wire/writer.ts";
 
 const REFERENCE = 1;
 const ASSIGN = 2;
+const ASSIGN_SESSION = 3;
 const SIGNATURE_BYTES = 64;
 const ENTRY_BYTES_MIN = 9;
 
@@ -39,6 +42,8 @@ export interface OrderLimits {
   readonly referencesPerInstanceMax: number;
   /** Number of D-instances. */
   readonly n: number;
+  /** The rules of the epoch; without them, every kind of entry is allowed. */
+  readonly rules?: Rules;
 }
 
 /** A decoded O-value. Malformed bytes decode to the empty list. */
@@ -58,7 +63,8 @@ export function encodeOrderValue(entries: readonly Entry[], hash: Hash): Value {
     if (entry.type === "reference") out.u8(REFERENCE).u16(entry.instance).u48(entry.seq);
     else {
       const { client, coordinator, nonce, signature } = entry.request;
-      out.u8(ASSIGN).digest(client).u16(coordinator).u48(nonce).raw(signature);
+      out.u8(hasSession(client) ? ASSIGN_SESSION : ASSIGN).digest(identityOf(client));
+      out.raw(sessionOf(client)).u16(coordinator).u48(nonce).raw(signature);
     }
   }
   const value = Value.of(out.finish(), hash);
@@ -66,12 +72,16 @@ export function encodeOrderValue(entries: readonly Entry[], hash: Hash): Value {
   return value;
 }
 
-/** Decodes the entries of an O-value and caches the result in the value. */
-export function orderListOf(value: Value): OrderList {
-  if (value.meaning instanceof OrderList) return value.meaning;
-  const list = parse(value.bytes);
+/**
+ * Decodes the entries of an O-value and caches the result in the value. Earlier versions cannot decode the assignment of a client
+ * session, so under their `rules` a value with such an entry is malformed.
+ */
+export function orderListOf(value: Value, rules?: Rules): OrderList {
+  const list = value.meaning instanceof OrderList ? value.meaning : parse(value.bytes);
   value.meaning = list;
-  return list;
+  if (rules === undefined || rules.clientSessions) return list;
+  const isTooNew = list.entries.some((entry) => entry.type === "assign" && hasSession(entry.request.client));
+  return isTooNew ? new OrderList([], false) : list;
 }
 
 /**
@@ -81,7 +91,7 @@ export function orderListOf(value: Value): OrderList {
 export function withinLimits(list: OrderList, limits: OrderLimits): boolean {
   const { entries } = list;
   if (!list.wellFormed || entries.length > limits.entriesMax) return false;
-  if (entries.length > 1 && new Set(entries.map(identityOf)).size < entries.length) return false;
+  if (entries.length > 1 && new Set(entries.map(uniqueKeyOf)).size < entries.length) return false;
   const counts = new Array<number>(limits.n).fill(0);
   return entries.every((entry) => {
     if (entry.type === "assign") return true;
@@ -92,7 +102,7 @@ export function withinLimits(list: OrderList, limits: OrderLimits): boolean {
 }
 
 /** The key that must be unique within an O-value: a reference's slot, or an assignment's client. */
-function identityOf(entry: Entry): string {
+function uniqueKeyOf(entry: Entry): string {
   return entry.type === "reference" ? `${entry.instance}:${entry.seq}` : entry.request.client;
 }
 
@@ -113,12 +123,17 @@ function readEntry(input: Reader): Entry {
   switch (input.u8()) {
     case REFERENCE:
       return { type: "reference", instance: input.u16(), seq: input.u48() };
-    case ASSIGN: {
-      const fields = { client: input.digest(), coordinator: input.u16(), nonce: input.u48() };
-      const request = new AssignRequest({ ...fields, signature: input.raw(SIGNATURE_BYTES).slice() });
-      return { type: "assign", request };
-    }
+    case ASSIGN:
+      return readAssign(input.digest(), input);
+    case ASSIGN_SESSION:
+      return readAssign(clientIdOf(input.digest(), input.raw(SESSION_BYTES)), input);
     default:
       throw new DecodeError("an unknown kind of entry");
   }
+}
+
+function readAssign(client: string, input: Reader): Assign {
+  const fields = { client, coordinator: input.u16(), nonce: input.u48() };
+  const request = new AssignRequest({ ...fields, signature: input.raw(SIGNATURE_BYTES).slice() });
+  return { type: "assign", request };
 }

@@ -1,3 +1,4 @@
+import { rulesOf } from "../../kernel/rules.ts";
 import type { OrdererContext } from "../orderer.ts";
 import { Assignments } from "./assignments.ts";
 import { Authenticator, type DqbftRecipe } from "./authenticator.ts";
@@ -24,7 +25,7 @@ export interface DqbftState {
 export function createState(recipe: DqbftRecipe, context: OrdererContext): DqbftState {
   const { n } = context.faults;
   const { orderEntriesMax: entriesMax, referencesPerInstanceMax } = context.parameters;
-  const limits = { entriesMax, referencesPerInstanceMax, n };
+  const limits = { entriesMax, referencesPerInstanceMax, n, rules: rulesOf(context.parameters) };
   const authenticator = new Authenticator(recipe, context);
   const headers = new Headers(n);
   const header = ({ instance, seq }: Reference) => headers.get(instance, seq);

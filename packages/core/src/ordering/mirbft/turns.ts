@@ -63,9 +63,9 @@ export function ownerOf(client: Digest, turn: Turn, leaders: readonly ReplicaId[
 }
 
 /**
- * The client's bucket, one of 65,536. The same key bytes select the replica that the client contacts first,
+ * The client's bucket, one of 65,536. The same bytes select the replica that the client contacts first,
  * so in turn 0 the client reaches its leader directly if all replicas lead.
  */
 function bucketOf(client: Digest): number {
-  return client.charCodeAt(29) * 256 + client.charCodeAt(30);
+  return client.charCodeAt(client.length - 3) * 256 + client.charCodeAt(client.length - 2);
 }

@@ -7,7 +7,7 @@ import { type AssignRequest, type Message, Proposal } from "../../wire/messages.
 import { DecodeError, Reader, unlessMalformed } from "../../wire/reader.ts";
 import { type Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
-import { type BatchRules, batchChecks, judgeBatch, valueIn } from "../batch-gate.ts";
+import { areValidMoves, type BatchRules, batchChecks, judgeBatch, valueIn } from "../batch-gate.ts";
 
 /** The first four bytes of a filler. A batch has its request count there, which is never this large. */
 const MARK = 0xffff_ffff;
@@ -83,7 +83,7 @@ export function judgeContribution(
   if (value === null) return Verdict.Fault;
   const filler = fillerOf(value);
   if (filler !== null) {
-    const valid = filler.wellFormed && filler.moves.every((move) => move.valid === true);
+    const valid = filler.wellFormed && areValidMoves(filler.moves, rules);
     return valid ? Verdict.Accept : Verdict.Fault;
   }
   if (view % n !== 0 && requestsOf(value, rules.hash).length > 0) return Verdict.Fault;

@@ -1,3 +1,4 @@
+import { isWithinShare } from "../../kernel/fair-share.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -32,6 +33,8 @@ export class DeferredRequests {
   readonly #hasShares: boolean;
   readonly #requests = new Set<Deferred>();
   readonly #byClient = new Map<Digest, Deferred[]>();
+  /** The deferred requests of all sessions of each identity. */
+  readonly #usage = new Map<Digest, { count: number; bytes: number }>();
   #bytes = 0;
 
   constructor(hash: Hash, perClientMax: number, hasShares: boolean) {
@@ -63,7 +66,9 @@ export class DeferredRequests {
   hasRoom(request: Request, results: readonly Uint8Array[]): boolean {
     if (this.size >= TIME_LIMITS.deferredMax || this.of(request.client).length >= this.#perClientMax)
       return false;
-    return this.#hasRoomFor(request.client, request.bytes.length + bytesOf(results));
+    const own = (this.#usage.get(request.identity)?.count ?? 0) + 1;
+    if (own > this.#perClientMax && !isWithinShare(own, this.size + 1, TIME_LIMITS.deferredMax)) return false;
+    return this.#hasRoomFor(request.identity, request.bytes.length + bytesOf(results));
   }
 
   add(deferred: Deferred): void {
@@ -79,8 +84,8 @@ export class DeferredRequests {
    */
   advance(deferred: Deferred, results: readonly Uint8Array[]): boolean {
     const added = bytesOf(results) - bytesOf(deferred.results);
-    if (added > 0 && !this.#hasRoomFor(deferred.request.client, added)) return false;
-    this.#bytes += added;
+    if (added > 0 && !this.#hasRoomFor(deferred.request.identity, added)) return false;
+    this.#charge(deferred, 0, added);
     deferred.results = results;
     deferred.needsTime = true;
     return true;
@@ -93,7 +98,7 @@ export class DeferredRequests {
     if (later.length === 0) this.#byClient.delete(client);
     else this.#byClient.set(client, later);
     this.#requests.delete(deferred);
-    this.#bytes -= bytes.length + bytesOf(deferred.results);
+    this.#charge(deferred, -1, -bytes.length - bytesOf(deferred.results));
   }
 
   write(out: Writer): void {
@@ -114,9 +119,17 @@ export class DeferredRequests {
     }
   }
 
-  #hasRoomFor(client: Digest, added: number): boolean {
-    let own = added;
-    for (const { request, results } of this.of(client)) own += request.bytes.length + bytesOf(results);
+  #charge({ request: { identity } }: Deferred, count: number, bytes: number): void {
+    const usage = this.#usage.get(identity) ?? { count: 0, bytes: 0 };
+    usage.count += count;
+    usage.bytes += bytes;
+    this.#bytes += bytes;
+    if (usage.count === 0) this.#usage.delete(identity);
+    else this.#usage.set(identity, usage);
+  }
+
+  #hasRoomFor(identity: Digest, added: number): boolean {
+    const own = (this.#usage.get(identity)?.bytes ?? 0) + added;
     return fits({ own, total: this.#bytes + added }, TIME_LIMITS.deferredBytesMax, this.#hasShares);
   }
 
@@ -124,7 +137,7 @@ export class DeferredRequests {
     const { client, bytes } = deferred.request;
     this.#byClient.set(client, [...this.of(client), deferred]);
     this.#requests.add(deferred);
-    this.#bytes += bytes.length + bytesOf(deferred.results);
+    this.#charge(deferred, 1, bytes.length + bytesOf(deferred.results));
   }
 }
 

@@ -147,7 +147,7 @@ export class RequestRunner {
     if (change === null || time === undefined) return;
     for (const deferred of time.deferred.all()) {
       const { request } = deferred;
-      if (change.lossOf(request.client) !== "admission") continue;
+      if (change.lossOf(request.identity) !== "admission") continue;
       const results = request.operations.map((_, index) => deferred.results[index] ?? REMOVED_OUTCOME);
       time.onResumed();
       time.deferred.remove(deferred);
@@ -188,7 +188,7 @@ export class RequestRunner {
     { delivery }: RunningEntry,
     time: TimeAnswer,
   ): boolean {
-    const { client: caller, digest: origin, operations } = request;
+    const { identity: caller, digest: origin, operations } = request;
     const { seq, entry } = delivery;
     return this.#operations.run(
       operations,

@@ -10,6 +10,7 @@ import type {
 } from "@destiny/core/wire/check";
 import { type Claim, schemeOf, statementOf } from "@destiny/core/wire/claim";
 import { clientStatementOf } from "@destiny/core/wire/client-checks";
+import { identityOf } from "@destiny/core/wire/client-id";
 import type { ReadRequest } from "@destiny/core/wire/client-reads";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { fromDigest } from "@destiny/core/wire/reader";
@@ -121,7 +122,7 @@ export class Verifier {
   ): MaybePromise<boolean> {
     const { preamble, signatures } = this.#options;
     const message = readRequestStatement(lastingOf(preamble), replica, subjectOf(topic, request, digestOf));
-    return signatures.verify({ publicKey: fromDigest(client), message, signature });
+    return signatures.verify({ publicKey: fromDigest(identityOf(client)), message, signature });
   }
 
   /** Verifies the requests' signatures at these indexes of `checks`, fills in `verdicts` there, and returns `verdicts`. */

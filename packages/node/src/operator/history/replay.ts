@@ -166,7 +166,7 @@ function describeDifference(record: EntryRecord, executed: readonly ExecutedRequ
     };
   }
   const { request, index, operation, result } = found;
-  const client = toHex(request.client);
+  const client = toHex(request.identity);
   const text = describeOperation(operation);
   const message = `A result is not the certified one: ${text} of the client ${client} ${describeResult(result)}. ${LIKELY_CAUSES_TEXT}`;
   return { ...place, message, command: { client, timestamp: request.timestamp, index, text } };

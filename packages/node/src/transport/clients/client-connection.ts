@@ -16,7 +16,7 @@ import type { Traffic } from "./traffic.ts";
  * The size of a hello (version, kind, cluster and client), which is the limit for frames until the hello has
  * arrived.
  */
-const HELLO_BYTES = 2 + 32 + 32;
+const HELLO_BYTES = 2 + 32 + 64;
 /** The limit for frames after the hello: version, kind, length and the largest request. */
 const MESSAGE_BYTES_MAX: number = 2 + 4 + LIMITS.requestBytesMax;
 /** Time that a refused client gets to read the refusal before the socket is destroyed. */

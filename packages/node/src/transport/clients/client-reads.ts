@@ -1,4 +1,5 @@
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
+import { identityOf } from "@destiny/core/wire/client-id";
 import {
   encodeReadReply,
   type ReadMessage,
@@ -69,5 +70,5 @@ function createRead(message: ReadRequest, connection: Connection, take: () => bo
     const isSlow = typeof outcome !== "number" && connection.backlogBytes > UNREAD_BYTES_MAX;
     connection.send(encodeReadReply({ client, id, outcome: isSlow ? ReadRefusal.Busy : outcome }));
   };
-  return { client, topic, request, reply };
+  return { client: identityOf(client), topic, request, reply };
 }

@@ -16,7 +16,7 @@ import {
 } from "@destiny/core/wire/client-protocol";
 import { decodeReadMessage, isReadMessage } from "@destiny/core/wire/client-reads";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
+import { isStale, type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { ClientConnection, type ConnectionOwner, TOO_LONG } from "./client-connection.ts";
@@ -43,12 +43,6 @@ const SWEEP_MILLIS = 1_000;
  * would overload the next replica.
  */
 const CLIENTS_PER_NOTICE = 20;
-/** Refusals which mean that the request's timestamp has already passed. */
-const STALE_TIMESTAMP_CODES: readonly RefusalCode[] = [
-  RefusalCode.TimestampUsed,
-  RefusalCode.Superseded,
-  RefusalCode.Expired,
-];
 const NO_CLIENT: Digest = "\0".repeat(32);
 
 /**
@@ -247,7 +241,9 @@ export class ClientServer {
     const refusal = lacksConnection
       ? refusalAtLimit(client, ConnectionLimit.Connections, connectionsMax)
       : refusalAtLimit(client, ConnectionLimit.Clients, clientsMax);
-    const displaced = registry.oldestUnproven(connection);
+    const displaced =
+      registry.oldestUnproven(connection) ??
+      registry.beyondShare(client, connection, connectionsPerClientMax);
     displaced?.close("crowded");
     return displaced === undefined ? refusal : null;
   }
@@ -337,7 +333,7 @@ export class ClientServer {
 
 /** Whether the message refuses a request whose timestamp has passed. The client then needs a notice with its latest timestamp. */
 export function isTimestampRefusal(message: ReplicaMessage): boolean {
-  return message.type === "refusal" && STALE_TIMESTAMP_CODES.includes(message.code);
+  return message.type === "refusal" && isStale(message.code);
 }
 
 function createRefusal(client: Digest, code: RefusalCode = RefusalCode.Malformed): Refusal {

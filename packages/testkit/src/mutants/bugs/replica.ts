@@ -45,9 +45,9 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title:
       "a page of the client table says nothing of the last timestamps: after a restart commands execute again",
     source: "H10; S13",
-    file: CLIENT_TABLE,
-    find: "out.digest(client).u48(record.last).u48(record.nonce);",
-    replace: "out.digest(client).u48(0).u48(record.nonce);",
+    file: "packages/core/src/replica/client-record.ts",
+    find: "writeClient(out, client).u48(record.last).u48(record.nonce);",
+    replace: "writeClient(out, client).u48(0).u48(record.nonce);",
   },
   "dirty-page-forgotten": {
     title: "a client that executes for the second time is not noted as changed: checkpoints differ",

@@ -1,0 +1,22 @@
+import { randomBytes } from "node:crypto";
+import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import { type ClientId, clientIdOf, SESSION_BYTES } from "@destiny/core/wire/client-id";
+import type { ClusterDescription } from "../cluster-description.ts";
+
+/**
+ * Draws the id of a client session. Two of its bytes select the session's first coordinator (`defaultCoordinatorOf`): the given
+ * replica, or the default coordinator of the given key.
+ */
+export function drawSession(first: ReplicaId | Digest): Uint8Array {
+  const session = Uint8Array.from(randomBytes(SESSION_BYTES));
+  const selector =
+    typeof first === "number" ? [first >> 8, first] : [first.charCodeAt(29), first.charCodeAt(30)];
+  session.set(selector, SESSION_BYTES - 3);
+  return session;
+}
+
+/** The id for a connection that sends no requests. It has a session where that is possible, as replicas limit the connections of one id. */
+export function drawClientId(cluster: ClusterDescription, identity: Digest): ClientId {
+  return rulesOf(cluster).clientSessions ? clientIdOf(identity, drawSession(identity)) : identity;
+}
