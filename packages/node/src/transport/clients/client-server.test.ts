@@ -227,7 +227,7 @@ test.each<[string, (guest: Guest) => void, number, ClientFault]>([
   ],
   [
     "a long frame first",
-    (guest) => guest.socket.write(encodeFrame(new Uint8Array(67))),
+    (guest) => guest.socket.write(encodeFrame(new Uint8Array(99))),
     RefusalCode.Malformed,
     "frame-length",
   ],
