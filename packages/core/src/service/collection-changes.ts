@@ -1,6 +1,7 @@
 import { decodeUtf8 } from "../wire/utf8.ts";
 import { encodeJson, type Json, PlainDataError } from "./canonical-json.ts";
 import type { OpenValues } from "./open-values.ts";
+import { WORK, type WorkMeter } from "./work.ts";
 
 /** The map that stores the encoded entries of all collections, by entry name. */
 export interface EntryMap {
@@ -31,6 +32,8 @@ export class CollectionChanges {
    * The values that the running command may change in place; null outside a command, or if values are frozen.
    */
   open: OpenValues | null = null;
+  /** The meter of the running command or query. */
+  work: WorkMeter = { units: 0 };
   #writable = false;
 
   constructor(saved: EntryMap) {
@@ -47,7 +50,7 @@ export class CollectionChanges {
       const result = run();
       open?.save();
       for (const [name, { value, isChanged }] of this.#records)
-        if (isChanged) this.#changes.set(name, encodeJson(value));
+        if (isChanged) this.set(name, encodeJson(value));
       for (const [name, value] of this.#changes) {
         if (value === null) this.#saved.delete(name);
         else this.#saved.put(name, value);
@@ -62,6 +65,7 @@ export class CollectionChanges {
   }
 
   has(name: string): boolean {
+    this.work.units += WORK.read;
     const changed = this.#changes.get(name);
     return changed === undefined ? this.#saved.get(name) !== undefined : changed !== null;
   }
@@ -99,17 +103,21 @@ export class CollectionChanges {
   /** The encoded value, as a view that must not be changed or kept. */
   bytes(name: string): Uint8Array | undefined {
     const changed = this.#changes.get(name);
-    return changed === undefined ? this.#saved.get(name) : (changed ?? undefined);
+    const bytes = changed === undefined ? this.#saved.get(name) : (changed ?? undefined);
+    this.work.units += WORK.read + (bytes?.length ?? 0) / WORK.decodedBytesPerUnit;
+    return bytes;
   }
 
   /** Buffers a write. `bytes` must encode plain data, and is retained without copying. */
   set(name: string, bytes: Uint8Array): void {
     this.checkWritable();
+    this.work.units += WORK.write + bytes.length / WORK.decodedBytesPerUnit;
     this.#changes.set(name, bytes);
   }
 
   delete(name: string): void {
     this.checkWritable();
+    this.work.units += WORK.write;
     this.#changes.set(name, null);
     this.#records.delete(name);
   }

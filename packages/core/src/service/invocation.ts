@@ -1,4 +1,5 @@
 import type { Digest } from "../kernel/ids.ts";
+import type { WorkMeter } from "./work.ts";
 
 /** An event that a command emits. */
 export interface ServiceEvent {
@@ -37,6 +38,8 @@ export interface Invocation {
   readonly restoreMark?: number | undefined;
   /** The cluster's feature level. */
   readonly featureLevel?: number | undefined;
+  /** The work of the operation so far. The store and collections add to the count, and a service with a state of its own may do so. */
+  readonly work?: WorkMeter | undefined;
   /** An id of 32 bytes that is unique among all operations of this cluster. */
   id(): Digest;
   /**

@@ -14,6 +14,7 @@ import { atomically, runRequest } from "./key-value/run-request.ts";
 import { HEADER_KEY } from "./key-value/store-draft.ts";
 import { PagedMap } from "./paged-map.ts";
 import { MalformedOperation, type Service, type ServiceId } from "./service.ts";
+import { WORK } from "./work.ts";
 
 // biome-ignore lint/performance/noBarrelFile: released programs import these names from here.
 export { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./key-value/limits.ts";
@@ -24,6 +25,8 @@ export {
   encodeGet,
   encodePut,
 } from "./key-value/plain-operations.ts";
+
+const DECODED_BYTES_MAX = 16_384;
 
 /** Name and version of the built-in service. */
 export const KEY_VALUE: ServiceId = { name: "key-value", version: "1" };
@@ -104,6 +107,9 @@ export class KeyValue implements Service {
     // Below feature level 3 the request fails as malformed, as it does at replicas of earlier versions in the
     // cluster.
     if (invocation === undefined) throw new MalformedOperation("an operation of feature level 3");
+    // Long values need no decoding, so only the beginning of a request counts.
+    if (invocation.work !== undefined)
+      invocation.work.units += Math.min(operation.length, DECODED_BYTES_MAX) / WORK.decodedBytesPerUnit;
     const isOfEtcd = isEtcdRequest(operation) && rulesOf(invocation).etcdRequests;
     const request = isOfEtcd
       ? { etcd: decoded(decodeEtcdRequest, operation) }

@@ -23,6 +23,7 @@ import { applySchema } from "./standard-schema.ts";
 import type { Contract } from "./versions/contract.ts";
 import { convertBack, convertForward, type Route, routeOfCall } from "./versions/routes.ts";
 import { versionOf, withVersion } from "./versions/version-tag.ts";
+import { WORK } from "./work.ts";
 
 /** The parts of a service's definition that `defineService` passes to the state machine. */
 export interface ServiceParts<State> extends Declarations {
@@ -92,6 +93,8 @@ export class TypedService<State> implements Service {
 
   /** Parses a call, and looks up the function that takes it. Throws if this version does not take calls of the caller's version. */
   #parse(bytes: Uint8Array, functions: Declarations["commands"], invocation?: Invocation): ParsedCall {
+    const work = invocation?.work;
+    if (work !== undefined) work.units += WORK.typedCall + bytes.length / WORK.decodedBytesPerUnit;
     const [name, args] = parseCall(bytes);
     const { taggedVersion } = this.#declarations;
     const tag = taggedVersion === undefined ? undefined : versionOf(bytes);

@@ -59,6 +59,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
     return this.#inner.isScheduled;
   }
 
+  get work(): Invocation["work"] {
+    return this.#inner.work;
+  }
+
   get restoreMark(): number | undefined {
     return this.#inner.restoreMark;
   }

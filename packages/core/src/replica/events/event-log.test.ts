@@ -1,5 +1,6 @@
 import { bytes, digest, hash } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
+import { Random } from "../../kernel/random.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { EventFilter } from "../../service/invocation.ts";
 import type { Service } from "../../service/service.ts";
@@ -188,4 +189,74 @@ test("the service decides who may read which prefix, and its throw is a refusal"
   expect(decodeLogFacts(answer({ type: "facts", last: 0 }) as Uint8Array).isPublic).toBe(false);
   expect(() => source.allows(digest("alice"), bytes(3, 9))).toThrow(DecodeError);
   expect(() => answer({ type: "page", filter: ALL_EVENTS, after: 0, last: 0 })).toThrow(DecodeError);
+});
+
+/** A log whose shares have 4 events and 4 KiB. */
+function withWriters(featureLevel = 5) {
+  const opened = open({ eventsKept: 1_024, eventBytesKept: 1_048_576, featureLevel });
+  const { log, resolve, page } = opened;
+  const write = (writer: number, key: string, size = 1): void =>
+    log.append({ type: "t", key: encodeUtf8(key), data: bytes(size, 7) }, String(writer).padEnd(32));
+  const watch = (text: string, after: number): number[] | "expired" => {
+    const question = resolve(after, prefix(text));
+    if (question?.type !== "page") return question === null ? [] : "expired";
+    const numbers = page(after, question.last, prefix(text)) as number[];
+    return [...numbers, ...(watch(text, question.last) as number[])];
+  };
+  return { ...opened, write, watch };
+}
+
+test.each([
+  { level: 5, count: 2_000, size: 1, result: [1, 2] },
+  { level: 5, count: 40, size: 100_000, result: [1, 2] },
+  { level: 4, count: 2_000, size: 1, result: "expired" },
+])("at level $level, after $count events of another writer, a watch gets $result", (each) => {
+  const { write, watch } = withWriters(each.level);
+  write(1, "jobs/1");
+  write(2, "jobs/2");
+  for (let i = 0; i < each.count; i += 1) write(3, `${i % 2 === 0 ? "a" : "z"}/${i}`, each.size);
+  expect(watch("jobs/", 0)).toEqual(each.result);
+  expect([watch("a/", 0), watch("", 0)]).toEqual(["expired", "expired"]);
+});
+
+test("after a restore, no watch continues from an old position with the events of a share", () => {
+  const { log, tree, write, watch } = withWriters();
+  write(1, "jobs/1");
+  for (let i = 0; i < 2_000; i += 1) write(2, "a");
+  log.flush();
+  log.renumberAfter(10_000);
+  log.open(tree);
+  expect(watch("jobs/", 0)).toBe("expired");
+});
+
+test("with more writers than shares and with restarts, a watch gets all its events or expires", () => {
+  const [steady, restarted] = [withWriters(), withWriters()];
+  const random = new Random(1);
+  const keys: string[] = [];
+  for (let i = 1; i <= 6_000; i += 1) {
+    const writer = random.below(12) === 0 ? random.below(70) : 0;
+    const [key, size] = [`${writer}/${random.below(40)}`, random.below(9) === 0 ? 1_500 : 1];
+    keys.push(key);
+    for (const each of [steady, restarted]) each.write(writer, key, size);
+    if (i % 500 !== 0) continue;
+    restarted.log.flush();
+    restarted.log.open(restarted.tree);
+  }
+  steady.log.flush();
+  const [one, other] = [steady, restarted].map(({ tree }) =>
+    [...tree.entries()].map(({ value }) => hash(value)),
+  );
+  expect(one).toEqual(other);
+  let served = 0;
+  for (let writer = 0; writer < 70; writer += 1) {
+    const after = random.below(restarted.log.deleted);
+    const got = restarted.watch(`${writer}/`, after);
+    if (got === "expired") continue;
+    served += 1;
+    expect(got).toEqual(
+      keys.flatMap((key, at) => (at >= after && key.startsWith(`${writer}/`) ? at + 1 : [])),
+    );
+  }
+  expect(served).toBeGreaterThan(20);
+  expect(served).toBeLessThan(69);
 });

@@ -1,3 +1,4 @@
+import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { DEFAULT_RETENTION, type Parameters } from "../../parameters.ts";
@@ -8,11 +9,14 @@ import { Writer } from "../../wire/writer.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
 import { EventRecords } from "./event-records.ts";
+import { EVENT_SHARES, EventShares } from "./event-shares.ts";
 
 /** Number of the newest events whose keys are also in memory, where many filters can be tried cheaply. */
 export const RECENT_KEYS = 1_024;
 /** An event's record begins with the log's size before and after the event. */
 const HEADER_BYTES = 12;
+/** The second size also holds the tag of the event's writer, times this number. No event is this large. */
+const TAG_FACTOR = 16_777_216;
 /**
  * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore also
  * `#shift` and `#restoreMark`. The first event or a restore creates the entry.
@@ -30,6 +34,13 @@ interface Mark {
   readonly bytes: number;
 }
 
+/** The log's size before and after an event, and the tag of the event's writer; 0 for none. */
+interface Header {
+  readonly start: number;
+  readonly end: number;
+  readonly tag: number;
+}
+
 const LOG_START: Mark = { count: 0, bytes: 0 };
 
 /** The events that commands have emitted, numbered from 1, in the state's tree. Old events are deleted as new ones come. */
@@ -41,6 +52,8 @@ export class EventLog implements DirectPart {
   #entries: Entries | null = null;
   #records: EventRecords | null = null;
   readonly #groupsEvents: boolean;
+  readonly #hasShares: boolean;
+  #shares: EventShares | null = null;
   #hasUnwrittenMarks = false;
   #end = LOG_START;
   #expiredUpTo = LOG_START;
@@ -61,6 +74,7 @@ export class EventLog implements DirectPart {
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
     const { eventBytesKept: bytes = DEFAULT_RETENTION.eventBytesKept } = parameters;
     this.#retentionLimit = { count, bytes };
+    this.#hasShares = rulesOf(parameters).workLimits && count >= EVENT_SHARES.perRetention;
     // The factor is exact in binary, so all replicas compute the same products.
     this.#storageLimit = {
       count: Math.ceil(count * STORED_PER_KEPT),
@@ -88,6 +102,11 @@ export class EventLog implements DirectPart {
     return this.#restoreMark;
   }
 
+  /** The events that are kept for their writers after they have left the log; null if the log has no shares. */
+  get shares(): Pick<EventShares, "covers" | "after"> | null {
+    return this.#shares;
+  }
+
   /** An estimate of how many events the retention covers, if their sizes stay as they are. */
   get capacity(): number {
     const [count, bytes] = [this.count - this.expired, this.#end.bytes - this.#expiredUpTo.bytes];
@@ -105,6 +124,7 @@ export class EventLog implements DirectPart {
     const read = (): Mark => (input === null ? LOG_START : { count: input.u48(), bytes: input.u48() });
     [this.#end, this.#expiredUpTo, this.#deletedUpTo] = [read(), read(), read()];
     [this.#shift, this.#restoreMark] = input?.remaining ? [input.u48(), input.u48()] : [0, 0];
+    if (this.#hasShares) this.#shares = new EventShares(entries, this.#retentionLimit, this.deleted);
     this.#openedAt = this.count;
   }
 
@@ -119,20 +139,25 @@ export class EventLog implements DirectPart {
     this.#expiredUpTo = moved(this.#expiredUpTo);
     this.#deletedUpTo = moved(this.#deletedUpTo);
     this.#shift += step;
+    this.#shares?.expireAll(last);
+    this.#shares?.flush();
     this.#restoreMark = this.count;
     this.#openedAt = this.count;
     this.#writeMarks(present(this.#entries, "a restored state is a tree"));
   }
 
-  append(event: ServiceEvent): void {
+  /** An event without a key gets no share, because no filter could tell it from the events of other writers. */
+  append(event: ServiceEvent, writer?: Digest): void {
     const entries = this.#entries;
     if (entries === null) return;
     const encoded = encodeEvent(event);
     const before = this.#end;
     this.#end = { count: before.count + 1, bytes: before.bytes + encoded.length };
+    const tag =
+      writer !== undefined && event.key.length > 0 ? this.#shares?.count(writer, encoded.length) : 0;
     const out = Writer.pooled(HEADER_BYTES + encoded.length)
       .u48(before.bytes)
-      .u48(this.#end.bytes);
+      .u48(this.#end.bytes + (tag ?? 0) * TAG_FACTOR);
     this.#stored.add(this.count - this.#shift, out.raw(encoded).finish());
     this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
     this.#trim();
@@ -144,6 +169,7 @@ export class EventLog implements DirectPart {
   flush(): void {
     if (!this.#hasUnwrittenMarks) return;
     this.#stored.flush();
+    this.#shares?.flush();
     this.#writeMarks(present(this.#entries, "a log with events is open"));
     this.#hasUnwrittenMarks = false;
   }
@@ -182,10 +208,12 @@ export class EventLog implements DirectPart {
     while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit))
       this.#expiredUpTo = this.#markAfter(this.#expiredUpTo);
     while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) {
-      const next = this.#markAfter(this.#deletedUpTo);
-      const length = HEADER_BYTES + next.bytes - this.#deletedUpTo.bytes;
-      this.#stored.deleteOldest(next.count - this.#shift, length);
-      this.#deletedUpTo = next;
+      const number = this.#deletedUpTo.count + 1;
+      const { start, end, tag } = this.#header(number);
+      if (tag === 0) this.#shares?.expireAll(number);
+      else this.#shares?.take(tag, { number, encoded: this.read(number) });
+      this.#stored.deleteOldest(number - this.#shift, HEADER_BYTES + end - start);
+      this.#deletedUpTo = { count: number, bytes: end };
     }
   }
 
@@ -201,12 +229,14 @@ export class EventLog implements DirectPart {
     return { count: count + 1, bytes: this.#header(count + 1).end };
   }
 
-  #header(number: number): { readonly start: number; readonly end: number } {
+  #header(number: number): Header {
     return headerOf(this.#stored.start(number - this.#shift));
   }
 }
 
-function headerOf(record: Uint8Array): { readonly start: number; readonly end: number } {
+function headerOf(record: Uint8Array): Header {
   const input = new Reader(record);
-  return { start: input.u48(), end: input.u48() };
+  const start = input.u48();
+  const rest = input.u48() - start;
+  return { start, end: start + (rest % TAG_FACTOR), tag: Math.floor(rest / TAG_FACTOR) };
 }

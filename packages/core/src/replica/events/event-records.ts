@@ -19,12 +19,12 @@ const GROUP = 0xff;
  * group is written when the next group begins or at `flush`.
  */
 export class EventRecords {
-  readonly #entries: Entries;
+  readonly #entries: Omit<Entries, "entries">;
   readonly #groups: boolean;
   /** The newest short records, which are not yet in the entries. All belong to one group. */
   #buffered: { readonly number: number; readonly record: Uint8Array }[] = [];
 
-  constructor(entries: Entries, groups: boolean) {
+  constructor(entries: Omit<Entries, "entries">, groups: boolean) {
     this.#entries = entries;
     this.#groups = groups;
   }

@@ -3,6 +3,7 @@ import type { EventFilter } from "../../service/invocation.ts";
 import type { Service } from "../../service/service.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { NOTHING } from "../../wire/messages.ts";
+import { ANSWER_BYTES_MAX } from "../../wire/read-messages.ts";
 import { type ReadSource, ReadTopic } from "../reads/read-source.ts";
 import { type EventLog, RECENT_KEYS } from "./event-log.ts";
 import {
@@ -22,6 +23,12 @@ const PAGE_EVENTS_MAX = 1_024;
 const PAGE_EVENT_BYTES_MAX = 524_288;
 /** Reading this many events from the tree counts as one unit of work against the reader's budget. */
 const EVENTS_PER_UNIT = 64;
+
+/** The encoded events up to the number `last` that pass a filter. */
+interface KeptPage {
+  readonly events: Map<number, Uint8Array>;
+  readonly last: number;
+}
 
 /** Answers certified reads from the event log. */
 export class EventSource implements ReadSource {
@@ -67,14 +74,17 @@ export class EventSource implements ReadSource {
       return encodeLogFacts({ service: id?.name ?? "", isPublic: mayReadEvents === undefined });
     }
     const { filter, after, last } = question;
-    return after < deleted || !this.#fitsOnePage(after, last) ? "unknown" : this.#page(filter, after, last);
+    if (after < deleted) return this.#pageWithShares(filter, after, last);
+    return this.#fitsOnePage(after, last) ? this.#page(filter, after, last) : this.#refusalOfLongPage(last);
   }
 
   effort(bytes: Uint8Array): number {
     const question = decodeEventQuestion(bytes);
     if (question.type !== "page") return 0;
-    let read = 0;
-    for (let number = question.after + 1; number <= question.last; number += 1) {
+    const { deleted } = this.#log;
+    // The search in the shares costs about as much as a full page.
+    let read = question.after < deleted ? 2 * PAGE_EVENTS_MAX : 0;
+    for (let number = Math.max(question.after, deleted) + 1; number <= question.last; number += 1) {
       if (!this.#isKnownToFail(question.filter, number)) read += 1;
     }
     return Math.floor(read / EVENTS_PER_UNIT);
@@ -82,7 +92,12 @@ export class EventSource implements ReadSource {
 
   #questionAfter(filter: EventFilter, after: number): EventQuestion | null {
     const { count, expired, deleted } = this.#log;
-    if (after < deleted) return { type: "expired", last: expired };
+    if (after < deleted) {
+      const kept = this.#readShares(filter, after, deleted);
+      return kept === null
+        ? { type: "expired", last: expired }
+        : { type: "page", filter, after, last: kept.last };
+    }
     const needed = this.#lastNeeded(filter, after);
     if (needed > count) return null;
     if (needed > this.#newestPageEnd) this.#newestPageEnd = count;
@@ -114,8 +129,44 @@ export class EventSource implements ReadSource {
     return last - after <= PAGE_EVENTS_MAX && this.#log.bytesOf(after, last) <= PAGE_EVENT_BYTES_MAX;
   }
 
-  #page(filter: EventFilter, after: number, last: number): Uint8Array {
+  /** A replica that is ahead may ask for a long page of events that have left its log, and will leave this log too. */
+  #refusalOfLongPage(last: number): "later" | "unknown" {
+    return this.#log.shares !== null && last <= this.#log.expired ? "later" : "unknown";
+  }
+
+  /** Reads events that have left the log, up to `end` or a full page. Null if an event that may pass the filter was deleted. */
+  #readShares(filter: EventFilter, after: number, end: number): KeptPage | null {
+    const { shares } = this.#log;
+    if (shares?.covers(filter, after) !== true) return null;
     const events = new Map<number, Uint8Array>();
+    let [count, bytes] = [0, 0];
+    for (const { number, encoded } of shares.after(after)) {
+      if (number > end) break;
+      count += 1;
+      bytes += encoded.length;
+      if (count > PAGE_EVENTS_MAX || (count > 1 && bytes > PAGE_EVENT_BYTES_MAX))
+        return { events, last: number - 1 };
+      if (passes(filter, keyOfEvent(encoded))) events.set(number, encoded);
+    }
+    return { events, last: end };
+  }
+
+  /** Answers for a page that begins before the log's start. */
+  #pageWithShares(filter: EventFilter, after: number, last: number): Uint8Array | "later" | "unknown" {
+    const end = Math.min(last, this.#log.deleted);
+    const kept = this.#readShares(filter, after, end);
+    if (kept?.last !== end) return "unknown";
+    if (end < last && !this.#fitsOnePage(end, last)) return this.#refusalOfLongPage(last);
+    const page = this.#page(filter, end, last, kept.events);
+    return page.length <= ANSWER_BYTES_MAX ? page : "unknown";
+  }
+
+  #page(
+    filter: EventFilter,
+    after: number,
+    last: number,
+    events = new Map<number, Uint8Array>(),
+  ): Uint8Array {
     for (let number = after + 1; number <= last; number += 1) {
       if (this.#isKnownToFail(filter, number)) continue;
       const encoded = this.#log.read(number);

@@ -1,6 +1,7 @@
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { type Invocation, type ServiceEvent, TimeNeeded } from "../../service/invocation.ts";
+import { WORK, type WorkMeter } from "../../service/work.ts";
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import type { Hash } from "../../wire/value.ts";
@@ -13,7 +14,7 @@ export interface EventSink {
   /** The value of `Invocation.restoreMark`. */
   readonly restoreMark?: number;
   /** The event is within {@link INVOCATION_LIMITS}, and its arrays belong to the sink. Must not throw. */
-  append(event: ServiceEvent): void;
+  append(event: ServiceEvent, writer: Digest): void;
 }
 
 /**
@@ -60,6 +61,7 @@ const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
  * and computes ids and seeds only on demand.
  */
 export class RunningInvocation implements Invocation {
+  readonly work: WorkMeter = { units: 0 };
   readonly #options: InvocationOptions;
   #occasion: Occasion = NO_OCCASION;
   #operationIndex = 0;
@@ -98,6 +100,7 @@ export class RunningInvocation implements Invocation {
   begin(occasion: Occasion, index: number): void {
     this.#occasion = occasion;
     this.#operationIndex = index;
+    this.work.units = 0;
     this.#needsTime = false;
   }
 
@@ -115,7 +118,7 @@ export class RunningInvocation implements Invocation {
     this.#scheduleChanges = null;
     this.#eventBytes = 0;
     if (!hasReturned) return;
-    for (const event of events) this.#options.events?.append(event);
+    for (const event of events) this.#options.events?.append(event, this.#occasion.caller);
     scheduleChanges?.commit();
   }
 
@@ -159,6 +162,7 @@ export class RunningInvocation implements Invocation {
     if (bytes > eventsBytesMax)
       throw new Error(`the events of a command can have at most ${eventsBytesMax} bytes together`);
 
+    this.work.units += WORK.event + (bytes - this.#eventBytes) / WORK.storedBytesPerUnit;
     this.#eventBytes = bytes;
     const copy = pooledBytes(data.length);
     copy.set(data);
@@ -174,6 +178,7 @@ export class RunningInvocation implements Invocation {
       );
     if (!(command instanceof Uint8Array) || command.length > scheduledBytesMax)
       throw new Error(`a scheduled command can have at most ${scheduledBytesMax} bytes`);
+    this.work.units += WORK.event + command.length / WORK.storedBytesPerUnit;
     const number = this.#changesOfSchedule().add(Math.ceil(at), new Uint8Array(command));
     return this.#canCancel ? number : undefined;
   }

@@ -116,9 +116,13 @@ export class CollectionsState<State> implements HeldState<State> {
     this.#storage.invocation = invocation;
     const { generation } = this.#map;
     // Below feature level 4 there is no catalog, and reading one would count against the limits of a conversion.
-    if (generation === this.#catalogGeneration || !this.levelRules.largeCollections) return;
-    this.#storage.catalog.load();
-    this.#catalogGeneration = generation;
+    if (generation !== this.#catalogGeneration && this.levelRules.largeCollections) {
+      // Replicas load the catalog at different moments, so the load is not the operation's work.
+      this.#storage.changes.work = { units: 0 };
+      this.#storage.catalog.load();
+      this.#catalogGeneration = generation;
+    }
+    this.#storage.changes.work = invocation?.work ?? { units: 0 };
   }
 
   #backgroundWork(): BackgroundWork {

@@ -1,7 +1,8 @@
 import { present } from "../../kernel/invariant.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import { NO_BYTES } from "./bytes.ts";
+import { WORK } from "../work.ts";
+import { contains, type Interval, NO_BYTES } from "./bytes.ts";
 import { ETCD_LIMITS, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./limits.ts";
 import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { readRevisions, type Stored, writeRevisions } from "./results.ts";
@@ -39,6 +40,8 @@ const CONTINUED_BYTES_MAX = 3800;
 const CHUNK_BYTES_MAX = 32_000;
 /** The size of an encoded {@link Replaced} without its value. */
 export const REPLACED_BYTES = 41;
+/** The offset of the kind of `before` in an encoded {@link Replaced}. */
+const KIND_AT = 12;
 const Before = { Absent: 0, Whole: 1, WithoutValue: 2 } as const;
 
 /**
@@ -115,15 +118,27 @@ export class ChangeHistory {
 
   /** The changes in their order, from the first for which `isWanted` holds. `isWanted` must also hold for all later changes. */
   *changesFrom(isWanted: (change: PastChange) => boolean): Generator<PastChange> {
-    const { firstChunk, lastChunk, changes } = this.#marks;
-    let [low, high] = [firstChunk, changes === 0 ? firstChunk : lastChunk];
-    // Most readers want only the newest changes, so the search tries the last chunk first.
-    for (let probe = high; low < high; probe = Math.ceil((low + high) / 2)) {
-      if (isWanted(this.#firstOf(probe))) high = probe - 1;
-      else low = probe;
-    }
-    for (let chunk = low; chunk <= lastChunk; chunk += 1) yield* this.#changesOf(chunk).filter(isWanted);
+    for (let chunk = this.#chunkOf(isWanted); chunk <= this.#marks.lastChunk; chunk += 1)
+      yield* this.#changesOf(chunk).filter(isWanted);
     yield* [...this.#ended, ...this.#pending].filter(isWanted);
+  }
+
+  /** The changes of an interval after a revision, in their order. `visited` counts the changes of all keys after that revision. */
+  changesAfter(revision: number, interval: Interval): { changes: PastChange[]; visited: number } {
+    const isWanted = (change: PastChange): boolean => change.revision > revision;
+    const isWithin = ({ key }: PastChange): boolean => contains(interval, key);
+    const first = this.#chunkOf(isWanted);
+    const oldest = this.#changesOf(first).filter(isWanted);
+    const newest = [...this.#ended, ...this.#pending].filter(isWanted);
+    const changes = oldest.filter(isWithin);
+    let visited = oldest.length + newest.length;
+    for (let chunk = first + 1; chunk <= this.#marks.lastChunk; chunk += 1) {
+      const bytes = this.#bytesOf(chunk);
+      this.#writes.work.units += bytes.length / WORK.scannedBytesPerUnit;
+      visited += selectChanges(bytes, interval, changes);
+    }
+    this.#writes.work.units += WORK.read * changes.length;
+    return { changes: changes.concat(newest.filter(isWithin)), visited };
   }
 
   /** Ends the revision of the changes that were noted since the last call, if there are any. */
@@ -169,8 +184,21 @@ export class ChangeHistory {
     for (const [index, start] of starts.entries())
       this.#writes.set(keyOfChunk(marks.lastChunk + index), bytes.subarray(start, starts[index + 1]));
     marks.lastChunk += starts.length - 1;
+    this.#writes.work.units += (bytes.length - last.length) / WORK.storedBytesPerUnit;
     marks.changes += changes.length;
     marks.bytes += bytes.length - last.length;
+  }
+
+  /** The last chunk that begins with an unwanted change, or else the first chunk. */
+  #chunkOf(isWanted: (change: PastChange) => boolean): number {
+    const { firstChunk, lastChunk, changes } = this.#marks;
+    let [low, high] = [firstChunk, changes === 0 ? firstChunk : lastChunk];
+    // Most readers want only the newest changes, so the search tries the last chunk first.
+    for (let probe = high; low < high; probe = Math.ceil((low + high) / 2)) {
+      if (isWanted(this.#firstOf(probe))) high = probe - 1;
+      else low = probe;
+    }
+    return low;
   }
 
   #dropFirstChunk(): void {
@@ -195,6 +223,7 @@ export class ChangeHistory {
     const input = new Reader(this.#bytesOf(chunk));
     const changes: PastChange[] = [];
     while (input.remaining > 0) changes.push(readChange(input));
+    this.#writes.work.units += changes.length;
     return changes;
   }
 }
@@ -219,6 +248,33 @@ function bytesMaxOf({ key, before, lacksValue }: PastChange): number {
 
 function readChange(input: Reader): PastChange {
   return { key: input.bytes(KEY_BYTES_MAX), ...readReplaced(input) };
+}
+
+/** Appends a chunk's changes of an interval to `selected`, without decoding the others. Returns the number of the chunk's changes. */
+function selectChanges(chunk: Uint8Array, { start, end }: Interval, selected: PastChange[]): number {
+  let count = 0;
+  for (let at = 0; at < chunk.length; count += 1) {
+    if (compareKeyAt(chunk, at, start) >= 0 && compareKeyAt(chunk, at, end) < 0)
+      selected.push(readChange(new Reader(chunk.subarray(at))));
+    at += 4 + lengthAt(chunk, at);
+    const isAbsent = chunk[at + KIND_AT] === Before.Absent;
+    at += isAbsent ? KIND_AT + 1 : REPLACED_BYTES + lengthAt(chunk, at + REPLACED_BYTES - 4);
+  }
+  return count;
+}
+
+/** Like `compareBytes`, for the key of the change at this offset. */
+function compareKeyAt(chunk: Uint8Array, at: number, other: Uint8Array): number {
+  const length = lengthAt(chunk, at);
+  for (let i = 0; i < length && i < other.length; i += 1) {
+    if (chunk[at + 4 + i] !== other[i]) return (chunk[at + 4 + i] as number) - (other[i] as number);
+  }
+  return length - other.length;
+}
+
+/** The length of a key or value. Its fourth byte is always 0. */
+function lengthAt(chunk: Uint8Array, at: number): number {
+  return (chunk[at] as number) | ((chunk[at + 1] as number) << 8) | ((chunk[at + 2] as number) << 16);
 }
 
 function keyOfChunk(chunk: number): Uint8Array {

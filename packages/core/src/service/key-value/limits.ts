@@ -18,6 +18,8 @@ export const STORE_LIMITS = {
    * bytes each.
    */
   changeBytesMax: 1_048_576,
+  /** From feature level 5, a transaction is refused at the next comparison or step once it has done this many units of work. */
+  transactionWorkMax: 150_000,
   leasesMax: 10_000,
   leasesPerClientMax: 1000,
   leaseKeysMax: 1000,

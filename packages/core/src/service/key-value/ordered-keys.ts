@@ -92,6 +92,7 @@ export class OrderedKeys {
     const found: Entry[] = [];
     const visit = (id: Uint8Array, height: number): void => {
       const entries = entriesWithin(this.#read(id), interval, height === 0);
+      this.#writes.work.units += entries.length;
       for (const entry of reverse ? entries.reverse() : entries) {
         if (found.length >= count) return;
         if (height === 0) found.push(entry);

@@ -1,4 +1,5 @@
 import type { Entries } from "../../state-tree/state-tree.ts";
+import { WORK, type WorkMeter } from "../work.ts";
 import { joinBytes, RESERVED } from "./bytes.ts";
 
 /** The kinds of the store's own entries: the byte after {@link RESERVED} in their keys. */
@@ -27,6 +28,7 @@ interface CachedEntry {
 
 /** The writes of one operation, which reach the entries only at `commit`. An operation that throws therefore changes nothing. */
 export class PendingWrites {
+  readonly work: WorkMeter;
   readonly #entries: Entries;
   /**
    * Caches the writes, and also the reads of the store's own entries, as an operation reads the index's upper
@@ -35,19 +37,21 @@ export class PendingWrites {
   readonly #cache = new Map<string, CachedEntry>();
   #hasWrites = false;
 
-  constructor(entries: Entries) {
+  constructor(entries: Entries, work: WorkMeter = { units: 0 }) {
+    this.work = work;
     this.#entries = entries;
   }
 
   /** Reads a value, including pending writes. The result is a view that is valid until `commit`. */
   get(key: Uint8Array): Uint8Array | undefined {
     const isOwn = key[0] === RESERVED;
-    if (!isOwn && !this.#hasWrites) return this.#entries.get(key);
-    const name = nameOf(key);
-    const known = this.#cache.get(name);
+    const name = isOwn || this.#hasWrites ? nameOf(key) : null;
+    const known = name === null ? undefined : this.#cache.get(name);
+    this.work.units += WORK.read + key.length / WORK.scannedBytesPerUnit;
     if (known !== undefined) return known.value;
     const value = this.#entries.get(key);
-    if (isOwn) this.#cache.set(name, { key, value, isWritten: false });
+    this.work.units += (value?.length ?? 0) / WORK.readBytesPerUnit;
+    if (isOwn) this.#cache.set(name as string, { key, value, isWritten: false });
     return value;
   }
 
@@ -58,6 +62,7 @@ export class PendingWrites {
   set(key: Uint8Array, value: Uint8Array | undefined): void {
     this.#cache.set(nameOf(key), { key, value, isWritten: true });
     this.#hasWrites = true;
+    this.work.units += WORK.write + (value?.length ?? 0) / WORK.readBytesPerUnit;
   }
 
   commit(): void {

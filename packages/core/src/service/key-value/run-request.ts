@@ -37,10 +37,10 @@ export function atomically<T>(
   expected: number,
   change: (draft: StoreDraft) => T,
 ): T {
-  let draft = new StoreDraft(entries, expected, invocation.restoreMark);
+  let draft = new StoreDraft(entries, expected, invocation);
   let result = change(draft);
   if (draft.changes !== expected && draft.revision !== 0) {
-    draft = new StoreDraft(entries, draft.changes, invocation.restoreMark);
+    draft = new StoreDraft(entries, draft.changes, invocation);
     result = change(draft);
   }
   draft.commit(invocation);

@@ -89,7 +89,9 @@ function holds(draft: StoreDraft, comparison: Comparison): boolean {
 }
 
 function orderOf(draft: StoreDraft, { key, target, operand }: Comparison): number | null {
+  draft.checkWork();
   const stored = draft.get(encodeUtf8(key));
+  if (target === "value" || target === "digest") draft.countScanned(stored?.value.length ?? 0);
   if (target === "value") return stored && compareBytes(stored.value, operand);
   if (target === "digest") return stored && compareBytes(fromDigest(draft.tree.hash(stored.value)), operand);
   const actual = target === "exists" ? Number(stored !== null) : (stored?.revisions[target] ?? 0);
@@ -110,6 +112,7 @@ class StepRunner {
   }
 
   run(step: Step): StepResult {
+    this.#draft.checkWork();
     switch (step.type) {
       case "get":
         return this.#get(step.key);

@@ -1,9 +1,11 @@
 import { present } from "../../kernel/invariant.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Entry } from "../../state-tree/page-bytes.ts";
 import type { Entries, TreeView } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
+import { WORK } from "../work.ts";
 import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
@@ -55,6 +57,9 @@ export class StoreDraft {
   readonly #events: ServiceEvent[] = [];
   readonly #expectedChanges: number;
   readonly #restoreMark: number;
+  readonly #invocation: Invocation;
+  /** The operation's work before this draft. An operation may run on two drafts. */
+  readonly #workBefore: number;
   #changes = 0;
   /** The revision before this operation's changes; 0 while the store keeps none. */
   #baseRevision = 0;
@@ -70,9 +75,12 @@ export class StoreDraft {
    * The revision of all changes of an operation is the number of its last event, so the draft must know the
    * number of changes in advance. After a restore, revisions and lease ids continue above `restoreMark`.
    */
-  constructor(entries: Entries, expectedChanges: number, restoreMark = 0) {
+  constructor(entries: Entries, expectedChanges: number, invocation: Invocation) {
+    const { restoreMark = 0, work } = invocation;
     this.tree = present(entries.tree, "entries in a state tree");
-    this.#writes = new PendingWrites(entries);
+    this.#writes = new PendingWrites(entries, work);
+    this.#invocation = invocation;
+    this.#workBefore = this.#writes.work.units;
     this.#index = new OrderedKeys(this.#writes, RecordKind.IndexNode);
     this.leases = new Leases(this.#writes, restoreMark);
     this.#restoreMark = restoreMark;
@@ -104,6 +112,20 @@ export class StoreDraft {
   /** Null until the first request of etcd's API. */
   get history(): ChangeHistory | null {
     return this.#history;
+  }
+
+  /** Counts bytes that the operation hashes or compares. */
+  countScanned(bytes: number): void {
+    this.#writes.work.units += bytes / WORK.scannedBytesPerUnit;
+  }
+
+  /** Called before each comparison and step of a transaction. Throws if the earlier ones have done too much work. */
+  checkWork(): void {
+    const { transactionWorkMax } = STORE_LIMITS;
+    if (this.#writes.work.units - this.#workBefore <= transactionWorkMax) return;
+    if (!rulesOf(this.#invocation).workLimits) return;
+    const limit = `one transaction may do ${transactionWorkMax} units of work`;
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: divide the transaction`);
   }
 
   /** Turns on the history before the operation's first change. The index must be complete. */
@@ -232,6 +254,7 @@ export class StoreDraft {
 
   #recordChange(key: Uint8Array, before: Found | null, stored: Stored | null): void {
     this.#changes += 1;
+    this.#writes.work.units += (stored?.value.length ?? 0) / WORK.storedBytesPerUnit;
     if (this.#changes > STORE_LIMITS.changesMax) {
       const limit = `one operation may change ${STORE_LIMITS.changesMax} keys`;
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete a larger range in parts, with a limit`);

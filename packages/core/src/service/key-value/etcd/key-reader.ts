@@ -1,6 +1,6 @@
 import { present } from "../../../kernel/invariant.ts";
 import { decodeUtf8 } from "../../../wire/utf8.ts";
-import { compareBytes, contains, type Interval, remainderOf } from "../bytes.ts";
+import { compareBytes, type Interval, remainderOf } from "../bytes.ts";
 import type { ChangeHistory, PastChange } from "../change-history.ts";
 import { ETCD_LIMITS, STORE_LIMITS } from "../limits.ts";
 import { StoreRefusal } from "../refusal.ts";
@@ -72,13 +72,13 @@ export class KeyReader {
   /** For each key of the interval that has changed after a revision, its first such change. The keys are in descending order. */
   #firstChangesAfter(revision: number, interval: Interval): PastChange[] {
     const first = new Map<string, PastChange>();
-    for (const change of this.#history.changesFrom((each) => each.revision > revision)) {
-      this.#changesLeft -= 1;
-      if (this.#changesLeft < 0) {
-        const limit = `one transaction may look back over ${ETCD_LIMITS.historyChangesMax} changes`;
-        throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: read old revisions in separate calls`);
-      }
-      if (!contains(interval, change.key)) continue;
+    const { changes, visited } = this.#history.changesAfter(revision, interval);
+    this.#changesLeft -= visited;
+    if (this.#changesLeft < 0) {
+      const limit = `one transaction may look back over ${ETCD_LIMITS.historyChangesMax} changes`;
+      throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: read old revisions in separate calls`);
+    }
+    for (const change of changes) {
       const name = decodeUtf8(change.key);
       if (!first.has(name)) first.set(name, change);
     }

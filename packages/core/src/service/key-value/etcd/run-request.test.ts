@@ -150,7 +150,7 @@ test("puts that keep a large value are refused before a small request has copied
   ask(store, steps(put("a", LARGE)));
   const keep = (count: number) => ask(store, steps(...Array.from({ length: count }, () => put("a", null))));
   expect(keep(4).answer).toMatchObject({ succeeded: true });
-  expect(() => keep(1000)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1048576 bytes/);
+  expect(() => keep(100)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1048576 bytes/);
 });
 
 test("a count stops after the limit of visited keys", () => {

@@ -83,10 +83,12 @@ export class EtcdTransactionRun {
 
   /** An interval without keys fails every comparison of values, and has 0 for all its numbers. */
   #holds({ keys, operator, target, operand }: EtcdComparison): boolean {
+    this.#draft.checkWork();
     let isEmpty = true;
     for (const visited of this.#reader.keysAt(keys)) {
       if (!this.#reader.mayVisit()) throw tooMuch();
       isEmpty = false;
+      if (target === "value") this.#draft.countScanned(operand.length);
       const order =
         target === "value"
           ? compareBytes(this.#reader.valueOf(visited), operand)
@@ -99,6 +101,7 @@ export class EtcdTransactionRun {
   #failureOfPuts(caller: Digest): EtcdFailure | null {
     for (const step of this.#steps) {
       if (step.type !== "put") continue;
+      this.#draft.checkWork();
       if (keepsPart(step) && this.#draft.value(step.key) === undefined) return "key not found";
       const lease = step.lease ?? this.#draft.get(step.key)?.revisions.lease ?? 0;
       if (lease !== 0) this.#draft.leases.get(lease, caller);
@@ -117,6 +120,7 @@ export class EtcdTransactionRun {
 
   #runBranch({ succeeded, steps }: Branch): BranchResult {
     const results = steps.map((step) => {
+      this.#draft.checkWork();
       if (step.type === "branch") return this.#runBranch(step);
       if (step.type === "range") return this.#range(step);
       return step.type === "put" ? this.#put(step) : this.#delete(step);

@@ -1,0 +1,28 @@
+/** Counts the work of one operation. A unit is about a microsecond. The count must be equal at all replicas, so it must not depend on caches. */
+export interface WorkMeter {
+  units: number;
+}
+
+/**
+ * The costs in units of work (docs/adr/work-limits.md). The counts decide when an operation runs, so a change of a cost, or
+ * of the accesses that an operation makes, needs a feature level. The divisors are powers of two, so all sums are exact.
+ */
+export const WORK = {
+  operation: 2,
+  /** A failed operation costs more, because of its stack trace and its text. */
+  failure: 30,
+  /** A read of an entry or of a node of an index. */
+  read: 2,
+  write: 6,
+  /** An event or a scheduled command. */
+  event: 8,
+  /** A call of a service that `defineService` made. */
+  typedCall: 15,
+  readBytesPerUnit: 1_024,
+  /** For bytes that are hashed, compared, searched or returned. */
+  scannedBytesPerUnit: 256,
+  /** For the values and events that a checkpoint must hash and save. */
+  storedBytesPerUnit: 128,
+  /** For JSON and for the store's requests. */
+  decodedBytesPerUnit: 16,
+} as const;
