@@ -1,3 +1,4 @@
+import { withEarlier } from "@destiny/client/epochs/vouching";
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { fetchEntry, verifyEntry } from "@destiny/client/verify-entry";
 import { replyToJson } from "@destiny/client/verify-reply";
@@ -28,6 +29,17 @@ test("one replica proves what a key had, or that it had nothing", async () => {
   expect(found.value).toEqual(Uint8Array.of(1));
   expect(found.seq % 16).toBe(0);
   expect((await fetchEntry(gateway, "nothing/é", description)).value).toBeUndefined();
+});
+
+test("fetchEntry refuses a valid proof from before minSeq, or from an epoch that has ended", async () => {
+  const { description } = cluster.local;
+  const { seq, value } = await fetchEntry(gateway, "key 1", description);
+  expect(await fetchEntry(gateway, "key 1", description, { minSeq: seq })).toMatchObject({ value });
+  await expect(fetchEntry(gateway, "key 1", description, { minSeq: 9_000 })).rejects.toThrow(
+    "is before slot 9000",
+  );
+  const later = withEarlier({ ...description, epoch: 1, slotsBefore: 9_000 }, description);
+  await expect(fetchEntry(gateway, "key 1", later)).rejects.toThrow("an epoch that has ended");
 });
 
 test("a proof that was changed anywhere proves nothing", async () => {

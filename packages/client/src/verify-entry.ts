@@ -17,11 +17,13 @@ const DEADLINE_MILLIS = 30_000;
 export interface FetchEntryOptions {
   /** The time in milliseconds that the replica may take; 30,000 by default. */
   readonly deadlineMillis?: number;
+  /** The earliest slot whose value is accepted, such as the `seq` of a write or of an earlier read. */
+  readonly minSeq?: number;
   /** An open verifier to use instead of a temporary one. */
   readonly verifier?: ProofVerifier;
 }
 
-const FETCH_NAMES: OptionNames<FetchEntryOptions> = { deadlineMillis: true, verifier: true };
+const FETCH_NAMES: OptionNames<FetchEntryOptions> = { deadlineMillis: true, minSeq: true, verifier: true };
 
 /** The value of a key after a slot of the global order. */
 export interface ProvenValue {
@@ -70,8 +72,8 @@ function isCertified(
 /**
  * Reads a key from one replica's gateway and verifies the proof. If the proof is from a later epoch, fetches
  * and verifies the gateway's handovers first. The replica need not be trusted, and executes nothing. Throws
- * {@link ConnectError} if the gateway does not answer, and {@link UnprovenError} if the proof is missing or
- * invalid.
+ * {@link ConnectError} if the gateway does not answer, and {@link UnprovenError} if the proof is missing,
+ * invalid, from before `minSeq`, or from an epoch that is known to have ended.
  */
 export async function fetchEntry(
   gateway: string | URL,
@@ -80,7 +82,9 @@ export async function fetchEntry(
   options: FetchEntryOptions = {},
 ): Promise<ProvenValue> {
   checkOptionNames(options, FETCH_NAMES);
-  const { deadlineMillis = DEADLINE_MILLIS, verifier } = options;
+  const { deadlineMillis = DEADLINE_MILLIS, minSeq = 0, verifier } = options;
+  if (!Number.isSafeInteger(minSeq) || minSeq < 0)
+    throw new RangeError(`minSeq must be the number of a slot, not ${minSeq}`);
   const base = new URL(gateway);
   // A proxy may serve the gateway under a prefix.
   const prefix = base.pathname.replace(/\/+$/, "");
@@ -95,19 +99,33 @@ export async function fetchEntry(
   if (!response.ok) throw new UnprovenError(`${address} gives no proof: ${await readErrorMessage(response)}`);
   const proof = new Uint8Array(await response.arrayBuffer());
   const proven = await verifyEntry(key, proof, cluster, verifier);
-  if (proven !== null) return proven;
+  if (proven !== null) return checkAge(proven, cluster, { address, minSeq });
   const epochs = new EpochFollower(cluster);
   const pages = pagesOfGateway(address);
   await epochs.look(address, (after, late) => pages(after, AbortSignal.any([signal, late])));
   const newest = epochs.cluster;
   const later = newest === cluster ? null : await verifyEntry(key, proof, newest);
-  if (later !== null) return later;
+  if (later !== null) return checkAge(later, newest, { address, minSeq });
   const keys = newest.faults.kind === "hybrid" ? newest.replyScheme : newest.checkpointScheme;
   const hasKeys = keys !== undefined && keys.kind !== "plain";
   const reason = hasKeys
     ? "the proof is wrong"
     : "this cluster's client.json has no keys to verify checkpoints";
   throw new UnprovenError(`${address}: ${epochs.trouble ?? reason}`);
+}
+
+/** A replica chooses which checkpoint it shows, and stolen keys of an ended epoch can certify any state for that epoch's slots. */
+function checkAge(
+  proven: ProvenValue,
+  { slotsBefore = 0 }: ClusterDescription,
+  { address, minSeq }: { readonly address: string; readonly minSeq: number },
+): ProvenValue {
+  const { seq } = proven;
+  if (seq > slotsBefore && seq >= minSeq) return proven;
+  const reason = seq < minSeq ? `is before slot ${minSeq}` : "belongs to an epoch that has ended";
+  throw new UnprovenError(
+    `${address} proves the value after slot ${seq}, which ${reason}: ask again later, or ask another replica`,
+  );
 }
 
 /** Returns the gateway's error message, or else the HTTP status. */

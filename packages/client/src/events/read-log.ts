@@ -1,4 +1,3 @@
-import type { ReplicaId } from "@destiny/core/kernel/ids";
 import {
   ALL_EVENTS,
   decodeEventPage,
@@ -13,6 +12,7 @@ import type { EventFilter } from "@destiny/core/service/invocation";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
 import { sameBytes } from "@destiny/core/wire/reply";
 import type { CertifiedReader, ReadOptions } from "../reads/certified-reader.ts";
+import { type NewestOptions, readNewest } from "../reads/read-newest.ts";
 
 type Reader = Pick<CertifiedReader, "read">;
 
@@ -34,15 +34,28 @@ export async function readLogFacts(
   reader: Reader,
   filter: EventFilter = ALL_EVENTS,
   signal?: AbortSignal,
-  first?: ReplicaId,
 ): Promise<LogFacts & { readonly newest: number }> {
-  const accepts = (question: Uint8Array): boolean => decodeEventQuestion(question).type === "facts";
   const read = await reader.read(ReadTopic.Events, encodeEventRequest({ filter, after: null }), {
     signal,
-    accepts,
-    first,
+    accepts: isFactsQuestion,
   });
   return { ...decodeLogFacts(read.answer), newest: decodeEventQuestion(read.question).last };
+}
+
+/** The number of the newest event, which is at least that of one correct replica. Rejects like `CertifiedReader.read`. */
+export function readNewestEvent(
+  reader: CertifiedReader,
+  options: Pick<NewestOptions, "signal" | "trusted">,
+): Promise<number> {
+  return readNewest(reader, ReadTopic.Events, encodeEventRequest({ filter: ALL_EVENTS, after: null }), {
+    ...options,
+    accepts: isFactsQuestion,
+    positionOf: (question) => decodeEventQuestion(question).last,
+  });
+}
+
+function isFactsQuestion(question: Uint8Array): boolean {
+  return decodeEventQuestion(question).type === "facts";
 }
 
 /** A request for the events that pass the filter and have a number above `after`. */

@@ -59,6 +59,10 @@ export interface ReadOptions {
   readonly accepts: (question: Uint8Array) => boolean;
   /** The replica that is asked first; by default the one that has answered last. */
   readonly first?: ReplicaId | undefined;
+  /** Whether a replica must not be asked. */
+  readonly skips?: ((replica: ReplicaId) => boolean) | undefined;
+  /** Called with the replica whose answer the read accepts. */
+  readonly onAnswer?: ((replica: ReplicaId) => void) | undefined;
   /** Called with each `ReadRefusal` of a replica. A single refusal has no proof, so the read continues. */
   readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
   /** Limits the read to this epoch: the read rejects with {@link EpochEndedError} as soon as the reader is in another. */
@@ -159,7 +163,7 @@ export class CertifiedReader {
   read(
     topic: number,
     request: Uint8Array,
-    { signal, accepts, first, onRefusal, within }: ReadOptions,
+    { signal, accepts, first, skips, onAnswer, onRefusal, within }: ReadOptions,
   ): Promise<CertifiedRead> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -180,6 +184,7 @@ export class CertifiedReader {
         running = new RunningRead({
           faults: this.cluster.faults,
           first: position,
+          skips,
           onRefusal,
           poll: (replica, done) => this.#links.start({ replica, topic, request, done }),
           holds: async (read) =>
@@ -187,6 +192,7 @@ export class CertifiedReader {
           resolve: (read, replica) => {
             end();
             this.#firstReplica = replica;
+            onAnswer?.(replica);
             resolve(read);
           },
           reject: fail,

@@ -20,6 +20,7 @@ const PERMANENT_REFUSALS: readonly number[] = [
 export interface RunningReadOptions {
   readonly faults: FaultModel;
   readonly first: ReplicaId;
+  readonly skips?: ((replica: ReplicaId) => boolean) | undefined;
   /** Asks one replica, and returns the function that cancels the request. */
   readonly poll: (replica: ReplicaId, done: (outcome: ReadReply["outcome"]) => void) => () => void;
   /** Whether the answer is certified and is the one that the caller needs. */
@@ -80,11 +81,11 @@ export class RunningRead {
   }
 
   #askReplicas(): void {
-    const { faults, poll } = this.#options;
+    const { faults, poll, skips } = this.#options;
     const first = this.#nextReplica;
     for (let step = 0; step < faults.n && this.#openRequests.size < this.#parallelMax; step += 1) {
       const replica = (first + step) % faults.n;
-      if (this.#openRequests.has(replica) || this.#askedInPeriod.has(replica)) continue;
+      if (this.#openRequests.has(replica) || this.#askedInPeriod.has(replica) || skips?.(replica)) continue;
       this.#nextReplica = (replica + 1) % faults.n;
       this.#askedInPeriod.add(replica);
       const cancel = poll(replica, (outcome) => void this.#onOutcome(replica, outcome));

@@ -1,7 +1,7 @@
 import type { Client } from "@destiny/client/calls/client";
 import { DeadlineError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
-import { readLogFacts } from "@destiny/client/events/read-log";
+import { readNewestEvent } from "@destiny/client/events/read-log";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { Digest } from "@destiny/core/kernel/ids";
 
@@ -16,21 +16,24 @@ export interface GatewayEvents {
   newest(deadlineMillis: number): Promise<number>;
 }
 
-/** Reads events through the gateway's client, which opens no link for them before the first read. */
-export function gatewayEvents(client: Client, cluster: Digest): GatewayEvents {
+/**
+ * Reads events through the gateway's client, which opens no link for them before the first read. `ownReplica` returns the
+ * certificate fingerprint of the replica in whose process the gateway runs.
+ */
+export function gatewayEvents(
+  client: Pick<Client, "reader">,
+  cluster: Digest,
+  ownReplica?: () => string | undefined,
+): GatewayEvents {
   return {
     cluster,
     read: (options) => new EventStream(client.reader, options),
     newest: async (deadlineMillis) => {
       const signal = AbortSignal.timeout(deadlineMillis);
       try {
-        // A faulty replica can get an old number certified, but no number that is too high.
-        const reads = client.cluster.replicas.map(({ id }) =>
-          readLogFacts(client.reader, undefined, signal, id),
-        );
-        return Math.max(...(await Promise.all(reads)).map(({ newest }) => newest));
+        return await readNewestEvent(client.reader, { signal, trusted: ownReplica?.() });
       } catch (error) {
-        throw signal.aborted ? new DeadlineError("no replica answered in time", false) : error;
+        throw signal.aborted ? new DeadlineError("too few replicas answered in time", false) : error;
       }
     },
   };

@@ -31,7 +31,9 @@ function fetcherOf(
       options.signal?.addEventListener("abort", () => reject(options.signal?.reason));
       const end = [5, 9, 7][options.first ?? 0] ?? 0;
       const found = decodeRequest(request) === "end" ? readOf(end, end) : page(options);
-      if (found !== undefined) resolve(found);
+      if (found === undefined) return;
+      options.onAnswer?.(options.first ?? 0);
+      resolve(found);
     });
   const troubles = new Map(down.map((id) => [id, "refused"]));
   return new PageFetcher({ cluster, read, troubles } as unknown as CertifiedReader);

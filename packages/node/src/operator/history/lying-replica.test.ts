@@ -41,3 +41,12 @@ test.each<[string, ReadScript]>([
   expect(await fetcher.page(at(3), NEVER)).toMatchObject({ to: at(END), answer: pageOf(3, END).answer });
   expect(await fetcher.end(NEVER)).toEqual(at(END));
 });
+
+test("a replica that answers in the place of two busy ones cannot shorten the history", async () => {
+  const refusals = Array.from({ length: 3 }, () => ReadRefusal.Unavailable);
+  const busy: ReadScript = (request) => refusals.pop() ?? honest(request);
+  cluster.scripts.splice(0, 3, () => pageOf(3, 3), busy, busy);
+  const reader = cluster.reader();
+  onTestFinished(() => reader.close());
+  expect(await new PageFetcher(reader).end(NEVER)).toEqual(at(END));
+});

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CertifiedReader } from "@destiny/client/reads/certified-reader";
+import { readNewest } from "@destiny/client/reads/read-newest";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
@@ -68,15 +69,12 @@ export class PageFetcher {
 
   /** The end of the history. All replicas are asked, because a replica may be behind. */
   async end(signal: AbortSignal): Promise<Position> {
-    const reads = Array.from({ length: this.#reader.cluster.faults.n }, (_, id) =>
-      // Each read gets its own signal, because Node warns when one signal has more than ten listeners.
-      this.#reader.read(ReadTopic.History, encodeRequest("end"), {
-        ...{ signal: AbortSignal.any([signal]), first: id },
-        accepts: (question) => decodeSpan(question).to.offset === 0,
-      }),
-    );
-    const ends = (await Promise.all(reads)).map(({ question }) => decodeSpan(question).to.slot);
-    return { slot: Math.max(...ends), offset: 0 };
+    const slot = await readNewest(this.#reader, ReadTopic.History, encodeRequest("end"), {
+      signal,
+      accepts: (question) => decodeSpan(question).to.offset === 0,
+      positionOf: (question) => decodeSpan(question).to.slot,
+    });
+    return { slot, offset: 0 };
   }
 
   /**
