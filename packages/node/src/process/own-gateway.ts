@@ -195,7 +195,11 @@ function createBackend(
     executeForReceipt: receiptIssuer(client, bundler),
     epochs: replica.epochs,
     service: factsInForce(services, genesis, client.id),
-    events: gatewayEvents(client, client.cluster.cluster),
+    events: gatewayEvents(
+      client,
+      client.cluster.cluster,
+      () => replica.configuration.self.certificate.fingerprint,
+    ),
     streams: new EventStreams({
       unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
     }),
