@@ -1,3 +1,4 @@
+import { closeSync } from "node:fs";
 import { isatty } from "node:tty";
 
 /** A shell may pass SIGHUP on before its terminal has closed, so the terminal is examined again after this time. */
@@ -6,6 +7,7 @@ const CLOSING_MILLIS = 1_000;
 const TERMINALS = [0, 1, 2].filter((stream) => isatty(stream));
 
 let report: ((message: string) => void) | undefined;
+let isStopping = false;
 
 /**
  * Keeps this process running after SIGHUP, which service managers send to ask for a reload, and tells `say` of each such signal.
@@ -27,13 +29,15 @@ function onHangup(): void {
   setTimeout(stopWithoutTerminal, CLOSING_MILLIS).unref();
 }
 
-let isStopping = false;
-
 function stopWithoutTerminal(): boolean {
   if (isStopping || TERMINALS.every((stream) => isatty(stream))) return isStopping;
   isStopping = true;
   // Writes to a closed terminal fail.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+  // At its exit, Node restores the settings of each open terminal, and aborts if that fails.
+  process.once("exit", () => {
+    for (const stream of TERMINALS) closeSync(stream);
+  });
   report?.("got SIGHUP and stops, because the terminal has closed");
   process.kill(process.pid, "SIGTERM");
   return true;
