@@ -4,6 +4,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { START } from "@destiny/core/replica/reads/order-position";
 import { encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { ownerOf } from "@destiny/node/gateway/idempotency/identities";
 import { openLog } from "@destiny/node/observability/logger";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { StandaloneGateway } from "@destiny/node/process/standalone-gateway";
@@ -82,7 +83,7 @@ async function openStandalone(
 ): Promise<StandaloneGateway> {
   const gateway = await StandaloneGateway.open({
     ...{ client: { cluster: description, seed }, listen: { host: "127.0.0.1", port: 0 }, origins: [] },
-    idempotency: { file: join(cluster.local.directory, "keys"), ageMillis: 60_000 },
+    idempotency: { owner: ownerOf(seed, join(cluster.local.directory, "keys")) },
     ...{ deadlineMillis: 30_000, requestsMax: 1_024, logger: openLog({ level: "silent" }).logger },
   });
   onTestFinished(() => gateway.close());

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { createClientKey } from "@destiny/node/configuration/key-files";
@@ -92,8 +92,10 @@ test("both kinds of gateway demand the token, and give receipts also for refused
     const args = { text: url, stars: 2 };
     const call = (key: string) => post(`${url}/receipts/call/add`, args, { "Idempotency-Key": key });
     const [accepted, refused] = [await call("one"), await call("two")];
-    expect(await call("one")).toEqual(accepted);
     const verify = ({ body }: typeof accepted) => verifyReceipt(body, cluster.local.directory);
+    expect(await verify(await call("one"))).toEqual(await verify(accepted));
+    const reused = await post(`${url}/receipts/call/add`, {}, { "Idempotency-Key": "one" });
+    expect(reused.body).toMatchObject({ error: { code: "idempotency-key-reused" } });
     expect(await verify(accepted)).toMatchObject({ name: "add", args, outcome: { ok: true } });
     expect((await verify(refused)).outcome).toMatchObject({ ok: false, message: `${url} is there already` });
     expect(await post(`${url}/receipts/call/nothing`)).toMatchObject({
@@ -146,10 +148,23 @@ test("a page uses a relay with the token", async () => {
   expect.unreachable("the stream has ended");
 });
 
-test("an answer to an idempotency key survives a kill of the gateway, and calls go on when the coordinator dies", async () => {
+test("two gateways with one key file execute simultaneous repeats once", async () => {
+  const second = await startGateway(...flags());
+  onTestFinished(() => void second.command.child.kill("SIGKILL"));
+  await untilReady(second);
+  const addAt = ({ url }: GatewayProcess, text: string) =>
+    post(`${url}/call/add`, { text, stars: 1 }, { "Idempotency-Key": text });
+  const [one, other] = await Promise.all([addAt(gateway, "shared"), addAt(second, "shared")]);
+  expect([one.status, other]).toEqual([200, one]);
+  expect(await (await fetch(`${replicaUrl()}/metrics`)).text()).toMatch(/^destiny_idempotency_keys [1-9]/m);
+});
+
+test("an answer to an idempotency key survives a kill of the gateway and a new signing key, and calls go on when the coordinator dies", async () => {
   const first = await add("once", { "Idempotency-Key": "three" });
   gateway.command.child.kill("SIGKILL");
   await gateway.command.end();
+  rmSync(pathOf("org.key"));
+  createClientKey(pathOf("org.key"));
   gateway = await start();
   await untilReady(gateway);
   expect([first.status, await add("once", { "Idempotency-Key": "three" })]).toEqual([200, first]);

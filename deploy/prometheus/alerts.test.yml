@@ -337,6 +337,26 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyIdempotencyKeysFilling fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_idempotency_fill_ratio{job="destiny",instance="a"}', values: 0.9x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyIdempotencyKeysFilling",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyIdempotencyKeysFilling stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_idempotency_fill_ratio{job="destiny",instance="a"}', values: 0.7x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyIdempotencyKeysFilling",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyChangeStuck fires
     interval: 1m
     input_series:

@@ -110,6 +110,13 @@ groups:
         annotations:
           summary: The agreed time is ahead of a replica's clock
           description: Check that clock. If it is right, the agreed time stands still. See docs/troubleshooting.md.
+      - alert: DestinyIdempotencyKeysFilling
+        expr: max by (job) (destiny_idempotency_fill_ratio) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Requests with new idempotency keys may soon be refused
+          description: Lower --idempotency-age of the busiest gateways, or let commands return less. See docs/gateway.md.
       - alert: DestinyChangeStuck
         expr: max by (job) (destiny_change_pending) == 1
         for: 20m

@@ -110,15 +110,37 @@ test("a repeat gets the outcome of a command that was sent during an outage", { 
   const add = () => ask("POST /call/add", NOTE, { "Idempotency-Key": "k" });
   for (const id of [0, 1, 2]) cluster.suspend(id);
   for (const answer of [await add(), await add()])
-    expect(answer).toEqual([504, expect.stringContaining("keeps trying")]);
+    expect(answer).toEqual([504, expect.stringContaining("No verified reply in time")]);
   expect((await ask("GET /readyz"))[0]).toBe(503);
   for (const id of [0, 1, 2]) cluster.resume(id);
   await until("the repeat has an outcome", async () => (await add())[0] !== 504);
   expect(await add()).toEqual([200, expect.stringContaining('"count":1')]);
 });
 
+test("idempotency keys hold across a raise to level 5 and with --former-key, and expire", {
+  timeout,
+}, async () => {
+  const { directory, open } = await started({ parameters: { featureLevel: 4 } });
+  const [oldKey, newKey] = [join(directory, "old.key"), join(directory, "new.key")];
+  for (const each of [oldKey, newKey]) createClientKey(each);
+  const first = await open("--key", oldKey);
+  const put = async ({ ask }: typeof first, key: string) =>
+    (await ask(`PUT /kv/${key}`, "", { "Idempotency-Key": key }))[0];
+  expect(await put(first, "before")).toBe(201);
+  expect((await destiny("upgrade", "--dir", directory)).code).toBe(0);
+  await first.ask("PUT /kv/other");
+  expect([await put(first, "before"), await put(first, "after")]).toEqual([201, 201]);
+  expect(readFileSync(`${oldKey}.idempotency`, "utf8")).not.toContain("after");
+
+  const second = await open("--key", newKey, "--former-key", oldKey);
+  expect([await put(second, "before"), await put(second, "after")]).toEqual([201, 201]);
+  const brief = await open("--idempotency-age", "1");
+  expect([await put(brief, "brief"), await put(brief, "brief")]).toEqual([201, 201]);
+  await until("the key has expired", async () => (await put(brief, "brief")) === 204);
+});
+
 test("a wrong flag or file ends the gateway with status 2 and the cause", { timeout }, async () => {
-  const { directory, flags, open } = await started({});
+  const { directory, flags, open } = await started({ parameters: { featureLevel: 4 } });
   const file = join(directory, "genesis.json");
   const locked = join(directory, "locked");
   const taken = new URL((await open("--idempotency-file", locked)).url).host;
@@ -129,6 +151,7 @@ test("a wrong flag or file ends the gateway with status 2 and the cause", { time
     ["--idempotency-file", file, "no file of idempotency keys"],
     ["--idempotency-file", directory, "no regular file"],
     ["--idempotency-file", locked, "another gateway uses"],
+    ["--former-key", "missing.key", "missing.key"],
     ["--program", "missing.ts", "is missing"],
     ["--coordinator", "3", "no replica 3"],
   ] as const;

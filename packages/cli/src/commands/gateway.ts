@@ -1,9 +1,8 @@
-import { resolve } from "node:path";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { newestOf } from "@destiny/node/configuration/program";
 import { BearerToken } from "@destiny/node/gateway/http/bearer-token";
-import { IDEMPOTENCY_LIMITS } from "@destiny/node/gateway/idempotency/idempotency-keys";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { openLog } from "@destiny/node/observability/logger";
 import type { KnownService } from "@destiny/node/process/ask-facts";
@@ -20,10 +19,11 @@ import {
 } from "../cluster/find-cluster.ts";
 import { keepClientFile } from "../cluster/keep-client-file.ts";
 import { checkExposure, parseListenAddress } from "../gateway/listen-address.ts";
-import { lockIdempotencyFile } from "../gateway/lock-idempotency-file.ts";
+import { lockIdempotencyFile } from "../gateway/released/lock-idempotency-file.ts";
 import { UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { printLine } from "../output/print.ts";
+import { type IdempotencyFlags, idempotencyOf, idempotencyOptions } from "./idempotency-flags.ts";
 import { decimal, originOption, whole } from "./options.ts";
 
 const EXAMPLES = `
@@ -32,20 +32,17 @@ Examples:
   destiny gateway --connect client.json --key org.key --listen 0.0.0.0:7080 --token-file token
   destiny gateway --connect client.json --key org.key --etcd 127.0.0.1:2379
 
-Whoever may use the gateway acts with its key, and only one process at a time may use a key. The gateway waits while the cluster
+Whoever may use the gateway acts with its key. From feature level 5, gateways may share a key. The gateway waits while the cluster
 is down, and updates client.json when the members change. GET / lists the routes, and GET /openapi.json describes them.`;
 
 const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };
 
-interface GatewayOptions extends ClientOptions {
+interface GatewayOptions extends ClientOptions, IdempotencyFlags {
   readonly key: string;
-  readonly listen: HostPort;
   readonly etcd?: HostPort;
   readonly tokenFile?: string;
   readonly withoutToken?: true;
   readonly program?: string;
-  readonly idempotencyFile?: string;
-  readonly idempotencyAge: number;
   readonly requestsMax: number;
   readonly origin?: readonly string[];
   readonly hostName?: readonly string[];
@@ -92,13 +89,7 @@ function workOptions(): Option[] {
       "--program <file>",
       "module of the service, for a cluster below feature level 4 or with plain replies; other clusters describe their service",
     ),
-    new Option(
-      "--idempotency-file <file>",
-      "where idempotency keys and their answers are kept (default: the key's path with .idempotency added)",
-    ),
-    new Option("--idempotency-age <seconds>", "how long an idempotency key is kept")
-      .argParser(whole(1, 604_800))
-      .default(IDEMPOTENCY_LIMITS.ageMillis / 1_000),
+    ...idempotencyOptions(),
     new Option("--deadline <seconds>", "how long a request waits for the cluster")
       .argParser(decimal(0.1, 300))
       .default(10),
@@ -125,7 +116,8 @@ async function gateway(options: GatewayOptions): Promise<void> {
   surviveHangups((message) => log.logger.info(message));
   const settings = await settingsOf(options);
   const stopping = interruption();
-  lockIdempotencyFile(settings.idempotency.file, (message) => log.logger.warn(message));
+  if (!rulesOf(findCluster(options)).idempotencyKeys)
+    lockIdempotencyFile(settings.idempotency.owner.journal, (message) => log.logger.warn(message));
   const running = await StandaloneGateway.open({ ...settings, etcd: options.etcd, logger: log.logger });
   try {
     printLine(`the gateway listens on http://${formatAddress({ ...options.listen, port: running.port })}`);
@@ -155,10 +147,7 @@ async function settingsOf(options: GatewayOptions): Promise<Omit<StandaloneOptio
     ...{ listen, requestsMax, origins: options.origin ?? [], hostNames: options.hostName ?? [] },
     token: tokenFile === undefined ? undefined : BearerToken.read(tokenFile),
     program: program === undefined ? undefined : await loadProgram(program),
-    idempotency: {
-      file: resolve(options.idempotencyFile ?? `${key}.idempotency`),
-      ageMillis: options.idempotencyAge * 1_000,
-    },
+    idempotency: idempotencyOf(options),
     deadlineMillis: Math.ceil(options.deadline * 1_000),
   };
 }

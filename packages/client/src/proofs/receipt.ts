@@ -112,7 +112,9 @@ function readReply(cluster: string, operation: Uint8Array, reply: VerifiedReply)
       'the receipt\'s "operation" is not the one that the replicas have certified',
     );
   const { time } = outcome.stamp;
-  return { cluster, caller: toHex(reply.client), ...describeCall(operation, outcome), time, seq: reply.seq };
+  // All receipts of one execution prove the same facts, so that a repeat cannot pass for a second call.
+  const { seq } = outcome.first ?? reply;
+  return { cluster, caller: toHex(reply.client), ...describeCall(operation, outcome), time, seq };
 }
 
 /**

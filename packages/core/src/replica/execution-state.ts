@@ -13,6 +13,8 @@ import { EpochState, type EpochStateOptions } from "./epochs/epoch-state.ts";
 import { EventLog } from "./events/event-log.ts";
 import { EventSource } from "./events/event-source.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
+import { KeyTable } from "./idempotency/key-table.ts";
+import { KeyedRunner } from "./idempotency/keyed-runner.ts";
 import { type Identities, Membership } from "./membership.ts";
 import type { ReadSource } from "./reads/read-source.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
@@ -46,6 +48,8 @@ export interface ExecutionStateOptions
   readonly hostKeys?: readonly Digest[] | undefined;
   /** Lowers the limit on the kept replies of all clients, so that simulations reach it. It must be the same at every replica. */
   readonly keptBytesMax?: number | undefined;
+  /** Lowers the share of the room for idempotency keys in the same way. */
+  readonly keyShareBytes?: number | undefined;
   /** Emits the effects that follow when a replica's new trusted subsystem is admitted. */
   readonly push: (effect: Effect) => void;
 }
@@ -60,6 +64,7 @@ export interface ExecutionState extends StateParts {
   readonly roster: Membership;
   readonly time: AgreedTime;
   readonly events: EventLog;
+  readonly keys: KeyTable;
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state. */
   readonly sources: readonly ReadSource[];
@@ -81,8 +86,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   // After the end of an epoch, the service's state may be that of the next version.
   const background = (): BackgroundWork | undefined =>
     epoch.hasEnded ? undefined : service.state.background;
+  const keys = new KeyTable(options.keyShareBytes);
   const time = new AgreedTime({
-    ...{ faults, parameters, hash, hostKeys, isForLeases: isKeyValue(service) },
+    ...{ faults, parameters, hash, hostKeys, keys, isForLeases: isKeyValue(service) },
     hasBackgroundWork: service.state.background && (() => background()?.isPending() === true),
   });
   // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`
@@ -93,6 +99,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const executor = new Executor({
     ...options,
     ...{ n: faults.n, clients, members, epoch, time, events, schedule: time },
+    keyed: rulesOf(parameters).idempotencyKeys ? new KeyedRunner(keys, time, hash) : undefined,
     get partitioned() {
       return isPartitioned();
     },
@@ -106,8 +113,8 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time.skipScheduledNumbers(events.restoreMark);
     time.forgetAgreedTime();
   };
-  const parts = { clients, members: epoch, service: service.state, direct: [events, time] };
-  return { ...parts, roster: members, time, events, executor, sources, enterEpoch, background };
+  const parts = { clients, members: epoch, service: service.state, direct: [events, time, keys] };
+  return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
 }
 
 /** Whether a service is the store. The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */

@@ -4,6 +4,7 @@ import type { InstanceStatus } from "../ordering/orderer.ts";
 import type { CollectionProgress } from "../service/background-work.ts";
 import type { EpochStatus } from "./epochs/epochs.ts";
 import type { ExecutionState } from "./execution-state.ts";
+import type { KeyUsage } from "./idempotency/key-table.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import type { PeerProgress } from "./status-exchange.ts";
 import type { TimeStatus } from "./time/clock-reader.ts";
@@ -34,6 +35,8 @@ export interface ReplicaStatus {
    */
   readonly admittedWith: Configuration | null;
   readonly time: TimeStatus;
+  /** Absent before version 0.5.0. */
+  readonly idempotency?: KeyUsage;
   /** The collections whose conversions or indexes are unfinished; undefined for a service without collections. */
   readonly conversions?: readonly CollectionProgress[] | undefined;
   readonly epoch: EpochStatus;
@@ -43,11 +46,15 @@ export interface ReplicaStatus {
 /** The members of a status that describe the replicated state. */
 export function statusOfState(
   state: ExecutionState,
-): Pick<ReplicaStatus, "commands" | "clients" | "configuration" | "admittedWith" | "conversions"> {
+): Pick<
+  ReplicaStatus,
+  "commands" | "clients" | "configuration" | "admittedWith" | "conversions" | "idempotency"
+> {
   const { executed, ownSince } = state.roster;
   return {
     commands: state.executor.commands,
     clients: state.clients.size,
+    idempotency: state.keys.usage,
     configuration: executed,
     admittedWith: Number.isFinite(ownSince) ? ownSince : null,
     conversions: state.background()?.progress(),

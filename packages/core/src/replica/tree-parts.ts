@@ -19,6 +19,8 @@ export const Part = {
   Time: 5,
   /** The events that commands have emitted. */
   Events: 6,
+  /** The outcomes of commands with idempotency keys. */
+  Idempotency: 11,
 } as const;
 export type Part = (typeof Part)[keyof typeof Part];
 

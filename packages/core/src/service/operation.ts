@@ -6,6 +6,8 @@ export const OperationKind = {
   Query: 1,
   /** A command or a query with its own kind, whose outcome gets a `Stamp` for a receipt. From feature level 3 on. */
   Receipt: 4,
+  /** A command with an idempotency key (`KeyedCommand`), which may also follow `Receipt`. From feature level 5 on. */
+  Keyed: 7,
   /** Takes a position in the order for reads. Every version answers it as malformed, without calling the service. */
   Barrier: 255,
 } as const;

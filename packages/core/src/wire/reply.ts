@@ -21,15 +21,27 @@ export interface Stamp {
   readonly time: number;
 }
 
+/** Where a command with an idempotency key has executed. Only the outcome of a repeat, which has executed nothing, names it. */
+interface FirstExecution {
+  readonly seq: SequenceNumber;
+  readonly entry: number;
+}
+
 /** The outcome of one command: the service's result, or the reason why there is none. */
 export type Outcome =
-  | { readonly ok: true; readonly result: Uint8Array; readonly stamp?: Stamp | undefined }
+  | {
+      readonly ok: true;
+      readonly result: Uint8Array;
+      readonly stamp?: Stamp | undefined;
+      readonly first?: FirstExecution;
+    }
   | {
       readonly ok: false;
       readonly code: OutcomeCode;
       /** The text of the error that the service threw, if there is one. */
       readonly text?: string | undefined;
       readonly stamp?: Stamp | undefined;
+      readonly first?: FirstExecution;
     };
 
 /** The reasons why a command has no result. All correct replicas give the same code for a command. */
@@ -42,6 +54,12 @@ export const OutcomeCode = {
   ResultTooLarge: 3,
   /** The arguments do not fit the schema of the command or query. The text names the member. Only from feature level 3 on. */
   InvalidArguments: 4,
+  /** The idempotency key has the record of another command. This and the next two codes are only for `OperationKind.Keyed`. */
+  KeyReused: 7,
+  /** The caller has no room for another idempotency key. The text is the number of seconds until it has. */
+  KeysFull: 8,
+  /** The agreed time, which is the text, has passed the attempt's `notAfter`. */
+  AttemptTooOld: 9,
 } as const;
 export type OutcomeCode = (typeof OutcomeCode)[keyof typeof OutcomeCode];
 
@@ -134,9 +152,12 @@ const FAILED = 1;
  */
 const STAMPED = 2;
 const STAMP_BYTES = 1 + 32 + 6;
+/** The tag of a {@link FirstExecution}, which comes after any stamp and before the outcome. */
+const REPEATED = 3;
+const REPEATED_BYTES = 1 + 6 + 2;
 
 /** The size of the largest encoded outcome. */
-export const OUTCOME_BYTES_MAX: number = STAMP_BYTES + 1 + LIMITS.resultBytesMax;
+export const OUTCOME_BYTES_MAX: number = STAMP_BYTES + REPEATED_BYTES + 1 + LIMITS.resultBytesMax;
 
 /** Whether an encoded outcome is that of a call for a receipt. */
 export function isStamped(bytes: Uint8Array): boolean {
@@ -145,7 +166,15 @@ export function isStamped(bytes: Uint8Array): boolean {
 
 /** The bytes that are hashed and sent for a command's outcome. */
 export function encodeOutcome(outcome: Outcome): Uint8Array {
-  const bytes = encodeUnstamped(outcome);
+  const { first } = outcome;
+  let bytes = encodeUnstamped(outcome);
+  if (first !== undefined)
+    bytes = new Writer(REPEATED_BYTES + bytes.length)
+      .u8(REPEATED)
+      .u48(first.seq)
+      .u16(first.entry)
+      .raw(bytes)
+      .finish();
   if (outcome.stamp === undefined) return bytes;
   const { operation, time } = outcome.stamp;
   return new Writer(STAMP_BYTES + bytes.length).u8(STAMPED).digest(operation).u48(time).raw(bytes).finish();
@@ -153,7 +182,8 @@ export function encodeOutcome(outcome: Outcome): Uint8Array {
 
 /** Whether {@link encodeOutcome} gives these bytes for the outcome. A plain result is compared without being encoded. */
 export function isEncodingOf(bytes: Uint8Array, outcome: Outcome): boolean {
-  if (!outcome.ok || outcome.stamp !== undefined) return sameBytes(bytes, encodeOutcome(outcome));
+  if (!outcome.ok || outcome.stamp !== undefined || outcome.first !== undefined)
+    return sameBytes(bytes, encodeOutcome(outcome));
   const { result } = outcome;
   if (bytes[0] !== OK || bytes.length !== 1 + result.length) return false;
   for (let i = 0; i < result.length; i += 1) if (bytes[1 + i] !== result[i]) return false;
@@ -178,6 +208,11 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
 
 function decodeUnstamped(bytes: Uint8Array): Outcome {
   if (bytes[0] === OK) return { ok: true, result: bytes.subarray(1) };
+  if (bytes[0] === REPEATED && bytes.length > REPEATED_BYTES && bytes[REPEATED_BYTES] !== REPEATED) {
+    const input = new Reader(bytes.subarray(1));
+    const first = { seq: input.u48(), entry: input.u16() };
+    return { ...decodeUnstamped(bytes.subarray(REPEATED_BYTES)), first };
+  }
   const code = (bytes[1] ?? OutcomeCode.Malformed) as OutcomeCode;
   const text = textIn(bytes.subarray(2));
   return text === "" ? { ok: false, code } : { ok: false, code, text };

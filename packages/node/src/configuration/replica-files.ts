@@ -6,8 +6,10 @@ export const FILES = {
   tlsKey: "tls.key",
   data: "data",
   signer: "signer",
-  /** The gateway's idempotency keys and their answers. */
+  /** The gateway's idempotency keys and their answers, below feature level 5. */
   idempotency: "gateway.idempotency",
+  /** The present and former identities of the gateway. */
+  gatewayIdentities: "gateway.identities",
   /** The keys of a founder's embedded signer, until `destiny accept` binds them to a cluster. */
   unboundSigner: "signer.unbound",
   /** What `destiny accept` has written and not yet moved into place. */

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { PlainDataError } from "@destiny/core/service/canonical-json";
+import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import { readFailure } from "@destiny/core/service/failure-details";
 import { OperationKind } from "@destiny/core/service/operation";
 import { encodeWrapped } from "@destiny/core/service/plain-data";
@@ -52,7 +53,7 @@ export async function callRoute(
   }
   switch (outcome.code) {
     case OutcomeCode.ServiceFailed:
-      throw failureError(outcome.text ?? "", headers);
+      throw failureError(outcome.text ?? "", withRetryAfter(headers, retryMillisOf(outcome)));
     case OutcomeCode.InvalidArguments:
     case OutcomeCode.Malformed:
       throw new HttpError(
@@ -80,6 +81,10 @@ function functionOf(
   if (service.kind === "functions" && (stated ?? service.version) !== service.version)
     return { kind: "query" };
   throw new HttpError(404, "no-such-call", describeCalls(service));
+}
+
+function withRetryAfter(headers: Answer["headers"], millis: number | undefined): Answer["headers"] {
+  return millis === undefined ? headers : { ...headers, "Retry-After": String(millis / 1_000) };
 }
 
 function failureError(text: string, headers: Answer["headers"]): HttpError {

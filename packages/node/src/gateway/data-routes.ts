@@ -73,7 +73,7 @@ async function receiptRoute(request: IncomingMessage, path: string, context: Rou
     await routePath(request, path, { ...context, onReceipt: (reply) => void replies.push(reply) });
   } catch (error) {
     const isOutcome = error instanceof HttpError && error.status !== 503 && error.status !== 504;
-    if (replies.length === 0 || !isOutcome) throw error;
+    if (replies.at(-1)?.receipt === undefined || !isOutcome) throw error;
   }
   const reply = present(replies.at(-1), "the reply of a route that has succeeded");
   return json(reply.receipt, headersOf(reply, context));

@@ -40,6 +40,16 @@ const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ["state_transfers_total", "Completed state transfers", ({ transfers }) => transfers],
   ["clients", "Clients that have executed anything", (replica) => replica.clients],
   ["queued_bytes", "Bytes of requests that wait to be proposed", (replica) => replica.queuedBytes],
+  [
+    "idempotency_keys",
+    "Idempotency keys in the replicated state",
+    ({ idempotency }) => idempotency?.keys ?? 0,
+  ],
+  [
+    "idempotency_fill_ratio",
+    "Size of all idempotency keys and their outcomes, divided by one identity's share; no key is refused below 1",
+    ({ idempotency }) => (idempotency === undefined ? 0 : idempotency.bytes / idempotency.shareBytes),
+  ],
   ["deferred_requests", "Requests that wait for the agreed time", ({ time }) => time.deferred],
   ["scheduled_commands", "Scheduled commands that have not run", ({ time }) => time.scheduled],
   [

@@ -8,6 +8,7 @@ import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import type { OpenLocalLink } from "@destiny/client/links/local-links";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { FILES } from "../configuration/replica-files.ts";
@@ -22,6 +23,7 @@ import { replyOf } from "../gateway/backend/verified-reads.ts";
 import { BearerToken } from "../gateway/http/bearer-token.ts";
 import { HttpGateway } from "../gateway/http-gateway.ts";
 import { IdempotencyKeys } from "../gateway/idempotency/idempotency-keys.ts";
+import { ownerOf } from "../gateway/idempotency/identities.ts";
 import type { LiveView } from "../gateway/live/live-view.ts";
 import { wallClock } from "../gateway/live/wall-clock.ts";
 import { route } from "../gateway/routes.ts";
@@ -71,7 +73,6 @@ export class OwnGateway {
   /** The client of the present gateway key, and for a while those of former keys. */
   readonly #clients = new Set<Client>();
   #submitter: Submitter | undefined;
-  /** Outlasts a change of the gateway's key. */
   #idempotency: IdempotencyKeys | undefined;
 
   /** Throws `ConfigurationError` if the token file is invalid. */
@@ -127,11 +128,14 @@ export class OwnGateway {
     // Close the former key's client only after the deadline of a request, because its commands may still be
     // answered.
     if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
-    this.#idempotency ??= new IdempotencyKeys({
-      file: join(directory, FILES.idempotency),
+    const idempotency = {
+      owner: ownerOf(fromHex(secrets.gatewaySeed), join(directory, FILES.idempotency)),
+      identitiesFile: join(directory, FILES.gatewayIdentities),
       cluster: toHex(cluster.cluster),
-      warn: (message) => logger.warn(message),
-    });
+      rules: () => rulesOf(client.cluster),
+      warn: (message: string) => logger.warn(message),
+    };
+    this.#idempotency = new IdempotencyKeys(idempotency, this.#idempotency);
     const given = {
       relays: new ClientRelays(cluster, pool),
       idempotency: this.#idempotency,

@@ -4,6 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { GrpcServer } from "../gateway/etcd/grpc-server.ts";
 import { HttpGateway } from "../gateway/http-gateway.ts";
+import { ownerOf } from "../gateway/idempotency/identities.ts";
 import { describeEpochs } from "../genesis/describe-cluster.ts";
 import { openLog } from "../observability/logger.ts";
 import { serve } from "./serve.ts";
@@ -41,7 +42,7 @@ test("destiny gateway is not ready before its port for etcd listens", async () =
   const opening = StandaloneGateway.open({
     ...{ listen, etcd: listen, origins: [], deadlineMillis: 1_000, requestsMax: 8, logger: log.logger },
     client: { cluster: describeEpochs(configuration.epochs), seed: new Uint8Array(32).fill(1) },
-    idempotency: { file: join(configuration.directory, "keys"), ageMillis: 1_000 },
+    idempotency: { owner: ownerOf(new Uint8Array(32).fill(1), join(configuration.directory, "keys")) },
   });
   await expect(opening).rejects.toThrow("not all ports of the gateway listen");
 });

@@ -2,6 +2,7 @@ import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Logger } from "pino";
 import type { GatewayBackend, RouteContext } from "../gateway/backend/backend.ts";
@@ -12,7 +13,7 @@ import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { dataRoute } from "../gateway/data-routes.ts";
 import type { GrpcServer } from "../gateway/etcd/grpc-server.ts";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
-import { IdempotencyKeys } from "../gateway/idempotency/idempotency-keys.ts";
+import { IdempotencyKeys, type IdempotencyOptions } from "../gateway/idempotency/idempotency-keys.ts";
 import { takesEntityTags } from "../gateway/store/store-routes.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import { createGatewayMetrics, type GatewayMetrics } from "../observability/metrics.ts";
@@ -31,7 +32,7 @@ export interface StandaloneOptions
   readonly etcd?: HostPort | undefined;
   /** The service, for a cluster that cannot describe it. */
   readonly program?: KnownService | undefined;
-  readonly idempotency: { readonly file: string; readonly ageMillis: number };
+  readonly idempotency: Pick<IdempotencyOptions, "owner" | "former" | "identitiesFile" | "ageMillis">;
   /** How long a request waits for the cluster. */
   readonly deadlineMillis: number;
   /** The most requests of one address that are handled at once, and the most streams. */
@@ -169,7 +170,12 @@ export class StandaloneGateway {
         streamsMax: requestsMax,
         unexpected: (err) => logger.error({ err }, "unexpected"),
       }),
-      idempotency: new IdempotencyKeys({ ...idempotency, cluster: toHex(cluster), warn }),
+      idempotency: new IdempotencyKeys({
+        ...idempotency,
+        cluster: toHex(cluster),
+        rules: () => rulesOf(client.cluster),
+        warn,
+      }),
       status: () => this.#status(),
       unreadiness: () =>
         this.#listens ? this.#watch.unreadiness() : ["not all ports of the gateway listen"],

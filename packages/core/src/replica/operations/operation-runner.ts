@@ -7,10 +7,13 @@ import { InvalidArguments, MalformedOperation, type Service } from "../../servic
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/reply.ts";
+import { isKeyed, type KeyedRunner } from "../idempotency/keyed-runner.ts";
 import { type InvocationOptions, type Occasion, RunningInvocation } from "./running-invocation.ts";
 
 export interface OperationRunnerOptions extends InvocationOptions {
   readonly service: Service;
+  /** Runs commands with idempotency keys; absent below feature level 5. */
+  readonly keyed?: KeyedRunner | undefined;
   /**
    * Whether a failed command's reply includes the message that the service threw. Must be equal at all
    * replicas, because replies are part of the replicated state.
@@ -64,9 +67,17 @@ export class OperationRunner {
 
   /** Runs one operation. Returns null if the operation must wait for the agreed time; nothing has changed then. */
   runOne(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
+    if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
+      return this.#runKeyed(operation, occasion, index);
     this.#invocation?.begin(occasion, index);
     const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
     return isForReceipt ? this.#callForReceipt(operation.subarray(1), occasion) : this.#call(operation);
+  }
+
+  #runKeyed(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
+    const { keyed } = this.#options;
+    if (keyed === undefined) return MALFORMED;
+    return keyed.run(operation, occasion, (plain) => this.runOne(plain, occasion, index));
   }
 
   /** Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed. */

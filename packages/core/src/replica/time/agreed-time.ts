@@ -12,6 +12,7 @@ import type { Request } from "../../wire/request.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { ClientChange } from "../epochs/client-change.ts";
+import type { KeyTable } from "../idempotency/key-table.ts";
 import { NO_TIME } from "../operations/running-invocation.ts";
 import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../operations/schedule-changes.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
@@ -36,6 +37,8 @@ export interface AgreedTimeOptions {
   readonly hostKeys: readonly Digest[];
   /** Whether the service needs the time only for leases. From feature level 4, such a service reads and schedules by the elapsed time. */
   readonly isForLeases: boolean;
+  /** The idempotency keys, which expire in rounds. */
+  readonly keys?: KeyTable | undefined;
   /** Whether the service has background work, of which each round runs one step (docs/adr/background-steps.md). */
   readonly hasBackgroundWork?: (() => boolean) | undefined;
 }
@@ -146,9 +149,9 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#schedule ?? undefined;
   }
 
-  /** Whether a request, a scheduled command or a background step waits for the end of a round. */
+  /** Whether a request, a scheduled command, an idempotency key or a background step waits for the end of a round. */
   get isAwaited(): boolean {
-    return this.#deferred.size > 0 || this.scheduled > 0 || this.hasBackgroundWork;
+    return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork;
   }
 
   /** Whether the service has collections. */
@@ -173,6 +176,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#changeCount;
   }
 
+  get #hasTimedWork(): boolean {
+    return this.scheduled > 0 || this.#options.keys?.isEmpty === false;
+  }
+
   get #nextDueTime(): number {
     return this.#schedule?.due ?? Number.POSITIVE_INFINITY;
   }
@@ -195,10 +202,12 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   /** How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and infinite if none waits. */
   millisUntilWanted({ clock, offset }: CountedReading): number {
     if (this.#deferred.size > 0) return 0;
-    if (!this.hasElapsedTime) return this.#nextDueTime - clock;
-    return this.scheduled > 0 && this.elapsed.isSetBack(clock - offset)
-      ? 0
-      : this.#nextDueTime - (clock - offset);
+    const due = Math.min(
+      this.#nextDueTime,
+      this.#options.keys?.dueTime(this.serviceTime) ?? this.#nextDueTime,
+    );
+    if (!this.hasElapsedTime) return due - clock;
+    return this.#hasTimedWork && this.elapsed.isSetBack(clock - offset) ? 0 : due - (clock - offset);
   }
 
   /** Executes an authentic request for which {@link isReading} holds. */
@@ -296,6 +305,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     if (!this.#hasBacklog()) {
       this.#now = Math.max(this.#now, agreed.clock);
       if (this.hasElapsedTime) this.elapsed.advance(agreed);
+      this.#options.keys?.advance(this.serviceTime);
       this.#agreedRound = this.#round;
       this.#lastAgreement = { round: this.#round, clock: agreed.clock };
     }

@@ -4,7 +4,8 @@ import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { BearerToken } from "../http/bearer-token.ts";
-import type { IdempotencyKeys, KeyedCommands } from "../idempotency/idempotency-keys.ts";
+import type { IdempotencyKeys } from "../idempotency/idempotency-keys.ts";
+import type { KeyedCommands } from "../idempotency/keyed-commands.ts";
 import type { SlotReport } from "../live/live-report.ts";
 import type { ClientRelays } from "./client-relays.ts";
 import type { EventStreams } from "./event-streams.ts";
@@ -22,7 +23,8 @@ export interface GatewayReply {
 
 /** The reply to a call for a receipt. */
 export interface ReceiptReply extends GatewayReply {
-  readonly receipt: Receipt;
+  /** Absent if the replicas have refused the idempotency key. */
+  readonly receipt?: Receipt;
 }
 
 /** The information about a process that is served without authentication. */

@@ -36,14 +36,21 @@ export function execute(
   });
 }
 
-function submit(kind: OperationKind, body: Uint8Array, context: RouteContext): Promise<GatewayReply> {
+/** `keyedOperation` is the operation that `context.keyed` has made of the body. */
+function submit(
+  kind: OperationKind,
+  body: Uint8Array,
+  context: RouteContext,
+  keyedOperation?: Uint8Array,
+): Promise<GatewayReply> {
   const { backend, deadlineMillis, isUrgent, resultBytesMax, localAfter, address, keyed, onReceipt } =
     context;
-  if (keyed !== undefined && kind === OperationKind.Command) {
-    const { keyed: _, ...rest } = context;
-    return keyed.begin().then(() => submit(kind, body, { ...rest, deadlineMillis: keyed.deadlineMillis }));
+  if (keyed !== undefined && kind === OperationKind.Command && keyedOperation === undefined) {
+    return keyed.submit(body, deadlineMillis, (operation, millis) =>
+      submit(kind, body, { ...context, deadlineMillis: millis }, operation),
+    );
   }
-  const operation = encodeOperation(kind, body);
+  const operation = keyedOperation ?? encodeOperation(kind, body);
   if (onReceipt !== undefined) {
     return backend.executeForReceipt(operation, deadlineMillis).then((reply) => {
       onReceipt(reply);

@@ -2,6 +2,9 @@ import type { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import { toReceipt } from "@destiny/client/proofs/receipt";
 import { present } from "@destiny/core/kernel/invariant";
+import { decodeKeyedCommand } from "@destiny/core/replica/idempotency/keyed-command";
+import { isKeyRefusal } from "@destiny/core/replica/idempotency/keyed-runner";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { toHex } from "@destiny/core/wire/hex";
 import { HttpError } from "../http/http-error.ts";
 import type { GatewayBackend } from "./backend.ts";
@@ -16,6 +19,8 @@ export function receiptIssuer(client: Client, bundler: Bundler): GatewayBackend[
     const receipt = { isWanted: true, refusal: undefined, isSent: false };
     const { reply } = await bundler.execute(operation, { deadlineMillis, receipt });
     const outcome = present(reply.outcomes[0], "an outcome");
+    const { seq, entry } = outcome.first ?? reply;
+    if (isKeyRefusal(outcome)) return { outcome, seq, entry };
     // An outcome without a stamp means that the replicas had no agreed time, and have not run the operation.
     if (outcome.stamp === undefined) {
       const reason = (!outcome.ok && outcome.text) || "the replicas have not stamped the call";
@@ -23,7 +28,10 @@ export function receiptIssuer(client: Client, bundler: Bundler): GatewayBackend[
       throw new HttpError(503, "busy", message, { "Retry-After": "1" });
     }
     const proven = await client.withLineage(reply);
-    const { seq, entry } = reply;
-    return { outcome, seq, entry, receipt: toReceipt(toHex(client.cluster.cluster), operation, proven) };
+    const call =
+      operation[0] === OperationKind.Keyed
+        ? encodeOperation(OperationKind.Command, decodeKeyedCommand(operation).body)
+        : operation;
+    return { outcome, seq, entry, receipt: toReceipt(toHex(client.cluster.cluster), call, proven) };
   };
 }

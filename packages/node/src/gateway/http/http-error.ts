@@ -119,7 +119,7 @@ export function httpErrorOfOutcome({ code, text = "" }: Outcome & { readonly ok:
       return new HttpError(400, "bad-operation", "The arguments do not fit their schema.");
     case OutcomeCode.ResultTooLarge:
       return new HttpError(413, "result-too-large", "The result is above its limit.");
-    case OutcomeCode.ServiceFailed:
+    default:
       return new HttpError(
         500,
         "service-failed",

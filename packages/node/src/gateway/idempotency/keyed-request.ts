@@ -35,3 +35,9 @@ export async function readKeyedRequest(request: IncomingMessage): Promise<KeyedR
     bodyBytes: body.length,
   };
 }
+
+/** The error for a key whose first request was a different one. */
+export function keyReusedError(): HttpError {
+  const message = "This Idempotency-Key was used for another method, path, condition or body.";
+  return new HttpError(422, "idempotency-key-reused", `${message} This request has not executed.`);
+}

@@ -1,6 +1,6 @@
 import { closeSync, openSync, statSync } from "node:fs";
 import { tryLockFile } from "@destiny/node/store/file/directory-lock";
-import { UsageError } from "../output/failure.ts";
+import { UsageError } from "../../output/failure.ts";
 
 /**
  * Keeps other gateways from a file of idempotency keys until this process ends. Two gateways would each execute a key, and drop the

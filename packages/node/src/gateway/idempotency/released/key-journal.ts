@@ -68,6 +68,11 @@ export class KeyJournal {
     return this.#bytes;
   }
 
+  /** When the oldest record was made; undefined if there is none. */
+  get oldest(): number | undefined {
+    return this.#lines.values().next().value?.at;
+  }
+
   get(key: string): KeyRecord | undefined {
     const line = this.#lines.get(key);
     return line && JSON.parse(line.text)[1];

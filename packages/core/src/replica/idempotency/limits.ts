@@ -1,0 +1,13 @@
+/** Limits on idempotency keys. They affect results, so they must be equal at all replicas. */
+export const KEY_LIMITS = {
+  /** The maximum size of one identity's keys and outcomes: 2 GiB. All identities together have twice that room. */
+  shareBytesMax: 2_147_483_648,
+  /** What a key counts in addition to its outcome. */
+  keyBytes: 128,
+  /** The longest time for which a command may ask its key to be kept: eight days. */
+  keepSecondsMax: 691_200,
+  /** The maximum number of former identities that one command names. */
+  formerMax: 4,
+  /** A round of the agreed time deletes about this many expired keys. Further rounds follow at once. */
+  deletedPerRoundMax: 1_024,
+} as const;

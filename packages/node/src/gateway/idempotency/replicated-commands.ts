@@ -1,0 +1,97 @@
+import { hash } from "node:crypto";
+import { encodeKeyedCommand, KEY_DIGEST_BYTES } from "@destiny/core/replica/idempotency/keyed-command";
+import { FORMER_RECEIPT } from "@destiny/core/replica/idempotency/keyed-runner";
+import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
+import { fromHex } from "@destiny/core/wire/hex";
+import { toDigest } from "@destiny/core/wire/reader";
+import { type Outcome, OutcomeCode, sameBytes } from "@destiny/core/wire/reply";
+import { HttpError } from "../http/http-error.ts";
+import type { KeyOwner } from "./identities.ts";
+import type { KeyedCommands, Send } from "./keyed-commands.ts";
+import { type KeyedRequest, keyReusedError } from "./keyed-request.ts";
+
+/** A gateway whose clock is behind needs a second attempt, and a third if the agreed time was old and has just advanced. */
+const ATTEMPTS_MAX = 3;
+
+export interface ReplicatedOptions {
+  readonly owner: KeyOwner;
+  readonly former: readonly KeyOwner[];
+  /** How long the cluster keeps a key. */
+  readonly keepMillis: number;
+  readonly now: () => number;
+  readonly onFull: (message: string) => void;
+}
+
+/**
+ * Submits the commands of one request with its idempotency key. A request can take several commands, such as one for each entity tag.
+ * Each has a record of its own, so a repeat gets the same outcomes and its route takes the same steps.
+ */
+export class ReplicatedCommands implements KeyedCommands {
+  /** Whether the last outcome was that of an earlier request. */
+  isRepeat = false;
+  readonly #request: KeyedRequest;
+  readonly #options: ReplicatedOptions;
+  #step = 0;
+  #lastBody: Uint8Array | undefined;
+
+  constructor(request: KeyedRequest, options: ReplicatedOptions) {
+    this.#request = request;
+    this.#options = options;
+  }
+
+  async submit<Reply extends { readonly outcome: Outcome }>(
+    body: Uint8Array,
+    deadlineMillis: number,
+    send: Send<Reply>,
+  ): Promise<Reply> {
+    // A route sends the same command again while the store builds its index. That is one step.
+    if (this.#lastBody !== undefined && !sameBytes(body, this.#lastBody)) this.#step += 1;
+    this.#lastBody = body;
+    this.isRepeat = false;
+    const end = performance.now() + deadlineMillis;
+    let [now, left] = [this.#options.now(), Math.ceil(deadlineMillis)];
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && left > 0; attempt += 1) {
+      const reply = await send(this.#encode(body, now + left), left);
+      const { outcome } = reply;
+      if (outcome.ok || outcome.code !== OutcomeCode.AttemptTooOld) {
+        this.#throwIfRefused(outcome);
+        this.isRepeat = outcome.first !== undefined;
+        return { ...reply, ...outcome.first };
+      }
+      [now, left] = [Number(outcome.text), Math.floor(end - performance.now())];
+    }
+    const message =
+      "The command was ordered after its deadline, by the replicas' clocks. It has not executed.";
+    throw new HttpError(503, "busy", message, { "Retry-After": "1" });
+  }
+
+  #encode(body: Uint8Array, notAfter: number): Uint8Array {
+    const { owner, former, keepMillis } = this.#options;
+    const keyOf = ({ salt }: KeyOwner): Uint8Array =>
+      hash("sha256", `${salt} ${this.#step} ${this.#request.key}`, "buffer").subarray(0, KEY_DIGEST_BYTES);
+    return encodeKeyedCommand({
+      key: keyOf(owner),
+      former: former.map((each) => ({ identity: toDigest(fromHex(each.identity)), key: keyOf(each) })),
+      keepSeconds: Math.min(Math.ceil(keepMillis / 1_000), KEY_LIMITS.keepSecondsMax),
+      notAfter,
+      fingerprint: Buffer.from(this.#request.digest, "base64").subarray(0, KEY_DIGEST_BYTES),
+      body,
+    });
+  }
+
+  #throwIfRefused(outcome: Outcome): void {
+    if (outcome.ok) return;
+    const { code, text = "" } = outcome;
+    if (code === OutcomeCode.KeysFull) {
+      const message = `This gateway's identity has used up its share of the room for idempotency keys, for ${text} seconds.`;
+      this.#options.onFull(message);
+      throw new HttpError(503, "busy", `${message} This request has not executed.`, { "Retry-After": text });
+    }
+    if (code !== OutcomeCode.KeyReused) return;
+    if (text !== FORMER_RECEIPT) throw keyReusedError();
+    const message =
+      "The first request with this Idempotency-Key was answered under the gateway's former key, and only that key can get its receipt. " +
+      "The request is not executed again.";
+    throw new HttpError(409, "outcome-lost", message);
+  }
+}
