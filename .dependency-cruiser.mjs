@@ -90,7 +90,7 @@ const nodeFolderMayImport = {
 
 /** The subfolders of the node's folders, lowest first. A subfolder imports only those before it, and none of the files beside it. */
 const nodeSubfolders = {
-  store: ["checks", "file", "log", "state", "audit"],
+  store: ["checks", "file", "log", "state", "audit", "released"],
   transport: ["mesh", "clients"],
   service: ["loading", "built-ins", "portable"],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],

@@ -12,17 +12,16 @@ import {
   encodeAdvance,
   encodeAttest,
   encodeCertify,
-  encodeKeep,
+  encodeMark,
   encodeRecall,
-  KEPT_RECORD_BYTES_MAX,
   REQUEST_BYTES,
   REQUESTS_PER_FRAME,
 } from "@destiny/signer/connection/protocol";
 import {
   type Attestation,
   type Hello,
+  type MarkKeeper,
   NONCE_BYTES_MAX,
-  type RecordKeeper,
   SignerUnavailable,
   type SubsystemDescription,
   type TrustedSubsystem,
@@ -30,7 +29,7 @@ import {
 } from "@destiny/signer/connection/subsystem";
 import { type Binding, isSound, refusalOf, withBinding } from "@destiny/signer/counters/binding";
 import { type CertifyOutcome, type CertifyRequest, objection } from "@destiny/signer/counters/request";
-import type { KeepFrame, KeptRecord } from "@destiny/signer/journal/kept-records";
+import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 
 /** `certify` rejects while the unanswered requests exceed this size: 64 MiB. */
 const UNANSWERED_BYTES_MAX = 64 * 1024 * 1024;
@@ -62,7 +61,7 @@ interface SentFrame {
  * answers frames in order, so each answer belongs to the oldest unanswered frame. A call of `certify`
  * resolves when all its requests have outcomes. If the connection ends, all pending calls reject.
  */
-export class SignerConnection implements TrustedSubsystem, RecordKeeper {
+export class SignerConnection implements TrustedSubsystem, MarkKeeper {
   /** Whether a host was connected to this signer before, as the signer's hello reports. */
   readonly hasServed: boolean;
   /** Resolves when the connection ends for any other cause than {@link close}. */
@@ -157,16 +156,10 @@ export class SignerConnection implements TrustedSubsystem, RecordKeeper {
     this.description = withBinding(this.description, binding);
   }
 
-  async keep({ run, released, records }: KeepFrame): Promise<void> {
-    let last: Promise<void> = Promise.resolve();
-    for (const fitting of inFrames(records)) {
-      last = new Promise((resolve, reject) => {
-        const answer = (payload: Uint8Array): void => resolve(decodeKept(payload));
-        this.#send(encodeKeep({ run, released, records: fitting }), { answer, reject });
-      });
-      last.catch(() => {}); // If any frame fails, the last one rejects too.
-    }
-    await last;
+  mark(run: number, position: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#send(encodeMark(run, position), { answer: (payload) => resolve(decodeKept(payload)), reject });
+    });
   }
 
   async recall(): Promise<readonly KeptRecord[]> {
@@ -271,24 +264,6 @@ function settle({ call, position }: QueuedRequest, outcome: CertifyOutcome): voi
 
 function bytesOf({ request }: QueuedRequest): number {
   return REQUEST_BYTES + request.message.length;
-}
-
-/**
- * Splits records into lists that each fit into one frame. No records give one empty list, because an empty
- * frame still releases earlier records.
- */
-function* inFrames(records: readonly KeptRecord[]): Generator<readonly KeptRecord[]> {
-  let first = 0;
-  let bytes = 0;
-  for (const [index, record] of records.entries()) {
-    bytes += record.bytes.length + 4;
-    if (index > first && bytes > KEPT_RECORD_BYTES_MAX) {
-      yield records.slice(first, index);
-      first = index;
-      bytes = record.bytes.length + 4;
-    }
-  }
-  yield records.slice(first);
 }
 
 /** Index after the last request that fits into one frame with the one at `first`. */

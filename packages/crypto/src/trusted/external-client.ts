@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, type TLSSocket } from "node:tls";
 import { DecodeError } from "@destiny/core/wire/reader";
 import {
-  type RecordKeeper,
+  type MarkKeeper,
   SignerUnavailable,
   type TrustedSubsystem,
 } from "@destiny/signer/connection/subsystem";
@@ -37,7 +37,7 @@ export interface ExternalSignerOptions {
 }
 
 /** A host's connection to its external signer. */
-export interface ExternalSignerConnection extends TrustedSubsystem, RecordKeeper {
+export interface ExternalSignerConnection extends TrustedSubsystem, MarkKeeper {
   /** Whether a host was connected to the signer before. */
   readonly hasServed: boolean;
   /** Resolves when the connection breaks or the signer stops answering, but not after `close`. */
@@ -116,6 +116,7 @@ function watchForSilence(connection: SignerConnection, answerMillis: number): vo
       connection.attest(new Uint8Array(0)).catch(() => undefined);
     const now = runningMillis();
     if (connection.oldestUnanswered !== awaited) [awaited, since] = [connection.oldestUnanswered, now];
-    else if (now - since >= answerMillis) connection.giveUp(`has not answered for ${answerMillis / 1_000} s`);
+    else if (now - since >= answerMillis)
+      connection.giveUp(`has not answered for ${answerMillis / 1_000} s: check its disk and the network`);
   }, answerMillis / CHECKS_PER_TIMEOUT).unref();
 }

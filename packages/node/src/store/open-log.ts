@@ -2,7 +2,6 @@ import { randomInt } from "node:crypto";
 import { rmSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { KeptRecord } from "@destiny/signer/journal/kept-records";
-import { copyEarlierLog, removalsOfEarlierLog, unitsAfter } from "./earlier-formats.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import type { DiskHealth } from "./file/disk-health.ts";
 import { dataPath, FORMAT, logPath, METADATA_KEYS } from "./file/layout.ts";
@@ -11,6 +10,7 @@ import type { SealedDatabase } from "./file/sealed-database.ts";
 import { accountAfter, type LogMark, type StoredAccount, type Unit, unitOf } from "./file/unit.ts";
 import { DurableLog, type LogOptions } from "./log/durable-log.ts";
 import * as opening from "./opening.ts";
+import { copyEarlierLog, removalsOfEarlierLog, unitsAfter } from "./released/earlier-formats.ts";
 
 /** The store is an old copy: its signer knows that the replica has written more. */
 export class OldStore extends ConfigurationError {
@@ -102,7 +102,9 @@ async function createLog(options: LogOptions, given: Surroundings, writer: UnitW
   rmSync(logPath(dir), { recursive: true, force: true });
   const salt = drawSalt();
   const durable = new DurableLog({ ...options, synced: undefined }, salt, health);
-  await copyEarlierLog(database, durable, keptKinds).finally(() => durable.close());
+  await copyEarlierLog(database, durable, keptKinds, opening.epochIn(database)).finally(() =>
+    durable.close(),
+  );
   const identity = opening.identityChange({ ...opening.identityIn(database, dir), format: FORMAT });
   await writer.commit([unitOf([identity])], { salt, run: run + 1, position: durable.log.durablePosition });
 }

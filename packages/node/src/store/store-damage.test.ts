@@ -1,4 +1,4 @@
-import {
+import fs, {
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -8,11 +8,12 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DamagedRecordError } from "@destiny/core/log/log-format";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { inspectStore } from "./inspection.ts";
 import { Store } from "./store.ts";
 
@@ -188,4 +189,20 @@ test.each<[string, (path: string) => void]>([
   expect(reported).toHaveLength(2);
   await store.close();
   expect(await inspectStore(dir)).toMatchObject({ damage: [], historyDamage: { length: 1 } });
+});
+
+test("an opening writes the log's last group and LMDB's headers again, because their sync may have failed", async () => {
+  await written(100);
+  const headers = readFileSync(file).subarray(0, 8_192);
+  const write = vi.spyOn(fs, "writeSync");
+  syncBuiltinESMExports();
+  try {
+    await (await open()).close();
+    const writes = write.mock.calls.map(([, bytes]) => Buffer.from(bytes));
+    const isWritten = (part: string | Buffer): boolean => writes.some((bytes) => bytes.includes(part));
+    expect(["the last record", headers, "record 9."].map(isWritten)).toEqual([true, true, false]);
+  } finally {
+    write.mockRestore();
+    syncBuiltinESMExports();
+  }
 });

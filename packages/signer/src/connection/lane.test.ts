@@ -21,7 +21,7 @@ import {
   encodeAdvance,
   encodeAttest,
   encodeCertify,
-  encodeKeep,
+  encodeMark,
   encodeRecall,
 } from "./protocol.ts";
 
@@ -165,7 +165,7 @@ test("any frame with a changed byte or a cut end is answered, or ends the connec
   };
   const variants = [
     encodeCertify([{ ...request, kind: "independent" }]),
-    encodeKeep({ run: 1, released: 0, records: records(2, 1) }),
+    encodeMark(1, 2),
     encodeRecall(0),
     encodeAttest(Uint8Array.of(1)),
     encodeAdvance({ epoch: 1, replica: 0, instances: 4 }),

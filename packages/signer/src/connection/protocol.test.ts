@@ -15,6 +15,7 @@ import {
   encodeCertified,
   encodeCertify,
   encodeHello,
+  encodeMark,
 } from "./protocol.ts";
 import type { SubsystemDescription } from "./subsystem.ts";
 
@@ -122,3 +123,8 @@ function expectDecodeErrorAtWorst(decode: () => unknown): void {
     if (!(error instanceof DecodeError)) throw error;
   }
 }
+
+test("a mark is the keep frame with one empty record that released signers expect", () => {
+  const records = [{ run: 3, position: 70, bytes: new Uint8Array(0) }];
+  expect(decodeHostFrame(encodeMark(3, 70))).toEqual({ kind: "keep", run: 3, released: 70, records });
+});

@@ -25,7 +25,7 @@ import {
 const SIGNER_PROTOCOL = 4;
 export const REQUESTS_PER_FRAME = 256;
 /** Maximum size of a kept record, chosen so that the record and its metadata fit into one frame. */
-export const KEPT_RECORD_BYTES_MAX: number = FRAME_BYTES_MAX - 64;
+const KEPT_RECORD_BYTES_MAX: number = FRAME_BYTES_MAX - 64;
 /** Encoded size of a request, excluding its message. */
 export const REQUEST_BYTES = 20;
 
@@ -93,13 +93,9 @@ export function encodeCertify(requests: readonly CertifyRequest[]): Uint8Array {
   return out.finish();
 }
 
-/** Encodes a request to keep records. They must fit into one frame, with four bytes of length each. */
-export function encodeKeep({ run, released, records }: KeepFrame): Uint8Array {
-  const bytes = records.reduce((sum, record) => sum + record.bytes.length + 4, 32);
-  const out = Writer.pooled(bytes).u8(FrameKind.Keep).u48(run).u48(released);
-  out.u48(records[0]?.position ?? 0).u32(records.length);
-  for (const record of records) out.bytes(record.bytes);
-  return out.finish();
+/** Encodes a mark of the host's log. On the wire it is a keep frame that releases all records and adds an empty one. */
+export function encodeMark(run: number, position: number): Uint8Array {
+  return Writer.pooled(32).u8(FrameKind.Keep).u48(run).u48(position).u48(position).u32(1).u32(0).finish();
 }
 
 /** Encodes the answer to a keep frame, which is sent once the records are durable. */

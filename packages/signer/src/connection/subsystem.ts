@@ -2,7 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Preamble } from "@destiny/core/wire/statement";
 import type { Binding } from "../counters/binding.ts";
 import type { CertifyOutcome, CertifyRequest } from "../counters/request.ts";
-import type { KeepFrame, KeptRecord } from "../journal/kept-records.ts";
+import type { KeptRecord } from "../journal/kept-records.ts";
 
 /**
  * Where a signer runs, by its own word. T0: embedded in the host's process. T1: in a child process of a host before version 0.4.0.
@@ -73,14 +73,14 @@ export interface TrustedSubsystem {
   close(): Promise<void>;
 }
 
-/** Stores records of the host's log in the signer's journal, so that one sync covers records and counters. */
-export interface RecordKeeper {
+/** Remembers how far the host's log is durable, so that the host notices an old copy of its store. */
+export interface MarkKeeper {
   /**
-   * Resolves when the records are durable. They become durable no later than the counter entry of any later
+   * Resolves when the mark is durable. It becomes durable no later than the counter entry of any later
    * `certify` call, so the host need not wait between the two calls. Rejects with {@link SignerUnavailable}.
    */
-  keep(frame: KeepFrame): Promise<void>;
-  /** Returns the records that the signer still keeps, oldest first. */
+  mark(run: number, position: number): Promise<void>;
+  /** Returns the newest marks as empty records, oldest first, or the records that a host before 0.4.0 has left. */
   recall(): Promise<readonly KeptRecord[]>;
 }
 

@@ -9,7 +9,7 @@ import { boundKey, drawExternalKeys } from "../external-keys.ts";
 import { signerOf } from "../signer.ts";
 import { FrameCutter } from "./frames.ts";
 import { HANDSHAKES_MAX } from "./handshakes.ts";
-import { decodeHello, encodeAdvance, encodeKeep } from "./protocol.ts";
+import { decodeHello, encodeAdvance, encodeMark } from "./protocol.ts";
 import { drawTlsIdentity, fingerprintOfCertificate } from "./tls-identity.ts";
 import { SignerTlsServer } from "./tls-server.ts";
 
@@ -89,10 +89,7 @@ test("a newer connection replaces a silent one, and gets its hello once the olde
   });
   const first = dial(server, HOST);
   await first.hello();
-  const frames = [
-    encodeKeep({ run: 1, released: 0, records: [] }),
-    encodeAdvance({ epoch: 7, replica: 1, instances: 4 }),
-  ];
+  const frames = [encodeMark(1, 0), encodeAdvance({ epoch: 7, replica: 1, instances: 4 })];
   first.socket.write(Buffer.concat(frames.map((frame) => encodeFrame(frame))));
   await expect.poll(() => durable).toBeDefined();
   const second = dial(server, HOST);

@@ -6,6 +6,7 @@ import type { Counter } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { BINDING_BYTES, type Binding, readBinding, writeBinding } from "../counters/binding.ts";
 import type { CounterEntry } from "../counters/request.ts";
+import { CONTENT_MARKER, checksumOf, contentSlots, encodeContent } from "../released/record-content.ts";
 import type { KeptRecord } from "./kept-records.ts";
 
 /** Bytes of a record. A power of two below a disk sector, so that no record lies in two sectors. */
@@ -23,9 +24,6 @@ const FORMAT_AT = 4;
 const FORMATS_READ: readonly number[] = [1, FORMAT, BOUND_FORMAT];
 /** Last byte of every record: while it is zero, the record was never completely written. */
 const MARKER = 0xd5;
-/** Last byte of each content slot. Content slots follow the head of a kept record and hold its bytes. */
-const CONTENT_MARKER = 0xd6;
-const CONTENT_BYTES = RECORD_BYTES - 1;
 const KINDS = ["independent", "continuing"] as const;
 /** The value of the kind byte that marks the head of a kept record. */
 const KEPT = 0x80;
@@ -105,44 +103,14 @@ export function slotsOfKept({ length }: Pick<KeptHead, "length">): number {
   return 1 + contentSlots(length);
 }
 
-/** A kept record: its head, and its bytes in slots that each end with a marker, so that a missing sector shows. */
+/** A kept record: its head, and the slots with its bytes. A mark has only the head. */
 export function encodeKept(place: RecordPlace, record: KeptRecord): Uint8Array {
   const { run, position, bytes } = record;
   const slots = pooledBytes(slotsOfKept(bytes) * RECORD_BYTES);
   const body = new Writer(slots).u48(place.epoch).u48(place.index).u48(place.group);
   body.u8(KEPT).u48(run).u48(position).u32(bytes.length).u32(checksumOf(bytes));
-  // The bytes are copied in one piece and then spread over the slots from the end, which needs no view for each slot.
-  slots.set(bytes, RECORD_BYTES);
-  for (let index = contentSlots(bytes.length); index > 0; index -= 1) {
-    const from = RECORD_BYTES + (index - 1) * CONTENT_BYTES;
-    slots.copyWithin(index * RECORD_BYTES, from, from + CONTENT_BYTES);
-    slots[index * RECORD_BYTES + CONTENT_BYTES] = CONTENT_MARKER;
-  }
+  encodeContent(bytes, slots.subarray(RECORD_BYTES));
   return sealed(slots);
-}
-
-/** Reassembles a kept record's bytes from the slots after its head, or says why that is impossible. */
-export function decodeContent(head: KeptHead, slots: Uint8Array): Uint8Array | "incomplete" | "corrupt" {
-  const count = contentSlots(head.length);
-  const bytes = new Uint8Array(count * CONTENT_BYTES);
-  for (let index = 0; index < count; index += 1) {
-    const at = index * RECORD_BYTES;
-    const marker = slots[at + CONTENT_BYTES] ?? 0;
-    if (marker === 0) return "incomplete";
-    if (marker !== CONTENT_MARKER) return "corrupt";
-    bytes.set(slots.subarray(at, at + CONTENT_BYTES), index * CONTENT_BYTES);
-  }
-  const content = bytes.subarray(0, head.length);
-  return checksumOf(content) === head.checksum ? content : "corrupt";
-}
-
-function contentSlots(length: number): number {
-  return Math.ceil(length / CONTENT_BYTES);
-}
-
-/** CRC-32, with 0 for empty input, for which zlib may reset its state instead of computing. */
-function checksumOf(bytes: Uint8Array): number {
-  return bytes.length === 0 ? 0 : crc32(bytes);
 }
 
 /** Ends the first slot with its checksum and its marker. */

@@ -2,8 +2,8 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { CounterEntry } from "../counters/request.ts";
+import { decodeContent } from "../released/record-content.ts";
 import {
-  decodeContent,
   decodeHeader,
   decodeRecord,
   HEADER_BYTES,

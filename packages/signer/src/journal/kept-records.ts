@@ -1,6 +1,6 @@
 /**
- * A record of the host's log, opaque to the signer. The signer makes the record durable together with the
- * counter entries that the host requests next, and returns the record after a crash.
+ * A record of the host's log, opaque to the signer, which returns the record after a crash. From 0.4.0 on, hosts send
+ * only marks: records without bytes, each of which releases all before it.
  */
 export interface KeptRecord {
   /** The run of the host that wrote the record. Runs are numbered consecutively. */

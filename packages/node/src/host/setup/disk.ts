@@ -30,8 +30,6 @@ const JOINED_AS_FILE = "joined-as";
 const DAMAGE_WARNING =
   "stored data cannot be read, and is not served to others. The replica goes on: check its disk";
 
-const NO_BYTES: Uint8Array = new Uint8Array(0);
-
 /** A machine's store and trusted signer, which stay open from one epoch to the next. */
 export interface Disk {
   readonly store: Store;
@@ -124,8 +122,7 @@ async function reachExternalSigner({ configuration, options, failed, parts }: Op
   const attach = async (store: Store): Promise<TrustedSubsystem> => {
     const { run } = store;
     // The mark travels with the requests that have waited for the same group. `lost` reports a failure.
-    const sendMark = (position: number): Promise<void> =>
-      signer.keep({ run, released: position, records: [{ run, position, bytes: NO_BYTES }] }).catch(() => {});
+    const sendMark = (position: number): Promise<void> => signer.mark(run, position).catch(() => {});
     store.onDurable((position) => void sendMark(position));
     await sendMark(store.durablePosition);
     return signer;

@@ -23,13 +23,13 @@ export function inspectAuditLog(dir: string, checkpoint: SequenceNumber): Inspec
   let bytes = 0;
   for (const segment of segmentsIn(dir)) {
     bytes += segment.bytes;
-    if (segment.first > checkpoint) continue;
+    if (segment.number > checkpoint) continue;
     const { slots, damagedAt } = scanSegment(segment, checkpoint);
     if (damagedAt !== null) damage.push(`${segment.path} is damaged at byte ${damagedAt}.`);
     const [run, last] = [runs.at(-1), slots.at(-1)];
     if (last === undefined) continue;
-    if (run?.last === segment.first - 1) run.last = last;
-    else runs.push({ first: segment.first, last });
+    if (run?.last === segment.number - 1) run.last = last;
+    else runs.push({ first: segment.number, last });
   }
   return { bytes, runs, damage };
 }

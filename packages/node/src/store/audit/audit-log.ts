@@ -1,21 +1,13 @@
-import { closeSync, ftruncateSync, openSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { open, rm } from "node:fs/promises";
 import { BoundedMap } from "@destiny/core/kernel/bounded-map";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { replaceFile } from "@destiny/system/files/replace-file";
-import { syncDirectory, syncNow } from "@destiny/system/files/writing";
+import { syncDirectory } from "@destiny/system/files/writing";
 import { type DiskWatch, UNWATCHED } from "../file/disk-health.ts";
 import { withAdvice } from "../file/opening-errors.ts";
-import { SegmentWriter } from "./segment-writer.ts";
-import {
-  damageAt,
-  newSegment,
-  readVerified,
-  type Segment,
-  type SegmentIndex,
-  scanSegment,
-  segmentsIn,
-} from "./segments.ts";
+import { SegmentFile } from "../file/segment-file.ts";
+import { damageAt, readVerified, type SegmentIndex, scanSegment, segmentsIn } from "./segments.ts";
 
 /**
  * The size at which a segment (one file of the log) is closed, after the slot that reaches this size. The
@@ -70,12 +62,12 @@ export interface Hole {
  */
 export class AuditLog {
   readonly #options: AuditLogOptions;
-  readonly #segments: Segment[];
-  readonly #indexes = new BoundedMap<Segment, SegmentIndex>(CACHED_INDEXES);
-  /** The writers of the segments that are still open or not yet durable, oldest first. */
-  readonly #writers: SegmentWriter[] = [];
-  /** The writer that takes the next slot; null if the next slot begins a new segment. */
-  #currentWriter: SegmentWriter | null = null;
+  readonly #segments: SegmentFile[];
+  readonly #indexes = new BoundedMap<SegmentFile, SegmentIndex>(CACHED_INDEXES);
+  /** The segments that are still open or not yet durable, oldest first. */
+  readonly #unsynced = new Map<SegmentFile, SegmentIndex>();
+  /** The segment that takes the next slot; null if the next slot begins a new segment. */
+  #current: SegmentFile | null = null;
   #hasNewFiles = false;
   #end: SequenceNumber;
   #syncUpToSlot: SequenceNumber;
@@ -112,7 +104,7 @@ export class AuditLog {
   /** Leaves a hole from `end` up to and including this slot. */
   skip(slot: SequenceNumber): void {
     if (slot < this.#end) return;
-    this.#currentWriter = null;
+    this.#current = null;
     this.#end = slot + 1;
   }
 
@@ -130,7 +122,7 @@ export class AuditLog {
   isDurable(slot: SequenceNumber, isUrgent: boolean): boolean {
     if (this.#durableSlot < slot && isUrgent) {
       this.#failOnError(() => {
-        for (const writer of this.#writers) writer.syncNow();
+        for (const segment of this.#unsynced.keys()) segment.syncNow();
         syncDirectory(this.#options.dir);
         this.#durableSlot = Math.max(slot, this.#end - 1);
       });
@@ -143,7 +135,7 @@ export class AuditLog {
    * lacks that slot.
    */
   *extents(from: SequenceNumber): Generator<SlotExtent> {
-    let at = this.#segments.findLastIndex(({ first }) => first <= from);
+    let at = this.#segments.findLastIndex(({ number }) => number <= from);
     for (let segment = this.#segments[at]; segment !== undefined; segment = this.#segments[at]) {
       const { slots, ends } = this.#indexOf(segment);
       for (let i = slots.findLastIndex((slot) => slot < from) + 1; i < slots.length; i += 1) {
@@ -151,22 +143,22 @@ export class AuditLog {
         yield { slot: slots[i] ?? 0, path: segment.path, start, length: (ends[i] ?? 0) - start };
       }
       at += 1;
-      if (this.#segments[at]?.first !== (slots.at(-1) ?? -1) + 1) return;
+      if (this.#segments[at]?.number !== (slots.at(-1) ?? -1) + 1) return;
     }
   }
 
   /** The slots that have records, from `last` backwards, until the log has a hole. Returns that hole. */
   *extentsBackFrom(last: SequenceNumber): Generator<SlotExtent, Hole> {
     let expected = last;
-    for (const segment of this.#segments.filter(({ first }) => first <= last).reverse()) {
+    for (const segment of this.#segments.filter(({ number }) => number <= last).reverse()) {
       const { slots, ends } = this.#indexOf(segment);
-      const after = slots.at(-1) ?? segment.first - 1;
+      const after = slots.at(-1) ?? segment.number - 1;
       if (after < expected) return { after, last: expected };
       for (let i = slots.findLastIndex((slot) => slot <= expected); i >= 0; i -= 1) {
         const start = ends[i - 1] ?? 0;
         yield { slot: slots[i] ?? 0, path: segment.path, start, length: (ends[i] ?? 0) - start };
       }
-      expected = segment.first - 1;
+      expected = segment.number - 1;
     }
     return { after: 0, last: expected };
   }
@@ -174,11 +166,11 @@ export class AuditLog {
   /** Stores the records of the slots from `first` to the end of a hole, durably. A closed log ignores the call. */
   fill(first: SequenceNumber, records: Uint8Array): void {
     if (this.#isClosed) return;
-    const segment = { ...newSegment(this.#options.dir, first), bytes: records.length };
+    const segment = new SegmentFile(this.#options.dir, "audit", first, records.length);
     this.#failOnError(() => {
       replaceFile(segment.path, records, 0o600);
-      const at = this.#segments.findLastIndex((each) => each.first < first) + 1;
-      this.#segments.splice(at, Number(this.#segments[at]?.first === first), segment);
+      const at = this.#segments.findLastIndex((each) => each.number < first) + 1;
+      this.#segments.splice(at, Number(this.#segments[at]?.number === first), segment);
     });
   }
 
@@ -188,8 +180,8 @@ export class AuditLog {
    */
   read(path: string, start: number, target: Uint8Array): boolean {
     const segment = this.#segments.find((each) => each.path === path);
-    if (segment === undefined) return false;
-    this.#failOnError(() => this.#writers.find((each) => each.segment === segment)?.writeNow());
+    if (segment === undefined || this.#isClosed) return false;
+    this.#failOnError(() => segment.writeNow());
     try {
       target.set(readVerified(segment, this.#indexOf(segment), start, start + target.length));
       return true;
@@ -202,24 +194,28 @@ export class AuditLog {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#backgroundWrite;
-    for (const writer of this.#writers.splice(0)) writer.close();
+    for (const segment of this.#unsynced.keys()) segment.close();
+    this.#unsynced.clear();
   }
 
   #addSlot(slot: SequenceNumber, parts: readonly Uint8Array[]): void {
     const { dir, bytesMax } = this.#options;
-    if (this.#currentWriter === null) {
-      this.#currentWriter = new SegmentWriter(newSegment(dir, this.#end));
-      this.#writers.push(this.#currentWriter);
-      this.#segments.push(this.#currentWriter.segment);
+    if (this.#current === null) {
+      this.#current = SegmentFile.create(dir, "audit", this.#end);
+      this.#unsynced.set(this.#current, { slots: [], ends: [] });
+      this.#segments.push(this.#current);
       this.#hasNewFiles = true;
     }
-    const writer = this.#currentWriter;
-    writer.add(slot, parts);
-    if (writer.segment.bytes >= Math.min(SEGMENT_BYTES_MAX, bytesMax / SEGMENTS_MIN))
-      this.#currentWriter = null;
-    if (writer.waitingBytes >= WRITE_BYTES) this.#startBackgroundWrite();
-    if (this.#writers.reduce((sum, each) => sum + each.waitingBytes, 0) > WAITING_BYTES_MAX)
-      for (const each of this.#writers) each.writeNow();
+    const segment = this.#current;
+    const { slots, ends } = this.#indexOf(segment);
+    segment.add(parts);
+    slots.push(slot);
+    ends.push(segment.bytes);
+    if (segment.bytes >= Math.min(SEGMENT_BYTES_MAX, bytesMax / SEGMENTS_MIN)) this.#current = null;
+    if (segment.waitingBytes >= WRITE_BYTES) this.#startBackgroundWrite();
+    let waitingBytes = 0;
+    for (const each of this.#unsynced.keys()) waitingBytes += each.waitingBytes;
+    if (waitingBytes > WAITING_BYTES_MAX) for (const each of this.#unsynced.keys()) each.writeNow();
   }
 
   #startBackgroundWrite(): void {
@@ -229,11 +225,11 @@ export class AuditLog {
 
   async #writeInBackground(): Promise<void> {
     do {
-      const [wanted, writers, current] = [this.#syncUpToSlot, [...this.#writers], this.#currentWriter];
-      await this.#timed(writers.map((writer) => writer.write()));
+      const [wanted, segments, current] = [this.#syncUpToSlot, [...this.#unsynced.keys()], this.#current];
+      await this.#timed(segments.map((segment) => segment.write()));
       if (wanted <= this.#durableSlot) continue;
-      await this.#timed([...writers.map((writer) => writer.sync()), this.#syncFolder()]);
-      for (const writer of writers) if (writer !== current) this.#closeWriter(writer);
+      await this.#timed([...segments.map((segment) => segment.sync()), this.#syncFolder()]);
+      for (const segment of segments) if (segment !== current) this.#closeSegment(segment);
       this.#durableSlot = Math.max(this.#durableSlot, wanted);
       this.#options.stored();
       await this.#deleteExcess();
@@ -252,23 +248,23 @@ export class AuditLog {
     await folder.sync().finally(() => folder.close());
   }
 
-  #closeWriter(writer: SegmentWriter): void {
-    this.#writers.splice(this.#writers.indexOf(writer), 1);
-    this.#indexes.set(writer.segment, writer.index);
-    writer.close();
+  #closeSegment(segment: SegmentFile): void {
+    this.#indexes.set(segment, this.#indexOf(segment));
+    this.#unsynced.delete(segment);
+    segment.close();
   }
 
   async #deleteExcess(): Promise<void> {
     let excess = this.#segments.reduce((sum, { bytes }) => sum + bytes, -this.#options.bytesMax);
-    while (excess > 0 && this.#segments.length > this.#writers.length) {
-      const { path, bytes } = this.#segments.shift() as Segment;
+    while (excess > 0 && this.#segments.length > this.#unsynced.size) {
+      const { path, bytes } = this.#segments.shift() as SegmentFile;
       excess -= bytes;
       await this.#timed([rm(path, { force: true })]);
     }
   }
 
-  #indexOf(segment: Segment): SegmentIndex {
-    const known = this.#writers.find((each) => each.segment === segment)?.index ?? this.#indexes.get(segment);
+  #indexOf(segment: SegmentFile): SegmentIndex {
+    const known = this.#unsynced.get(segment) ?? this.#indexes.get(segment);
     if (known !== undefined) return known;
     try {
       const index = scanSegment(segment);
@@ -297,9 +293,9 @@ export class AuditLog {
 }
 
 /** Deletes the records after a slot, with any torn tail, and returns the segments that remain. */
-function cutAfter({ dir, health }: AuditLogOptions, last: SequenceNumber): Segment[] {
+function cutAfter({ dir, health }: AuditLogOptions, last: SequenceNumber): SegmentFile[] {
   const found = segmentsIn(dir);
-  const kept = found.filter(({ first }) => first <= last);
+  const kept = found.filter(({ number }) => number <= last);
   for (const { path } of found.slice(kept.length)) rmSync(path);
   const newest = kept.at(-1);
   if (newest !== undefined) {
@@ -307,14 +303,7 @@ function cutAfter({ dir, health }: AuditLogOptions, last: SequenceNumber): Segme
     if (damagedAt !== null) health?.reportDamage(newest.path, damageAt(damagedAt));
     // A replica that has crashed and then fetched a later state may have written only a part of its last
     // slot.
-    newest.bytes = ends.at(mayBeCut ? -2 : -1) ?? 0;
-    const fd = openSync(newest.path, "r+");
-    try {
-      ftruncateSync(fd, newest.bytes);
-      syncNow(fd);
-    } finally {
-      closeSync(fd);
-    }
+    newest.cut(ends.at(mayBeCut ? -2 : -1) ?? 0);
   }
   if (found.length > kept.length) syncDirectory(dir);
   return kept;

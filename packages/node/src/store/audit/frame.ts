@@ -63,7 +63,7 @@ export function frameEnd(bytes: Buffer, offset: number): number {
 }
 
 /** The length of all parts together. */
-export function lengthOf(parts: readonly Uint8Array[]): number {
+function lengthOf(parts: readonly Uint8Array[]): number {
   let length = 0;
   for (const part of parts) length += part.length;
   return length;

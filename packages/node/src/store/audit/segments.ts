@@ -1,7 +1,5 @@
-import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
-import { join } from "node:path";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
-import { readSegment } from "../file/segment-files.ts";
+import { SegmentFile } from "../file/segment-file.ts";
 import { bodyAt, FRAME_HEAD_BYTES, frameEnd } from "./frame.ts";
 
 /** The body of every record begins with the record's slot. */
@@ -11,15 +9,6 @@ export const SLOT_BYTES = 6;
  */
 export const CHECKPOINT_KIND = 3;
 
-const SEGMENT_NAME = /^audit-(\d+)\.log$/;
-
-/** A file of the audit log. It has all records from slot `first` to the slot of its last record. */
-export interface Segment {
-  readonly first: SequenceNumber;
-  readonly path: string;
-  bytes: number;
-}
-
 /** Where the slots are in a segment. Slots without records are not listed. */
 export interface SegmentIndex {
   /** The slots that have records, in ascending order. */
@@ -28,20 +17,9 @@ export interface SegmentIndex {
   readonly ends: number[];
 }
 
-/** An empty segment, whose file does not exist yet. */
-export function newSegment(dir: string, first: SequenceNumber): Segment {
-  return { first, path: join(dir, `audit-${first}.log`), bytes: 0 };
-}
-
-/** The segments in a replica's data folder, oldest first. */
-export function segmentsIn(dir: string): Segment[] {
-  return readdirSync(dir)
-    .flatMap((name) => {
-      const first = SEGMENT_NAME.exec(name)?.[1];
-      const path = join(dir, name);
-      return first === undefined ? [] : [{ first: Number(first), path, bytes: statSync(path).size }];
-    })
-    .sort((a, b) => a.first - b.first);
+/** The audit log's segments, oldest first. A segment has all records from the slot of its number to the slot of its last record. */
+export function segmentsIn(dir: string): SegmentFile[] {
+  return SegmentFile.list(dir, "audit");
 }
 
 /**
@@ -51,10 +29,10 @@ export function segmentsIn(dir: string): Segment[] {
  * ends with a checkpoint nor is the slot `last`.
  */
 export function scanSegment(
-  { path }: Segment,
+  segment: SegmentFile,
   last: SequenceNumber = Number.POSITIVE_INFINITY,
 ): SegmentIndex & { readonly damagedAt: number | null; readonly mayBeCut: boolean } {
-  const bytes = readSegment(path);
+  const bytes = segment.readAll();
   const slots: SequenceNumber[] = [];
   const ends: number[] = [];
   let endsInCheckpoint = false;
@@ -74,15 +52,14 @@ export function scanSegment(
 }
 
 /** Reads a range of a segment, and verifies the records that the range touches. Throws if one is damaged or cannot be read. */
-export function readVerified({ path }: Segment, { ends }: SegmentIndex, start: number, end: number): Buffer {
+export function readVerified(
+  segment: SegmentFile,
+  { ends }: SegmentIndex,
+  start: number,
+  end: number,
+): Buffer {
   const from = ends.findLast((each) => each <= start) ?? 0;
-  const bytes = Buffer.alloc((ends.find((each) => each >= end) ?? end) - from);
-  const fd = openSync(path, "r");
-  try {
-    readSync(fd, bytes, 0, bytes.length, from);
-  } finally {
-    closeSync(fd);
-  }
+  const bytes = segment.read(from, ends.find((each) => each >= end) ?? end);
   for (let offset = 0; from + offset < end; offset = frameEnd(bytes, offset)) {
     const isTouched = offset + FRAME_HEAD_BYTES > bytes.length || from + frameEnd(bytes, offset) > start;
     if (isTouched && typeof bodyAt(bytes, offset) === "string") throw damageAt(from + offset);

@@ -1,13 +1,12 @@
-import { closeSync, openSync, readdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { crc32 } from "node:zlib";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import { syncDirectory, syncNow, writeAll } from "@destiny/system/files/writing";
+import { syncDirectory } from "@destiny/system/files/writing";
 import { withAdvice } from "../file/opening-errors.ts";
-import { readSegment } from "../file/segment-files.ts";
+import { SegmentFile } from "../file/segment-file.ts";
 
 /** Checksums of the outcome of executing one entry of the order. */
 export interface EntryResults {
@@ -24,11 +23,10 @@ export interface EntryResults {
 }
 
 interface Segment {
-  readonly path: string;
+  readonly file: SegmentFile;
   lastSeq: SequenceNumber;
 }
 
-const SEGMENT_NAME = /^results-(\d+)\.log$/;
 /** A segment of this size is closed, and is deleted once a checkpoint covers it. */
 const SEGMENT_BYTES = 262_144;
 const ENTRIES_PER_SLOT = 65_536;
@@ -46,7 +44,7 @@ export class ResultLog {
   #unwritten: EntryResults[] = [];
   #segments: Segment[] = [];
   #nextSegmentNumber = 0;
-  #openSegment: { readonly segment: Segment; readonly fd: number; bytes: number } | null = null;
+  #openSegment: Segment | null = null;
 
   /**
    * Reads the records in the directory of an open store. `savedSeq` gives the slot of its newest durable
@@ -56,14 +54,14 @@ export class ResultLog {
     this.#dir = dir;
     this.#savedSeq = savedSeq;
     const saved = savedSeq();
-    for (const { path, number } of segmentsIn(dir)) {
-      const segment = { path, lastSeq: 0 };
-      for (const record of decodeRecords(withAdvice(path, () => readSegment(path)))) {
+    for (const file of SegmentFile.list(dir, "results")) {
+      const segment = { file, lastSeq: 0 };
+      for (const record of decodeRecords(withAdvice(file.path, () => file.readAll()))) {
         segment.lastSeq = Math.max(segment.lastSeq, record.seq);
         if (record.seq > saved) this.#earlierResults.set(keyOf(record), record);
       }
       this.#segments.push(segment);
-      this.#nextSegmentNumber = number + 1;
+      this.#nextSegmentNumber = file.number + 1;
     }
     this.#deleteCoveredSegments();
   }
@@ -86,16 +84,15 @@ export class ResultLog {
     const records = this.#unwritten;
     if (records.length === 0) return;
     this.#unwritten = [];
-    withAdvice(this.#openSegment?.segment.path ?? this.#dir, () => {
+    withAdvice(this.#openSegment?.file.path ?? this.#dir, () => {
       this.#openSegment ??= this.#startSegment();
       const open = this.#openSegment;
-      const bytes = encodeRecords(records);
-      writeAll(open.fd, bytes, open.bytes);
-      open.bytes += bytes.length;
-      for (const { seq } of records) open.segment.lastSeq = Math.max(open.segment.lastSeq, seq);
-      if (open.bytes < SEGMENT_BYTES) return;
+      open.file.add([encodeRecords(records)]);
+      open.file.writeNow();
+      for (const { seq } of records) open.lastSeq = Math.max(open.lastSeq, seq);
+      if (open.file.bytes < SEGMENT_BYTES) return;
       this.#openSegment = null;
-      closeSync(open.fd);
+      open.file.close();
       this.#deleteCoveredSegments();
     });
   }
@@ -104,12 +101,12 @@ export class ResultLog {
   close(): void {
     this.write();
     if (this.#openSegment === null) return;
-    const { fd } = this.#openSegment;
+    const { file } = this.#openSegment;
     this.#openSegment = null;
     try {
-      syncNow(fd);
+      file.syncNow();
     } finally {
-      closeSync(fd);
+      file.close();
     }
   }
 
@@ -117,37 +114,28 @@ export class ResultLog {
    * Starts a new segment. A process never appends to a segment of an earlier process, because that segment
    * may end in a torn record.
    */
-  #startSegment(): { readonly segment: Segment; readonly fd: number; bytes: number } {
-    const segment = { path: join(this.#dir, `results-${this.#nextSegmentNumber}.log`), lastSeq: 0 };
-    const fd = openSync(segment.path, "w", 0o600);
+  #startSegment(): Segment {
+    const segment = { file: SegmentFile.create(this.#dir, "results", this.#nextSegmentNumber), lastSeq: 0 };
     this.#nextSegmentNumber += 1;
     this.#segments.push(segment);
-    return { segment, fd, bytes: 0 };
+    return segment;
   }
 
   #deleteCoveredSegments(): void {
     const saved = this.#savedSeq();
-    for (const { path, lastSeq } of this.#segments) if (lastSeq <= saved) rmSync(path, { force: true });
+    for (const { file, lastSeq } of this.#segments) if (lastSeq <= saved) rmSync(file.path, { force: true });
     this.#segments = this.#segments.filter(({ lastSeq }) => lastSeq > saved);
   }
 }
 
 /** Deletes all records of a stopped replica, so that its next replay is not checked. */
 export function discardResults(dir: string): void {
-  for (const { path } of segmentsIn(dir)) rmSync(path);
+  for (const { path } of SegmentFile.list(dir, "results")) rmSync(path);
   syncDirectory(dir);
 }
 
 function keyOf({ seq, entry }: Pick<EntryResults, "seq" | "entry">): number {
   return seq * ENTRIES_PER_SLOT + entry;
-}
-
-/** The segment files in a directory, oldest first. */
-function segmentsIn(dir: string): { readonly path: string; readonly number: number }[] {
-  return readdirSync(dir)
-    .filter((name) => SEGMENT_NAME.test(name))
-    .map((name) => ({ path: join(dir, name), number: Number(SEGMENT_NAME.exec(name)?.[1]) }))
-    .sort((a, b) => a.number - b.number);
 }
 
 /** Encodes each record as its length, its body and the body's CRC-32. */

@@ -3,11 +3,10 @@ import type { Watermark } from "@destiny/core/effects/effects";
 import { DamagedRecordError, type LogKey } from "@destiny/core/log/log-format";
 import { Reader } from "@destiny/core/wire/reader";
 import type { KeptRecord } from "@destiny/signer/journal/kept-records";
-import { logRange, METADATA_KEYS, parseLogKey, RANGES } from "./file/layout.ts";
-import type { Operation, SealedDatabase } from "./file/sealed-database.ts";
-import { type LogMark, type Unit, unitOf } from "./file/unit.ts";
-import type { DurableLog } from "./log/durable-log.ts";
-import { epochIn } from "./opening.ts";
+import { logRange, METADATA_KEYS, parseLogKey, RANGES } from "../file/layout.ts";
+import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
+import { type LogMark, type Unit, unitOf } from "../file/unit.ts";
+import type { DurableLog } from "../log/durable-log.ts";
 
 /** Stands in place of a value's length for an operation that removes its key. */
 const REMOVAL_MARKER = 0xffff_ffff;
@@ -48,9 +47,9 @@ export async function copyEarlierLog(
   database: SealedDatabase,
   durable: DurableLog,
   keptKinds: readonly number[],
+  epoch: number,
 ): Promise<void> {
   const { log } = durable;
-  const epoch = epochIn(database);
   const watermarks = database.readJson<Watermark[]>(METADATA_KEYS.watermarks) ?? [];
   const isHistory = ({ instance, kind, seq }: LogKey): boolean =>
     !keptKinds.includes(kind) && watermarks.some((low) => low.instance === instance && seq <= low.seq);
