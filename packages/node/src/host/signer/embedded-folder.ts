@@ -19,6 +19,9 @@ import { withAdvice } from "../../store/file/opening-errors.ts";
 import type { LogMark } from "../../store/file/unit.ts";
 import { decodeGuard, encodeGuard, type LogGuard } from "./log-guard.ts";
 
+/** Stands for the boot id after a failed sync of the guard. The system may then drop the guard's newest writes at any time. */
+const UNKNOWN_BOOT = "after a failed sync";
+
 /** Synced at the start, at the stop, and when the signer advances. */
 const STATE_FILE = "state.json";
 /** Overwritten after each group of the log, and synced only at the start and the stop. */
@@ -137,8 +140,8 @@ export class EmbeddedFolder {
     this.#running = null;
     try {
       if (running === null || this.#state === null) return;
-      syncNow(running.guardFile);
-      this.#save({ ...this.#state, position: running.mark.position, boot: null });
+      const boot = isSynced(running.guardFile) ? null : UNKNOWN_BOOT;
+      this.#save({ ...this.#state, position: running.mark.position, boot });
     } catch {
       // A full or failing disk. The next start takes this stop for a crash.
     } finally {
@@ -235,5 +238,14 @@ function bootOfMachine(): string {
     return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
   } catch {
     return String(Math.round((Date.now() / 1_000 - uptime()) / 10));
+  }
+}
+
+function isSynced(file: number): boolean {
+  try {
+    syncNow(file);
+    return true;
+  } catch {
+    return false;
   }
 }

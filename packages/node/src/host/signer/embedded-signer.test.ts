@@ -276,6 +276,21 @@ describe("lost data,", () => {
     expect(await signAgain(replace(place, "data", whole), 1)).toBe("valueUsed");
   });
 
+  test("after a failed sync of the guard: the start is refused, also in the same boot", async () => {
+    const { sign, stop } = await open();
+    await sign(1, "a");
+    const { ino } = fs.statSync(join(home, "signer/counters"));
+    const sync = vi.spyOn(fs, "fdatasyncSync").mockImplementation((file) => {
+      if (fs.fstatSync(file).ino === ino) throw new Error("EIO");
+    });
+    syncBuiltinESMExports();
+    await stop().finally(() => {
+      sync.mockRestore();
+      syncBuiltinESMExports();
+    });
+    await expect(open(replace(home, "data"))).rejects.toThrow("has lost its newest counters");
+  });
+
   test("with a damaged guard: the start is refused", async () => {
     await signAgain(home, 1);
     const path = join(home, "signer/counters");
