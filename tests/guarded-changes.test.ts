@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createServer } from "node:tls";
@@ -36,14 +36,17 @@ const folder = mkdtempSync(join(tmpdir(), "destiny-programs-"));
 let cluster: TestCluster;
 let retired: ReplicaConfiguration;
 
-/** Writes a program whose version 2 has this price, and returns its path. */
-function writeProgram(name: string, price: number): string {
+/** Writes a program whose versions 2 and 3 have this price, and returns its path. */
+function writeProgram(name: string, price: number, newest = 2): string {
   writeFileSync(
     join(folder, name),
     `import { defineService } from ${JSON.stringify(LIBRARY)};
     const common = { name: "shop", initial: () => ({}) };
     const v1 = defineService({ ...common, commands: { price: () => 1 } });
-    export default defineService({ ...common, version: 2, previous: v1, commands: { price: () => ${price} } });`,
+    const commands = { price: () => ${price}, path: () => process.env.PATH };
+    const v2 = defineService({ ...common, version: 2, previous: v1, commands });
+    const v3 = defineService({ ...common, version: 3, previous: v2, commands });
+    export default v${newest};`,
   );
   return join(folder, name);
 }
@@ -88,6 +91,31 @@ test("only the approved program brings a version into force", LIMIT, async () =>
     "too late to cancel: the change has already begun epoch 1",
   );
 });
+
+test(
+  "replicas that restart with the next program keep the approved price until the upgrade",
+  LIMIT,
+  async () => {
+    const { local } = cluster;
+    const where = ["--dir", local.directory];
+    const call = (name: string) =>
+      fetch(`http://127.0.0.1:${local.genesis.replicas[0]?.http?.port}/call/${name}`, {
+        method: "POST",
+      }).then((response) => response.text());
+    await until(
+      "all replicas have a copy",
+      () => [0, 1, 2].every((id) => existsSync(join(local.replicaDirectory(id), "approved-program.json"))),
+      60_000,
+    );
+    await Promise.all([0, 1, 2].map((id) => local.stopReplica(id)));
+    const program = writeProgram("shop.mjs", 50, 3);
+    await Promise.all([0, 1, 2].map((id) => local.startReplica(id)));
+    expect(JSON.parse(await call("price"))).toBe(2);
+    expect(await call("path")).toContain("process.env.PATH cannot be used in a service");
+    expect(await destiny("upgrade", "--program", program, ...where)).toMatchObject({ code: 0 });
+    expect(JSON.parse(await call("price"))).toBe(50);
+  },
+);
 
 test("a member that answers as a version without epochs is replaced", LIMIT, async () => {
   const { local } = cluster;

@@ -1,7 +1,9 @@
 import { join } from "node:path";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { readEpochs } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
+import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { readChangeFile } from "@destiny/node/operator/changes/change-file";
 import { hostSeedOf, seedsAtHand } from "@destiny/node/operator/changes/cluster-folder";
 import { checkProposal } from "@destiny/node/operator/changes/plan";
@@ -9,6 +11,7 @@ import { approve } from "@destiny/node/operator/changes/proposal";
 import { checkNewSigners } from "@destiny/node/operator/changes/signer-rules";
 import { type Survey, surveyCluster } from "@destiny/node/operator/changes/survey";
 import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
+import { sourceDigestOf } from "@destiny/node/service/loading/source-digest";
 import { Command } from "commander";
 import { describeApprovals, readSeeds, saveProposal } from "../change/approvals.ts";
 import { type ChangeOptions, withApprovalOptions } from "../change/change-options.ts";
@@ -31,6 +34,7 @@ The difference is computed from the running cluster, and the approval is added t
 interface ApproveOptions extends ChangeOptions {
   readonly config?: string;
   readonly program?: string;
+  readonly load?: boolean;
 }
 
 /** `destiny approve`: adds an approval to a `change.json`. */
@@ -40,6 +44,10 @@ export function approveCommand(): Command {
     .argument("<file>", "the change.json")
     .option("--program <file>", "refuse unless the change names the digest of this program, which is not run")
     .option(
+      "--load",
+      "run the modules of --program to find its dynamic imports; only for code that you trust",
+    )
+    .option(
       "--config <folder>",
       "sign with the host key of this replica, if the cluster has no administrators",
     );
@@ -47,6 +55,7 @@ export function approveCommand(): Command {
 }
 
 async function approveFile(file: string, options: ApproveOptions): Promise<void> {
+  if (options.load && options.program === undefined) throw new UsageError("--load needs --program FILE");
   const proposal = readChangeFile(file);
   const run = await begin(options);
   const { survey, output } = run;
@@ -56,7 +65,7 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   // The difference is shown first, because it contains the fingerprint that a refusal may mention.
   showDifference(run, proposal);
   if (options.program !== undefined) {
-    checkProgram(options.program, proposal.next?.programDigest);
+    checkProgram(options.program, survey.current, proposal.next, options.load);
     output.line(`${options.program} is the program that the change names`);
   }
   if (!options.dryRun || choices.signerCard !== undefined) checkNewSigners(survey, proposal.next, choices);
@@ -66,12 +75,22 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   else saveProposal(run, approved, file);
 }
 
-/** Throws unless `named`, the digest in the change, is the digest of the program in `file`. */
-function checkProgram(file: string, named: string | undefined): void {
-  const digest = digestOfProgram(file);
+/** Throws unless the next epoch names the digest of the program in `file`. A digest that is in force may be of feature level 4. */
+function checkProgram(file: string, current: Genesis, next: Genesis | null | undefined, load = false): void {
+  const named = next?.programDigest;
+  const sourceDigest = sourceDigestOf(file);
+  if (named === sourceDigest && named === current.programDigest) return;
+  const { loadedDigests } = rulesOf(parametersOf(next ?? current));
+  const digest = loadedDigests
+    ? digestOfProgram(file, { mode: load ? "run" : "read", execArgv: process.execArgv })
+    : sourceDigest;
   if (digest === named) return;
+  const advice =
+    loadedDigests && !load
+      ? ". If the program or a package chooses modules while it loads, give --load, which runs that code"
+      : "";
   throw new Failure(
-    `not approved: ${file} has the digest ${digest}, and the change names ${named ?? "no digest"}`,
+    `not approved: ${file} has the digest ${digest}, and the change names ${named ?? "no digest"}${advice}`,
   );
 }
 

@@ -182,6 +182,7 @@ function fromReplica(folder: string, { out, program, certified }: ExportOptions)
     const source = {
       program: program ?? memory?.program ?? undefined,
       assumed: memory?.service,
+      directory: configuration.directory,
       log: told.log,
     };
     const execution = certified ? null : await openService(configuration.genesis, source);

@@ -1,8 +1,11 @@
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
+import { parametersOf } from "@destiny/node/genesis/genesis";
 import { reportedProgramOf } from "@destiny/node/operator/changes/reported-program";
 import type { Survey } from "@destiny/node/operator/changes/survey";
 import { describeLaterProgram } from "@destiny/node/operator/local/describe-program";
 import { digestOfProgram } from "@destiny/node/service/loading/program-digest";
+import { sourceDigestOf } from "@destiny/node/service/loading/source-digest";
 import { Command, Option } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../change/change-options.ts";
 import { runChange } from "../change/run-change.ts";
@@ -40,16 +43,28 @@ export function upgradeCommand(): Command {
       runChange(options, async (survey) => ({
         type: "upgrade",
         service: await serviceOf(survey, options),
-        programDigest: digestOf(survey, options),
+        ...digestsOf(survey, options),
         featureLevel: options.features,
       })),
     );
 }
 
-function digestOf(survey: Survey, { service: version, program }: UpgradeOptions): string | undefined {
-  if (program !== undefined) return digestOfProgram(program);
-  const isInForce = version === survey.current.service?.version;
-  return version === undefined || isInForce ? undefined : reportedProgramOf(survey, version);
+function digestsOf(
+  survey: Survey,
+  { service: version, program, features }: UpgradeOptions,
+): { programDigest?: string | undefined; sourceDigest?: string } {
+  const { loadedDigests } = rulesOf({ featureLevel: features ?? parametersOf(survey.current).featureLevel });
+  if (program !== undefined) {
+    const sourceDigest = sourceDigestOf(program);
+    return {
+      sourceDigest,
+      programDigest: loadedDigests ? digestOfProgram(program, { execArgv: process.execArgv }) : sourceDigest,
+    };
+  }
+  if (version === undefined || version === survey.current.service?.version) return {};
+  return {
+    programDigest: reportedProgramOf(survey, version, loadedDigests ? "loadedDigest" : "programDigest"),
+  };
 }
 
 async function serviceOf(

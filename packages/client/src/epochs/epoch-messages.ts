@@ -56,6 +56,8 @@ export interface MachineReport {
   readonly services: readonly ServiceVersion[];
   /** The digest of the machine's program, in hex. Absent for the key-value store, and before version 0.4.0. */
   readonly programDigest?: string | undefined;
+  /** The digest of feature level 5, over all loaded modules. Absent for a program with one version, and before version 0.5.0. */
+  readonly loadedDigest?: string | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,
    * or null if the member still has the signer that the epoch's description names.

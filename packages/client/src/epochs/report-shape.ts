@@ -30,6 +30,8 @@ const objectOf =
     return Object.fromEntries(entries.filter(([, field]) => field !== undefined));
   };
 
+const optionalDigest: ValueReader = (value) =>
+  value === undefined || /^[0-9a-f]{64}$/.test(text(value)) ? value : refuse();
 const address = objectOf({ host: text, port: number });
 
 const report = objectOf({
@@ -44,7 +46,8 @@ const report = objectOf({
   isStable: (value) => (typeof value === "boolean" ? value : refuse()),
   engine: objectOf({ version: sentence, featureLevel: number }),
   services: listOf(objectOf({ name: sentence, version: sentence })),
-  programDigest: (value) => (value === undefined || /^[0-9a-f]{64}$/.test(text(value)) ? value : refuse()),
+  programDigest: optionalDigest,
+  loadedDigest: optionalDigest,
   signers: listOf(
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),

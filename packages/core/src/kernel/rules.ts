@@ -80,6 +80,10 @@ const FIRST_LEVEL = {
   clientSessions: 5,
   /** The `next` of an index's page is bound to its index and range, and a page refuses an `after` from elsewhere. */
   boundCursors: 5,
+  /** Files, the environment, processes and the network throw in commands, unless the service's definition allows them. */
+  guardedResources: 5,
+  /** An upgrade names a digest of all modules that its program loads, packages included. Earlier versions cannot compute that digest. */
+  loadedDigests: 5,
   /** Work is counted, and limited for each request, slot and identity. */
   workLimits: 5,
   /** The state has a quota, and identities may have shares of it. */

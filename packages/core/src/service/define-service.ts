@@ -20,6 +20,7 @@ import { type Beginning, parameterAt } from "./founding.ts";
 import { CustomState, PlainState, type Snapshots, setupRulesAt } from "./held-state.ts";
 import { encodeWrapped } from "./plain-data.ts";
 import { checkRefusals, type DeclaredRefusal } from "./refusal.ts";
+import { checkResources, type Resource } from "./resources.ts";
 import type { Service, ServiceId } from "./service.ts";
 import type { ServiceDescription } from "./service-description.ts";
 import { checkSchema, isSchema, type StandardSchema } from "./standard-schema.ts";
@@ -56,6 +57,8 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
   readonly events?: Events;
   /** The reasons for which the service refuses calls, each made by `refusal`. `/openapi.json` describes them. */
   readonly refusals?: readonly DeclaredRefusal[];
+  /** What this version may use of a replica's machine. Its author must ensure that all replicas get the same results. */
+  readonly allow?: readonly Resource[];
   readonly commands: Commands &
     CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">> &
     Synchronous<Commands>;
@@ -139,7 +142,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   ...{ name: true, version: true, previous: true, founding: true, initial: true, collections: true },
   ...{ commands: true, queries: true, events: true, convert: true, snapshot: true, restore: true },
   ...{ refusals: true, fromPrevious: true, unversioned: true },
-  ...{ convertEach: true, repairEach: true },
+  ...{ convertEach: true, repairEach: true, allow: true },
 };
 
 /**
@@ -229,10 +232,12 @@ export function buildService(
     queries,
     events,
   };
+  const allow = checkResources(definition.allow);
   const version: ServiceVersion = {
     ...id,
     contract,
-    create: () => new TypedService(id, parts),
+    allow,
+    create: () => Object.assign(new TypedService(id, parts), { allow }),
     previous: definition.previous,
     succession: { form, convert: definition.convert },
   };

@@ -3,6 +3,7 @@ import type { Entries } from "../state-tree/state-tree.ts";
 import type { BackgroundWork } from "./background-work.ts";
 import type { Json } from "./canonical-json.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
+import type { Resource } from "./resources.ts";
 import type { ServiceDescription } from "./service-description.ts";
 
 /** Identifies a service. The same commands lead to the same state only under the same version. */
@@ -18,6 +19,8 @@ export interface ServiceId {
 export interface Service {
   /** Optional. A service without an id runs only in a cluster whose genesis names no service. */
   readonly id?: ServiceId;
+  /** What the service may use of a replica's machine from feature level 5 on. Nothing if absent. */
+  readonly allow?: readonly Resource[] | undefined;
   /**
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
    * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the

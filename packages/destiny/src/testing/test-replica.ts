@@ -25,6 +25,7 @@ import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
+import { refuseUse, setResourcePolicy } from "@destiny/node/service/resource-guard";
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;
@@ -153,6 +154,7 @@ export class TestReplica {
     return withDeterminismGuard(() => {
       const removePortableBuiltIns = installPortableBuiltIns();
       const wasPortable = setPortable(true);
+      const policy = setResourcePolicy({ allow: this.#service.allow ?? [], onUse: refuseUse });
       const saved = new SavedBuiltIns();
       this.#builtIns = saved;
       try {
@@ -162,6 +164,7 @@ export class TestReplica {
           saved.refuseChanges();
         } finally {
           setPortable(wasPortable);
+          setResourcePolicy(policy);
           removePortableBuiltIns();
         }
       }

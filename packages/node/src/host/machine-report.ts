@@ -44,7 +44,7 @@ export function reportOf(
   const pending = role === "member" ? own.pending : follower.pending;
   return {
     ...idleReportOf({ hostKey: configuration.self.hostKey, role, epoch, services: services.versions }),
-    programDigest: services.programDigest,
+    ...services.digests,
     serial: pending?.change.serial ?? own.serial,
     pending: pending && pendingReportOf(pending, own.pending?.readiness),
     unready: follower.unready,

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { json } from "node:stream/consumers";
+import { parseArgs } from "node:util";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { surviveHangups } from "@destiny/system/process/hangup";
@@ -8,12 +9,14 @@ import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "../configurat
 import { checkAndRecordService } from "../configuration/service-memory.ts";
 import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
+import type { ProgramCode } from "../service/approved-code.ts";
 import { guardProcess, guardService, hardenProcess } from "../service/guard-service.ts";
-import { digestOfProgram } from "../service/loading/program-digest.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
+import { inspectProgram } from "../service/program-files.ts";
 import { endProcess } from "./end-process.ts";
 import { restartWith } from "./restart.ts";
 import {
+  ACCEPT_CHANGED_RESULTS,
   CONTINUES_STATE,
   DESCRIBE_SERVICE,
   EXIT_WITH_STDIN,
@@ -57,23 +60,25 @@ let intercept: ((service: Program) => void) | undefined;
 
 /**
  * Makes `replicaProgram` run no replica in this process. Resolves with the service if a program then calls
- * it.
+ * it with another service than `known`.
  */
-export function interceptReplicaProgram(): Promise<Program> {
+export function interceptReplicaProgram(known?: Program): Promise<Program> {
   firstCallResult = new Promise(() => undefined);
   return new Promise((resolve) => {
-    intercept = resolve;
+    intercept = (service) => {
+      if (service !== known) resolve(service);
+    };
   });
 }
 
 async function run({ service }: ReplicaProgramOptions): Promise<never> {
-  if (service !== undefined) hardenProcess();
   if (process.argv.includes(`--${DESCRIBE_SERVICE}`)) return sendServiceId(service ?? STORE_PROGRAM);
   const { argv } = process;
   const needsRestart = fixPowers();
   const program = service === undefined || argv[1] === undefined ? null : resolve(argv[1]);
-  const programDigest = program === null ? undefined : digestIfReadable(program);
   const replicated = service ?? STORE_PROGRAM;
+  const programCode = program === null ? undefined : await inspect(program, replicated);
+  if (service !== undefined) hardenProcess();
   const parent = argv.includes(`--${EXIT_WITH_STDIN}`) ? process.ppid : null;
   // Ignore write errors: the parent may have closed the pipes, and the log may be on a full disk.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
@@ -101,7 +106,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
         parent,
         stopping: stopping.signal,
         openSocket,
-        programDigest,
+        code: programCode,
       });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
@@ -110,13 +115,13 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   return endProcess(code);
 }
 
-/** The program's digest; undefined if its file is gone, or if the code came from the command line. */
-function digestIfReadable(program: string): string | undefined {
-  try {
-    return digestOfProgram(program);
-  } catch {
-    return undefined;
-  }
+/** The code of this process's program; undefined if the arguments name no folder, which `runReplica` reports. */
+async function inspect(file: string, program: Program): Promise<ProgramCode | undefined> {
+  const { config } = parseArgs({ options: { config: { type: "string" } }, strict: false }).values;
+  if (typeof config !== "string") return undefined;
+  const mayDiffer = process.argv.includes(`--${ACCEPT_CHANGED_RESULTS}`);
+  const served = (): Promise<Program> => interceptReplicaProgram(program);
+  return inspectProgram({ file, program, directory: resolve(config), mayDiffer, served });
 }
 
 /**
@@ -125,6 +130,7 @@ function digestIfReadable(program: string): string | undefined {
  * founding data throws a `ConfigurationError`.
  */
 async function sendServiceId(program: Program): Promise<never> {
+  if (program !== STORE_PROGRAM) hardenProcess();
   const service = newestOf(program);
   const isGiven = process.argv.includes(`--${FOUNDING_ON_STDIN}`);
   const founding = isGiven ? ((await json(process.stdin)) as Json) : undefined;

@@ -70,7 +70,7 @@ export const FOUNDING_ON_STDIN = "founding-on-stdin";
  */
 export const CONTINUES_STATE = "continues-state";
 /** Flag that lets a replay of the log give other results than the recorded ones. */
-const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
+export const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
 /** Flag with the port of a relay on this machine, through which the replica dials its peers. `--wan` sets it. */
 const WAN_RELAY = "wan-relay";
 const PORT_MAX = 65_535;

@@ -15,6 +15,7 @@ import { startReplica } from "../host/start.ts";
 import { hostLog, type Log } from "../observability/logger.ts";
 import { createMetrics } from "../observability/metrics.ts";
 import type { NodeAddresses } from "../observability/status-report.ts";
+import type { ProgramCode } from "../service/approved-code.ts";
 import { ServiceVersions } from "../service/service-versions.ts";
 import { MovingListener, openStatusListener } from "./listeners.ts";
 import { OwnGateway } from "./own-gateway.ts";
@@ -33,8 +34,8 @@ export interface Serving {
 
 /** The links between a replica and the life of its process. */
 export interface ProcessTies {
-  /** The digest of the program's files, taken when the process loaded them. */
-  readonly programDigest?: string | undefined;
+  /** The program's code; absent if the program has no file. */
+  readonly code?: ProgramCode | undefined;
   /**
    * The id of a process that this process must not outlive, even while a function of the service does not
    * return.
@@ -54,12 +55,15 @@ export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
   program: Program = STORE_PROGRAM,
-  { parent = null, programDigest, ...ties }: ProcessTies = {},
+  { parent = null, code, ...ties }: ProcessTies = {},
 ): Promise<Serving> {
   const options = {
     log: hostLog(log, "service"),
     assumed: readServiceMemory(configuration.directory)?.service,
-    code: { digest: programDigest, mayDiffer: configuration.acceptsChangedResults === true },
+    code: code ?? {
+      loadedDigest: () => new Error("it has no file"),
+      mayDiffer: configuration.acceptsChangedResults === true,
+    },
   };
   if (program === STORE_PROGRAM || program instanceof KeyValue)
     return serveWith(configuration, log, { services: new ServiceVersions(program, options), ...ties });

@@ -5,6 +5,7 @@ import {
   tagScheduled,
 } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { allowing } from "./resource-guard.ts";
 
 /** The part of a service's upgrade that concerns calls and scheduled commands. */
 export class CallUpgrade {
@@ -34,10 +35,18 @@ export class CallUpgrade {
 
   /** Converts the data by `convert`, and hands the scheduled commands to the next version. Returns why nothing has changed, or null. */
   run(convert: () => string | null): string | null {
-    const failure = this.#flawOfScheduled() ?? convert();
+    const failure = this.#flawOfScheduled() ?? this.withResources(convert);
     const [running] = this.#line;
     if (failure === null && this.#scheduled && running?.contract) tagScheduled(this.#scheduled, running);
     return failure;
+  }
+
+  /** Runs a conversion, which may use the resources that any version of the upgrade allows. */
+  withResources(convert: () => string | null): string | null {
+    return allowing(
+      this.#line.flatMap(({ allow }) => allow ?? []),
+      convert,
+    );
   }
 
   #flawOfScheduled(): string | null {

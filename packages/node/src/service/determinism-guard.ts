@@ -5,6 +5,7 @@ import promisedTimers from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { currentScope } from "./built-ins/command-scope.ts";
 import { type AgreedValues, agreedValues } from "./guarded-invocation.ts";
+import { guardResources } from "./resource-guard.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 /** The function that runs in place of a built-in function when a guarded service calls it. */
@@ -30,8 +31,8 @@ const restorers: (() => void)[] = [];
 
 /**
  * Replaces the built-in functions whose results differ between replicas. A replacement calls the original
- * unless a guarded service is running. The guard catches mistakes and is no sandbox: it does not cover files,
- * `process.env`, or functions that were stored in variables before this call.
+ * unless a guarded service is running. The guard catches mistakes and is no sandbox: it does not cover
+ * functions that were stored in variables before this call.
  */
 export function installDeterminismGuard(): void {
   if (isInstalled) return;
@@ -40,6 +41,7 @@ export function installDeterminismGuard(): void {
   guardRandomness();
   guardTimers();
   guardLocale();
+  guardResources(assign);
   // A service's state consists of proxies, which `structuredClone` refuses. So the proxies are replaced by
   // plain copies first.
   replaceBuiltIn(globalThis, "structuredClone", (original, self, [value, ...rest]) =>

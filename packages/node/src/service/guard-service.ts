@@ -14,6 +14,7 @@ import { runGuarded } from "./guarded-invocation.ts";
 import { surviveLateErrors } from "./late-errors.ts";
 import { installPortableBuiltIns } from "./portable/portable-built-ins.ts";
 import { usePortablePowers } from "./portable/portable-powers.ts";
+import { type ResourcePolicy, refuseUse, setResourcePolicy } from "./resource-guard.ts";
 
 interface WithFeatureLevel {
   readonly featureLevel?: number | undefined;
@@ -58,17 +59,20 @@ export function hardenProcess(): void {
 /**
  * Tells a service the feature level and the founding data of its cluster, and returns the service that the
  * replica runs. From level 3 on, `Date` and `Math.random` give the agreed values inside commands and queries;
- * other clocks and random sources, timers and the locale throw; and the process uses UTC. Throws a
+ * other clocks and random sources, timers and the locale throw; and the process uses UTC. From level 5 on,
+ * resources that are not allowed throw too; below, `onUse` is told of them. Throws a
  * `ConfigurationError` if the service cannot run at this level or with this data.
  */
 export function guardService(
   service: Service,
   { featureLevel = 1, founding, continues }: WithFeatureLevel & Origin,
   log: HostLog,
+  { allow = service.allow ?? [], onUse = () => undefined }: Partial<ResourcePolicy> = {},
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
   const isGuarded = guardProcess({ featureLevel });
+  setResourcePolicy({ allow, onUse: rulesOf({ featureLevel }).guardedResources ? refuseUse : onUse });
   const scope = isGuarded ? "guarded service" : "unguarded service";
   inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues));
   const enter: typeof runGuarded = isGuarded
@@ -99,9 +103,19 @@ export function guardService(
  * The service as the cluster of this genesis runs it: at its feature level, with its founding data, and
  * guarded. Throws as {@link guardService}.
  */
-export function guardForGenesis(service: Service, genesis: Genesis, log: HostLog): Service {
+export function guardForGenesis(
+  service: Service,
+  genesis: Genesis,
+  log: HostLog,
+  policy?: ResourcePolicy,
+): Service {
   const { founding, start } = genesis;
-  return guardService(service, { ...parametersOf(genesis), founding, continues: start !== undefined }, log);
+  return guardService(
+    service,
+    { ...parametersOf(genesis), founding, continues: start !== undefined },
+    log,
+    policy,
+  );
 }
 
 /**

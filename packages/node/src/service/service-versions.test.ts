@@ -249,9 +249,25 @@ test("access rules hold in every epoch, also for an instance", async () => {
   }
 });
 
+test("a service that has read a variable at level 4 is ready for level 5 only in a version that allows it", async () => {
+  const parts = { name: "stock", initial: () => ({}), commands: { read: () => process.env["PATH"] ?? "" } };
+  const reading = defineService(parts);
+  const allowed = defineService({ ...parts, version: 2, previous: reading, allow: ["environment"] });
+  const versions = versionsOf(allowed);
+  const service = versions.open(await epoch(0, v1, 4));
+  expect(versions.readiness(await epoch(1, v1, 5))).toBeNull();
+  const result = service.apply(reading.command("read"));
+  expect(versions.readiness(await epoch(1, v1, 5))).toContain("has used process.env.PATH");
+  expect(versions.readiness(await epoch(1, v2, 5))).toBeNull();
+  expect(versions.open(await epoch(1, v2, 5)).apply(allowed.command("read"))).toEqual(result);
+});
+
 const [APPROVED, OTHER] = ["a".repeat(64), "b".repeat(64)];
 const withCode = (program: Program, digest: string, mayDiffer = false) =>
-  new ServiceVersions(program, { log: () => undefined, code: { digest, mayDiffer } });
+  new ServiceVersions(program, {
+    log: () => undefined,
+    code: { sourceDigest: digest, loadedDigest: () => "c".repeat(64), mayDiffer },
+  });
 
 test("a program with another digest is not ready for an upgrade, and does not convert", async () => {
   const [first, unnamed] = [await epoch(0, v1, 4), await epoch(1, v2, 4)];
@@ -265,13 +281,19 @@ test("a program with another digest is not ready for an upgrade, and does not co
   expect(withCode(v2, APPROVED).readiness(next, first)).toBeNull();
 });
 
-test("after an upgrade, other code starts only with a later version or the operator's consent", async () => {
+test("after an upgrade, other code without a copy of the approved program starts only with the operator's consent", async () => {
   const inForce = { ...(await epoch(1, v1, 4)), programDigest: APPROVED };
   expect(() => withCode(v1, OTHER).open(inForce)).toThrow("needs a new version");
-  for (const versions of [withCode(v1, APPROVED), withCode(v2, OTHER), withCode(v1, OTHER, true)]) {
+  expect(() => withCode(v2, OTHER).open(inForce)).toThrow("the folder has no such copy");
+  for (const versions of [withCode(v1, APPROVED), withCode(v1, OTHER, true)]) {
     expect(versions.open(inForce).id?.version).toBe("1");
     expect(versions.readiness({ ...inForce, epoch: 2 })).toBeNull();
   }
+});
+
+test("a digest that was approved at level 4 stays valid at level 5", async () => {
+  const inForce = { ...(await epoch(1, v1, 5)), programDigest: APPROVED };
+  expect(withCode(v1, APPROVED).open(inForce).id?.version).toBe("1");
 });
 
 /** A schedule with one command that was scheduled below feature level 4, and a version that may declare that command. */

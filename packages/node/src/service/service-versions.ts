@@ -1,5 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
 import { Convertible } from "@destiny/core/service/versions/convertible";
@@ -20,24 +21,18 @@ import { applyAccessRules, notKeyValueStoreError } from "../genesis/access-rules
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 import type { HostLog } from "../observability/host-log.ts";
+import { ApprovedCode, type ProgramCode } from "./approved-code.ts";
 import { CallUpgrade } from "./call-upgrade.ts";
 import { guardForGenesis } from "./guard-service.ts";
 import { runConversion, tryConversion } from "./guarded-conversion.ts";
 import { lastingState } from "./lasting-state.ts";
+import { ResourceUses } from "./resource-uses.ts";
 
 /**
  * A trial runs a conversion of the service's data and discards the result. Its outcome is cached for this
  * many times the trial's duration, so that trials take a small share of a replica's time.
  */
 const CACHE_TIME_FACTOR = 30;
-
-/** The code of a replica's program, to compare with the digest that an epoch names. */
-export interface ProgramCode {
-  /** Undefined if the program has no file. */
-  readonly digest: string | undefined;
-  /** Whether the operator has chosen to run edited code, with `--accept-changed-results`. */
-  readonly mayDiffer: boolean;
-}
 
 export interface ServiceVersionsOptions {
   readonly log: HostLog;
@@ -56,6 +51,7 @@ interface OpenEpoch {
   readonly place: number;
   readonly convertible: Convertible;
   readonly service: Service;
+  readonly uses: ResourceUses;
 }
 
 /**
@@ -67,6 +63,7 @@ export class ServiceVersions {
   readonly versions: readonly ServiceId[];
   readonly #program: Program;
   readonly #ids: readonly (ServiceId | null)[];
+  readonly #approved: ApprovedCode | undefined;
   readonly #options: ServiceVersionsOptions;
   /**
    * The state that all epochs share, if the program is a service instance and so cannot create a new service
@@ -83,6 +80,7 @@ export class ServiceVersions {
     this.#program = program ?? STORE_PROGRAM;
     this.#options = options;
     this.#ids = versionsOf(this.#program);
+    this.#approved = options.code && new ApprovedCode(options.code, this.#ids.at(-1) ?? null, options.log);
     this.versions = this.#ids.filter((id) => id !== null);
     this.#sharedState = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
   }
@@ -97,8 +95,11 @@ export class ServiceVersions {
     return this.#createService(Math.max(0, this.#versionIndexOf(genesis)));
   }
 
-  get programDigest(): string | undefined {
-    return this.#options.code?.digest;
+  /** The digests that the machine reports, from which `destiny upgrade --service` takes one. */
+  get digests(): { programDigest: string | undefined; loadedDigest: string | undefined } {
+    const { code } = this.#options;
+    const loaded = this.#ids.length > 1 ? code?.loadedDigest() : undefined;
+    return { programDigest: code?.sourceDigest, loadedDigest: loaded instanceof Error ? undefined : loaded };
   }
 
   /** Why the last conversion in this epoch has failed; null if none has. */
@@ -115,10 +116,7 @@ export class ServiceVersions {
     const { log, watch } = this.#options;
     const place = this.#versionIndexOf(genesis);
     if (place < 0) throw this.#missingVersionError(genesis, "the cluster runs");
-    this.#checkCode(genesis, genesis);
-    if (this.#reasonOfOtherCode(genesis) !== null)
-      log("warn", "the program is not the approved one", { approved: genesis.programDigest ?? "" });
-    const made = this.#createService(place);
+    const made = this.#approved?.open(genesis)?.create() ?? this.#createService(place);
     applyAccessRules(made, genesis);
     const line = isInstance(this.#program) ? [] : lineOf(this.#program).slice(place);
     const convertible = new Convertible(
@@ -126,12 +124,13 @@ export class ServiceVersions {
       line,
       parametersOf(genesis).featureLevel,
     );
+    const uses = this.#runningEpoch?.place === place ? this.#runningEpoch.uses : new ResourceUses(log);
     let { service } = convertible;
     if (!(made instanceof KeyValue)) {
-      const guarded = guardForGenesis(service, genesis, log);
+      const guarded = guardForGenesis(service, genesis, log, { allow: made.allow ?? [], onUse: uses.note });
       service = watch?.(guarded) ?? guarded;
     }
-    this.#runningEpoch = { genesis, place, convertible, service };
+    this.#runningEpoch = { genesis, place, convertible, service, uses };
     this.#conversionFailure = null;
     this.#lastTrial = null;
     return service;
@@ -149,8 +148,8 @@ export class ServiceVersions {
   ): string | null {
     const place = this.#versionIndexOf(next);
     if (place < 0) return this.#missingVersionError(next, "the next epoch runs").message;
-    const otherCode = this.#flawOfCode(next, before);
-    if (otherCode !== null) return otherCode;
+    const otherCode = this.#approved?.flaw(next, before);
+    if (otherCode) return otherCode;
     if (next.access !== undefined && !(this.#createService(place) instanceof KeyValue))
       return notKeyValueStoreError().message;
     const running = (this.#runningEpoch?.genesis.epoch ?? 0) + 1 === next.epoch ? this.#runningEpoch : null;
@@ -173,7 +172,7 @@ export class ServiceVersions {
     const place = this.#versionIndexOf(next);
     if (place < 0) throw this.#missingVersionError(next, "the cluster changes to");
     if (place < running.place) throw new ConfigurationError(this.#downgradeReason(place, running));
-    this.#checkCode(next, running.genesis);
+    this.#approved?.check(next, running.genesis);
     const calls = this.#callUpgrade(running, next, scheduled);
     this.#conversionFailure =
       place === running.place
@@ -184,37 +183,6 @@ export class ServiceVersions {
     return this.#conversionFailure === null;
   };
 
-  /** Why the program is not the one that an epoch names; null if it is, or if the epoch names none. */
-  #reasonOfOtherCode({ programDigest: approved, service }: Genesis): string | null {
-    const { code } = this.#options;
-    if (approved === undefined || code === undefined || code.digest === approved) return null;
-    return (
-      `the administrators approved ${describeService(service ?? null)} as the program with the digest ${approved}, ` +
-      `and this program has ${code.digest ?? "none"}: start the replica with the approved program`
-    );
-  }
-
-  /**
-   * Why the program may not run `epoch`; null if it may. Only the approved program brings a new digest into
-   * force. Afterwards a program with a later version may run too, because the next upgrade begins so.
-   */
-  #flawOfCode(epoch: Genesis, before: Genesis | undefined): string | null {
-    const isInForce =
-      before?.programDigest === epoch.programDigest &&
-      isSameService(before?.service ?? null, epoch.service ?? null);
-    const hasLaterVersion = this.#versionIndexOf(epoch) < this.#ids.length - 1;
-    const isExcused = hasLaterVersion || this.#options.code?.mayDiffer === true;
-    return isInForce && isExcused ? null : this.#reasonOfOtherCode(epoch);
-  }
-
-  #checkCode(epoch: Genesis, before: Genesis): void {
-    const flaw = this.#flawOfCode(epoch, before);
-    if (flaw === null || this.#options.code?.mayDiffer === true) return;
-    throw new ConfigurationError(
-      `${flaw}. Changed code needs a new version of the service; --accept-changed-results skips this check for one start`,
-    );
-  }
-
   #callUpgrade({ place }: OpenEpoch, next: Genesis, scheduled: PendingCommands | undefined): CallUpgrade {
     const line = isInstance(this.#program) ? [] : lineOf(this.#program);
     return new CallUpgrade(line.slice(place, this.#versionIndexOf(next) + 1), parametersOf(next), scheduled);
@@ -223,7 +191,8 @@ export class ServiceVersions {
   #runTrial(running: OpenEpoch, place: number, calls: CallUpgrade): string | null {
     const start = performance.now();
     if (this.#lastTrial?.place !== place || start >= this.#lastTrial.until) {
-      const failure = calls.flaw() ?? tryConversion(running.convertible, this.#versionAt(place));
+      const failure =
+        calls.flaw() ?? calls.withResources(() => tryConversion(running.convertible, this.#versionAt(place)));
       const end = performance.now();
       this.#lastTrial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
     }
@@ -246,7 +215,9 @@ export class ServiceVersions {
         next.founding,
         true,
       );
-      return null;
+      return place === this.#runningEpoch?.place
+        ? this.#runningEpoch.uses.flawAt(rulesOf({ featureLevel }))
+        : null;
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
     } finally {

@@ -13,6 +13,7 @@ export interface Succession {
 /** One version of a service, as far as a replica needs it. `defineService` returns such an object. */
 export interface ServiceVersion extends ServiceId {
   create(): Service;
+  readonly allow?: Service["allow"];
   /** The version from which a cluster can be upgraded to this one. */
   readonly previous?: ServiceVersion | undefined;
   /**

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { type Genesis, type HostPort, parametersOf } from "../../genesis/genesis.ts";
 import { type AddressConflict, conflictsIn, nameAddress } from "./agreed-addresses.ts";
@@ -103,7 +104,12 @@ function signerWarnings(current: Genesis, next: Genesis): string[] {
 }
 
 function programWarnings(current: Genesis, next: Genesis): string[] {
-  if (next.programDigest !== undefined || isDeepStrictEqual(current.service, next.service)) return [];
+  if (isDeepStrictEqual(current.service, next.service)) return [];
+  if (next.programDigest !== undefined) {
+    return rulesOf(parametersOf(next)).loadedDigests
+      ? []
+      : ["Below feature level 5, the digest omits packages and some forms of import"];
+  }
   return [
     "WARNING: the change names no digest of the program, so any code with this version can come into force. " +
       "A digest needs feature level 4",

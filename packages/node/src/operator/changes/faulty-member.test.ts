@@ -76,6 +76,7 @@ test("an upgrade names the program that most members have, and the difference sh
   expect(describeDifference(current, { ...proposal, next: upgrade }).join()).toContain(A);
   expect(draftNext(surveyAfter(survey, upgrade), intent).programDigest).toBe(A);
   expect(() => upgraded(upgrade, { service: second, programDigest: B })).toThrow("a new version");
+  expect(upgraded(upgrade, { service: second, programDigest: B, sourceDigest: A }).programDigest).toBe(B);
 });
 
 test("at feature level 3 an upgrade names no digest and says so, unless it raises the level", () => {

@@ -9,9 +9,10 @@ import type { Survey } from "./survey.ts";
 export function reportedProgramOf(
   { programs }: Pick<Survey, "programs">,
   version: string,
+  kind: "programDigest" | "loadedDigest" = "programDigest",
 ): string | undefined {
-  const digests = (programs ?? []).flatMap(({ services, programDigest }) =>
-    services.some((each) => each.version === version) ? (programDigest ?? []) : [],
+  const digests = (programs ?? []).flatMap((program) =>
+    program.services.some((each) => each.version === version) ? (program[kind] ?? []) : [],
   );
   const countOf = (digest: string): number => digests.filter((each) => each === digest).length;
   const [first, second] = [...new Set(digests)].sort((one, other) => countOf(other) - countOf(one));

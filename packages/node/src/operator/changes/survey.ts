@@ -51,7 +51,7 @@ export interface Survey extends Basis {
   /** The addresses of epoch 0 that differ among the files. */
   readonly addressConflicts?: readonly AddressConflict[];
   /** The programs of the members that answer. */
-  readonly programs?: readonly Pick<MachineReport, "services" | "programDigest">[];
+  readonly programs?: readonly Pick<MachineReport, "services" | "programDigest" | "loadedDigest">[];
 }
 
 /**

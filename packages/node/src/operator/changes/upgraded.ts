@@ -9,6 +9,7 @@ const EPOCHS_LEVEL = 3;
 interface Upgrade {
   readonly service?: ServiceId | undefined;
   readonly programDigest?: string | undefined;
+  readonly sourceDigest?: string | undefined;
   readonly featureLevel?: number | undefined;
 }
 
@@ -62,6 +63,8 @@ function nextDigest(current: Genesis, wanted: Upgrade, featureLevel: number): st
   if (service === undefined) return current.programDigest;
   if (!rulesOf({ featureLevel }).programDigests) return undefined;
   if (service.version !== current.service?.version) return programDigest;
+  const isUnbound = current.programDigest === undefined || current.programDigest === wanted.sourceDigest;
+  if (isUnbound && rulesOf({ featureLevel }).loadedDigests) return programDigest ?? current.programDigest;
   if (current.programDigest === undefined)
     return featureLevel > parametersOf(current).featureLevel ? programDigest : undefined;
   if (programDigest === undefined || programDigest === current.programDigest) return current.programDigest;

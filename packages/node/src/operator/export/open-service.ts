@@ -1,8 +1,10 @@
+import { resolve } from "node:path";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
 import { guardProcess, hardenProcess } from "../../service/guard-service.ts";
 import { loadService } from "../../service/loading/load-service.ts";
+import { inspectProgram } from "../../service/program-files.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import type { Execution } from "./replay-log.ts";
 
@@ -14,6 +16,8 @@ export interface OpenServiceOptions {
   readonly assumed?: ServiceId | null | undefined;
   /** False if only the id of the service is needed, so that the built-ins need not be frozen. */
   readonly executesCommands?: boolean;
+  /** The folder of the replica whose log is replayed. Its copy of the approved program runs as it did in the replica. */
+  readonly directory?: string;
   readonly log: (line: string) => void;
 }
 
@@ -23,14 +27,21 @@ export interface OpenServiceOptions {
  */
 export async function openService(
   genesis: Genesis,
-  { program, assumed, executesCommands = true, log }: OpenServiceOptions,
+  { program, assumed, directory, executesCommands = true, log }: OpenServiceOptions,
 ): Promise<Execution> {
   // Install the guards against non-determinism before the module is loaded, because the module may keep a
   // reference to `Date.now` or compute a local date.
   if (program !== undefined) guardProcess(parametersOf(genesis));
   const loaded =
     program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);
+  const served = () => interceptReplicaProgram(loaded);
+  const inspected =
+    program && loaded && directory && genesis.programDigest
+      ? await inspectProgram({ file: resolve(program), program: loaded, directory, mayDiffer: false, served })
+      : undefined;
+  // An export must also work when the approved program is lost.
+  const code = inspected && { ...inspected, mayDiffer: true, keep: undefined };
   if (program !== undefined && executesCommands) hardenProcess();
-  const versions = new ServiceVersions(loaded, { assumed, log: (_, event) => log(event) });
+  const versions = new ServiceVersions(loaded, { assumed, code, log: (_, event) => log(event) });
   return { service: versions.open(genesis), convert: versions.convert };
 }

@@ -68,7 +68,7 @@ function formatFileAndLine(place: string): string {
 }
 
 /** Returns the default export if it is a service, or else the newest versions of all exported services. */
-function definitionsIn(exports: Readonly<Record<string, unknown>>): readonly ServiceVersion[] {
+export function definitionsIn(exports: Readonly<Record<string, unknown>>): readonly ServiceVersion[] {
   const main = exports["default"];
   if (isDefinition(main)) return [main];
   // The exports of a CommonJS module are the properties of its default export.

@@ -7,7 +7,7 @@ interface Features {
 }
 
 /** The method with which Node's own loaders run a CommonJS module. */
-interface CompilableModule {
+export interface CompilableModule {
   _compile(source: string, path: string): void;
 }
 

@@ -1,54 +1,39 @@
 import { createHash } from "node:crypto";
-import { readFileSync, realpathSync } from "node:fs";
-import { createRequire } from "node:module";
-import { resolve, sep } from "node:path";
-import { fileURLToPath } from "node:url";
-import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { dirname, relative } from "node:path";
+import { type ProgramModule, type TraceOptions, traceProgram } from "./program-trace.ts";
+import { normalizeText } from "./source-digest.ts";
 
-/** An `import`, `export … from` or `require` that names a path, a `file:` URL, or a `#name` of package.json. */
-const LOCAL_IMPORT = /\b(?:from|import|require)\s*\(?\s*(["'`])(\.\.?|(?:\.\.?\/|\/|file:|#)(?:(?!\1).)*)\1/g;
-const PACKAGES_FOLDER = `${sep}node_modules${sep}`;
-/** The folder of Destiny's own packages. A program in a checkout may import their JavaScript by a path. */
-const OWN_PACKAGES = resolve(
-  fileURLToPath(import.meta.url).split(/[\\/]node[\\/](?:dist|src)[\\/]/)[0] ?? "",
-);
+const ABSOLUTE_IMPORT = /^(import|require) (\/|file:).*/s;
 
 /**
- * The digest by which a change names a program: SHA-256, in hex, over the module and the local files that it
- * imports, directly or not. Installed packages are left out, and so are imports whose name is computed. The
- * program's place, a byte order mark and the kind of line ends have no effect. Runs none of the program's
- * code. Throws {@link ConfigurationError} if a file cannot be read.
+ * The digest by which a change names a program from feature level 5 on. Throws `ConfigurationError` if the
+ * program cannot be loaded.
  */
-export function digestOfProgram(file: string): string {
-  const hash = createHash("sha256");
-  try {
-    const files = new Set([realpathSync(createRequire(import.meta.url).resolve(resolve(file)))]);
-    for (const each of files) {
-      // Latin-1 keeps every byte, also of a file that is not text.
-      const text = readFileSync(each, "latin1")
-        .replace(/^\xEF\xBB\xBF/, "")
-        .replace(/\r\n?/g, "\n");
-      hash.update(`${text.length}\n${text}`, "latin1");
-      for (const [, , name = ""] of Buffer.from(text, "latin1").toString().matchAll(LOCAL_IMPORT)) {
-        const imported = localFileOf(name, each);
-        if (imported !== null) files.add(imported);
-      }
-    }
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    throw new ConfigurationError(`the program ${resolve(file)} cannot be read (${code})`);
-  }
-  return hash.digest("hex");
+export function digestOfProgram(file: string, options?: TraceOptions): string {
+  return digestOfModules(traceProgram(file, options));
 }
 
-/** The file that an import names; null if there is none, or if the file belongs to a package. */
-function localFileOf(name: string, importer: string): string | null {
-  try {
-    const path = createRequire(importer).resolve(name.startsWith("file:") ? fileURLToPath(name) : name);
-    const entersPackage = path.split(PACKAGES_FOLDER).length > importer.split(PACKAGES_FOLDER).length;
-    return entersPackage || path.startsWith(OWN_PACKAGES + sep) ? null : path;
-  } catch {
-    // The text may be a comment, or an import of types that Node never loads.
-    return null;
+/**
+ * SHA-256, in hex, over the content of each module and over which import leads to which module. The program's
+ * place, the order of loading, a byte order mark and the kind of line ends have no effect.
+ */
+export function digestOfModules(modules: readonly ProgramModule[]): string {
+  const hash = createHash("sha256").update("destiny loaded modules\n");
+  const byPath = new Map(modules.map((module) => [module.path, module]));
+  const numbers = new Map(modules.slice(0, 1).map(({ path }) => [path, 0]));
+  // The loop also visits the modules that it adds.
+  for (const path of numbers.keys()) {
+    const { content = "", imports = {} } = byPath.get(path) ?? {};
+    const links = Object.entries(imports)
+      .map(([key, target]) => ({
+        key: key.replace(ABSOLUTE_IMPORT, (_, kind) => `${kind} /${relative(dirname(path), target)}`),
+        target,
+      }))
+      .sort((one, other) => (one.key < other.key ? -1 : 1));
+    for (const { target } of links) numbers.set(target, numbers.get(target) ?? numbers.size);
+    const text = /\.(node|wasm)$/.test(path) ? content : normalizeText(content);
+    hash.update(JSON.stringify([text.length, links.map(({ key, target }) => [key, numbers.get(target)])]));
+    hash.update(text, "latin1");
   }
+  return hash.digest("hex");
 }

@@ -12,12 +12,18 @@ interface CompilerError {
  * file and the line.
  */
 export function readWithoutTypes(path: string): string {
+  return withoutTypes(readFileSync(path, "utf8"), path);
+}
+
+/** As {@link readWithoutTypes}, for a text. With `--experimental-transform-types`, all of TypeScript is translated. */
+export function withoutTypes(source: string, path: string): string {
+  const mode = Reflect.get(process.features, "typescript") === "transform" ? "transform" : "strip-only";
   // The compiler is large, and most threads that import this module never need it.
   const { transformSync } = createRequire(import.meta.url)(
     "@swc/wasm-typescript",
   ) as typeof import("@swc/wasm-typescript");
   try {
-    return transformSync(readFileSync(path, "utf8"), { mode: "strip-only", filename: path }).code;
+    return transformSync(source, { mode, filename: path }).code;
   } catch (error) {
     if (error instanceof Error) throw error;
     const { message, startLine = 1 } = error as CompilerError;

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { digestOfProgram } from "./program-digest.ts";
+import { sourceDigestOf } from "./source-digest.ts";
 
 const FILES = {
   "shop.js": 'import "./a.ts";\nimport "#d";\nimport "./node_modules/p/index.js";\nimport(`./b.cjs`);\n',
@@ -22,15 +22,15 @@ function digestWith(edit: (text: string, name: string) => string): string {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), edit(text, name));
   }
-  return digestOfProgram(join(folder, "shop.js"));
+  return sourceDigestOf(join(folder, "shop.js"));
 }
 
-test("the digest is the same in any folder, with any line ends and with a byte order mark", () => {
+test("the source digest is the same in any folder, with any line ends and with a byte order mark", () => {
   const windows = digestWith((text) => `\uFEFF${text.replaceAll("\n", "\r\n")}`);
   expect(windows).toBe(digestWith((text) => text));
 });
 
-test("the digest covers every local file that is imported, and no package", () => {
+test("the source digest covers every local file that is imported, and no package", () => {
   const plain = digestWith((text) => text);
   const isCovered = (edited: string): boolean =>
     digestWith((text, name) => (name === edited ? `${text} ` : text)) !== plain;

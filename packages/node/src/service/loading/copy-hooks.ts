@@ -1,0 +1,42 @@
+import type { InitializeHook, LoadHook, ResolveHook } from "node:module";
+import { fileURLToPath, pathToFileURL } from "node:url";
+
+/** What the hooks know of the copy of a program. */
+export interface CopyData {
+  /** The end of the URLs of the copy's modules, which keeps them apart from the files at the same paths. */
+  readonly mark: string;
+  /** The URL from which Destiny's packages are found. */
+  readonly home: string;
+  /** The only element is 1 while the copy loads. */
+  readonly isLoading: Int32Array;
+  /** By path: the source as an ES module, and where the imports lead. */
+  readonly modules: ReadonlyMap<string, { source: string; imports: Readonly<Record<string, string>> }>;
+}
+
+let copy: CopyData;
+
+/** For `module.register`: takes the copy. @public */
+export const initialize: InitializeHook<CopyData> = (given) => {
+  copy = given;
+};
+
+/** For `module.register`: leads the imports of the copy's modules to the copy. @public */
+export const resolve: ResolveHook = (name, context, nextResolve) => {
+  if (name.endsWith(copy.mark)) return { url: name, shortCircuit: true };
+  const { parentURL = "" } = context;
+  // The URL of a CommonJS module has no mark.
+  const mayBeCopy =
+    parentURL.endsWith(copy.mark) || (copy.isLoading[0] === 1 && parentURL.startsWith("file:"));
+  const importer = mayBeCopy ? copy.modules.get(fileURLToPath(parentURL)) : undefined;
+  if (importer === undefined) return nextResolve(name, context);
+  const path = importer.imports[`import ${name}`];
+  const query = /\?[^#]*/.exec(name)?.[0] ?? "";
+  if (path !== undefined) return { url: pathToFileURL(path).href + query + copy.mark, shortCircuit: true };
+  return nextResolve(name, /^@?destiny(\/|$)/.test(name) ? { ...context, parentURL: copy.home } : context);
+};
+
+/** For `module.register`: gives Node the sources of the copy. @public */
+export const load: LoadHook = (url, context, nextLoad) => {
+  const module = url.endsWith(copy.mark) ? copy.modules.get(fileURLToPath(url)) : undefined;
+  return module ? { format: "module", source: module.source, shortCircuit: true } : nextLoad(url, context);
+};

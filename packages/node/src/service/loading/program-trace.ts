@@ -1,0 +1,69 @@
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { resolve, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { OWN_PACKAGES } from "./source-digest.ts";
+
+/** How long a program may take to load. */
+export const LOAD_MILLIS_MAX = 120_000;
+const OUTPUT_BYTES_MAX = 256 * 2 ** 20;
+const TRACE_OPTIONS = ["--experimental-vm-modules", "--experimental-import-meta-resolve", "--no-warnings"];
+
+/** A file that Node has loaded for a program. */
+export interface TracedModule {
+  readonly path: string;
+  /** The paths that the module's imports lead to, by `import NAME` or `require NAME`. Node's and Destiny's modules are left out. */
+  readonly imports: Readonly<Record<string, string>>;
+  /** The names of the exports, if the CommonJS loader has the module. */
+  readonly exports: readonly string[] | null;
+}
+
+/** A module with its bytes, as Latin-1. */
+export interface ProgramModule extends TracedModule {
+  readonly content: string;
+}
+
+/** Options of {@link traceProgram}. */
+export interface TraceOptions {
+  /** `read` runs none of the program's code, and follows only declared imports and literal calls of `require`. */
+  readonly mode?: "run" | "read";
+  readonly execArgv?: readonly string[];
+  readonly args?: readonly string[];
+}
+
+/**
+ * Loads a program in a child process, and returns all modules that Node has loaded for it, the entry first
+ * (docs/adr/approved-code.md). Throws {@link ConfigurationError}.
+ */
+export function traceProgram(
+  file: string,
+  { mode = "run", execArgv = [], args = [] }: TraceOptions = {},
+): ProgramModule[] {
+  const path = resolve(file);
+  const main = fileURLToPath(compiledUrlOf("trace-main.js"));
+  const { output, error, status } = spawnSync(
+    process.execPath,
+    [...execArgv, ...TRACE_OPTIONS, main, mode, OWN_PACKAGES + sep, path, ...args],
+    {
+      stdio: ["ignore", "ignore", "pipe", "pipe"],
+      encoding: "utf8",
+      maxBuffer: OUTPUT_BYTES_MAX,
+      timeout: LOAD_MILLIS_MAX,
+      killSignal: "SIGKILL",
+    },
+  );
+  if (status !== 0 || !output[3]) {
+    const cause = error?.message ?? /^\w*Error\b.*/m.exec(output[2] ?? "")?.[0] ?? `status ${status}`;
+    throw new ConfigurationError(
+      `the program ${path} ${existsSync(path) ? `cannot be loaded: ${cause}` : "is missing"}`,
+    );
+  }
+  const modules = JSON.parse(output[3]) as TracedModule[];
+  return modules.map((module) => ({ ...module, content: readFileSync(module.path, "latin1") }));
+}
+
+/** The URL of a file of this folder in `dist`. Tests import this module as TypeScript, which other processes and threads cannot run. */
+export function compiledUrlOf(name: string): URL {
+  return new URL(`../../../dist/service/loading/${name}`, import.meta.url);
+}

@@ -1,0 +1,122 @@
+// The child process of `traceProgram`: loads a program, and writes what Node has resolved to descriptor 3.
+// It imports no package beforehand, because Node resolves the imports of a module only once.
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import Module, { createRequire, register } from "node:module";
+import { isAbsolute } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { types } from "node:util";
+import vm from "node:vm";
+import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
+import { loadTypeScript } from "./load-typescript.ts";
+import type { TracedModule } from "./program-trace.ts";
+import { readWithoutTypes } from "./strip-types.ts";
+
+const OWN_NAME = /^(destiny$|@?destiny\/)/;
+const LITERAL_REQUIRE = /\brequire\((["'])(.+?)\1\)/g;
+const TYPESCRIPT = /\.[cm]?ts$/i;
+
+const [runtime = "", , mode, ownFolder = "", program = "", ...args] = process.argv;
+const require = createRequire(import.meta.url);
+const entry = require.resolve(program);
+const { port1: reports, port2 } = new MessageChannel();
+/** For each importer, the files that its imports have led to. */
+const imports = new Map<string, Map<string, string>>();
+const loaded = new Set([entry]);
+/** The folders of Destiny's packages. The program may import another installation than this one. */
+const ownFolders = new Set([ownFolder]);
+const isOwn = (path: string): boolean => [...ownFolders].some((folder) => path.startsWith(folder));
+
+const pathOf = (url: string): string => (url.startsWith("file:") ? fileURLToPath(url) : url);
+
+function note(importer: string, kind: "import" | "require", name: string, path: string): void {
+  if (!isAbsolute(path) || statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return;
+  loaded.add(path);
+  if (OWN_NAME.test(name)) ownFolders.add(/^(.*\/(?:lib|packages)\/)[a-z]+\/dist\//.exec(path)?.[1] ?? path);
+  if (isOwn(path)) return;
+  imports.set(importer, (imports.get(importer) ?? new Map()).set(`${kind} ${name}`, path));
+}
+
+function noteRequire(importer: string, name: string): void {
+  try {
+    note(importer, "require", name, createRequire(importer).resolve(name));
+  } catch {
+    // A module may try to load an optional package.
+  }
+}
+
+function noteReports(): void {
+  for (let report = receiveMessageOnPort(reports); report; report = receiveMessageOnPort(reports)) {
+    const [importer, name, url] = report.message as [string, string, string];
+    note(pathOf(importer), "import", name, pathOf(url));
+  }
+}
+
+/** Resolves the imports that a module declares. Hooks do not see those of an ES module that `require` loads. */
+function noteDeclarations(path: string): void {
+  if (/\.(json|node)$/.test(path)) return;
+  const source = TYPESCRIPT.test(path) ? readWithoutTypes(path) : readFileSync(path, "utf8");
+  for (const name of declaredIn(source))
+    if (!OWN_NAME.test(name))
+      note(path, "import", name, pathOf(import.meta.resolve(name, pathToFileURL(path).href)));
+  if (mode === "read")
+    for (const [, , name = ""] of source.matchAll(LITERAL_REQUIRE)) noteRequire(path, name);
+}
+
+function declaredIn(source: string): readonly string[] {
+  try {
+    return new vm.SourceTextModule(source).dependencySpecifiers;
+  } catch {
+    // Not every CommonJS module is valid as an ES module.
+    return [];
+  }
+}
+
+function isCommonJs(path: string): boolean {
+  const cached = require.cache[path];
+  if (cached === undefined || !types.isModuleNamespaceObject(cached.exports)) return cached !== undefined;
+  // A CommonJS module may pass on the exports of an ES module.
+  return cached.children.some((child) => child.exports === cached.exports);
+}
+
+function tracedModules(): TracedModule[] {
+  noteReports();
+  // `createRequire` takes any path. What is loaded for a path that is no module counts as an import of the entry.
+  for (const [importer, files] of [...imports])
+    if (!loaded.has(importer) && !isOwn(importer))
+      imports.set(entry, new Map([...files, ...(imports.get(entry) ?? [])]));
+  const paths = new Set([entry]);
+  const modules: TracedModule[] = [];
+  for (const path of paths) {
+    const module = tracedModuleAt(path);
+    for (const imported of Object.values(module.imports)) paths.add(imported);
+    modules.push(module);
+  }
+  return modules;
+}
+
+function tracedModuleAt(path: string): TracedModule {
+  const exports = isCommonJs(path) ? Object.getOwnPropertyNames(require.cache[path]?.exports ?? {}) : null;
+  if (exports === null) noteDeclarations(path);
+  return { path, exports, imports: Object.fromEntries(imports.get(path) ?? []) };
+}
+
+async function load(): Promise<void> {
+  if (TYPESCRIPT.test(entry)) loadTypeScript();
+  register("./trace-hooks.js", import.meta.url, { data: port2, transferList: [port2] });
+  Module.prototype.require = new Proxy(Module.prototype.require, {
+    apply(original, importer: Module, [name]: [string]) {
+      noteRequire(importer.filename, name);
+      return original.call(importer, name);
+    },
+  });
+  // With these flags, a program that calls `serve` exits and starts no replica.
+  process.argv = [runtime, program, ...args, "--describe-service", "--continues-state"];
+  const exports = await import(pathToFileURL(entry).href);
+  const values = [...Object.values(exports), ...Object.values(exports.default ?? {})];
+  if (values.some((value) => "create" in Object(value) && "decode" in Object(value))) process.exit(0);
+}
+
+process.on("exit", (code) => {
+  if (code === 0) writeFileSync(3, JSON.stringify(tracedModules()));
+});
+if (mode === "run") await load();

@@ -1,0 +1,81 @@
+import { lstatSync } from "node:fs";
+import { dirname } from "node:path";
+import { type Program, versionsOf } from "../configuration/program.ts";
+import type { ProgramCode } from "./approved-code.ts";
+import { digestOfModules } from "./loading/program-digest.ts";
+import { type ProgramModule, traceProgram } from "./loading/program-trace.ts";
+import { sourceDigestOf } from "./loading/source-digest.ts";
+import { loadCopy, saveCopy } from "./program-copy.ts";
+
+/** A program that this process has loaded for the replica in `directory`. */
+interface LoadedProgram {
+  readonly file: string;
+  readonly program: Program;
+  readonly directory: string;
+  readonly mayDiffer: boolean;
+  served(): Promise<Program>;
+}
+
+type Trace = { readonly modules: readonly ProgramModule[]; readonly digest: string } | Error;
+
+/** Takes the digests of a program, and loads the copy of the approved program if that copy has to run. */
+export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode> {
+  const { file, program, directory, mayDiffer } = loaded;
+  const sourceDigest = sourceDigestIfReadable(file);
+  // A trace costs a process, and a program with one version needs it only if an epoch names a digest.
+  let trace = versionsOf(program).length > 1 ? traceOf(file) : undefined;
+  const traced = (): Trace => {
+    trace ??= traceOf(file);
+    return trace;
+  };
+  const loadedDigest = (): string | Error => {
+    const result = traced();
+    return result instanceof Error ? result : result.digest;
+  };
+  const has = (digest: string): boolean => digest === sourceDigest || digest === loadedDigest();
+  return {
+    ...{ sourceDigest, loadedDigest, mayDiffer },
+    copy: mayDiffer ? undefined : await loadCopy(directory, { ...loaded, has }),
+    keep(approved, service) {
+      const result = traced();
+      if (result instanceof Error) throw result;
+      saveCopy(directory, { approved, service, modules: result.modules });
+    },
+  };
+}
+
+function sourceDigestIfReadable(file: string): string | undefined {
+  try {
+    return sourceDigestOf(file);
+  } catch {
+    // The file is gone, or the code came from the command line.
+    return undefined;
+  }
+}
+
+/** The modules of the program, if their files are still those that this process has loaded. */
+function traceOf(file: string): Trace {
+  try {
+    const execArgv = process.execArgv.filter((option) => !/^--(inspect|watch)/.test(option));
+    const modules = traceProgram(file, { execArgv, args: process.argv.slice(2) });
+    const changed = [...linksIn(file), ...modules.map(({ path }) => path)].find(hasChangedSinceStart);
+    if (changed !== undefined) return new Error(`${changed} has changed since the process started`);
+    return { modules, digest: digestOfModules(modules) };
+  } catch (error) {
+    return error as Error;
+  }
+}
+
+/** The symbolic links on the way to a file, which a deployment may turn to another release. */
+function linksIn(path: string): string[] {
+  if (path === dirname(path)) return [];
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
+  return [...(isLink ? [path] : []), ...linksIn(dirname(path))];
+}
+
+function hasChangedSinceStart(path: string): boolean {
+  const { ctimeMs, mtimeMs, nlink } = lstatSync(path);
+  // A package manager that adds a hard link to a file changes only the file's ctime.
+  const changed = nlink > 1 ? mtimeMs : ctimeMs;
+  return changed > performance.timeOrigin && changed <= Date.now() + 1;
+}

@@ -1,0 +1,103 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, relative } from "node:path";
+import { STORE_PROGRAM } from "@destiny/node/configuration/program";
+import { digestOfModules, digestOfProgram } from "@destiny/node/service/loading/program-digest";
+import { compiledUrlOf, traceProgram } from "@destiny/node/service/loading/program-trace";
+import { inspectProgram } from "@destiny/node/service/program-files";
+import { expect, onTestFinished, test } from "vitest";
+
+const LIMIT = { timeout: 120_000 };
+const ES = "export default FEE;\n";
+const COMMON = "exports.fee = FEE;\n";
+/** A program that gets a fee through each form of import. */
+const MODULES = {
+  "shop.mts": `import { createRequire } from "node:module";
+    import a from /* a comment */ "./a%20a.mjs?query";
+    import b from "#b";
+    import c from "./c.json" with { type: "json" };
+    import { fee as d } from "common";
+    import e from "modern";
+    const name: string = "f";
+    const f = await import(new URL(name + ".mjs", import.meta.url).href);
+    const load = createRequire(import.meta.url);
+    const h = createRequire(new URL("lib/", import.meta.url))("./h.cjs");
+    export const fees = [a, b, c, d, e, f.default, load("./g.mjs").default, h.fee, (await h.later).default];`,
+  "a a.mjs": ES,
+  "b.ts": ES,
+  "c.json": "FEE",
+  "f.mjs": ES,
+  "g.mjs": 'export { default } from "./below-g.mjs";',
+  "below-g.mjs": ES,
+  "lib/h.cjs": `${COMMON}exports.later = import("./i.mjs");`,
+  "lib/i.mjs": ES,
+  "node_modules/common/index.js": 'exports.fee = require("dee" + "per").fee;',
+  "node_modules/deeper/index.js": COMMON,
+  "node_modules/modern/used.mjs": ES,
+};
+const FILES = {
+  ...MODULES,
+  "package.json": '{ "imports": { "#b": { "import": "./b.ts" } } }',
+  "node_modules/modern/package.json": '{ "exports": { "require": "./unused.js", "import": "./used.mjs" } }',
+  "node_modules/modern/unused.js": COMMON,
+};
+
+function write(
+  files: Record<string, string>,
+  fee = 1,
+  folder = realpathSync(mkdtempSync(join(tmpdir(), "program-"))),
+): string {
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text.replace("FEE", String(fee)));
+  }
+  return folder;
+}
+
+test("the digest covers the modules of all forms of import and of packages, in any folder", LIMIT, () => {
+  const folder = write(FILES);
+  const modules = traceProgram(join(folder, "shop.mts"));
+  expect(modules.map(({ path }) => relative(folder, path)).sort()).toEqual(Object.keys(MODULES).sort());
+  const digest = digestOfModules(modules);
+  for (const [at, module] of modules.entries()) {
+    const digestWith = (content: string) => digestOfModules(modules.with(at, { ...module, content }));
+    expect(digestWith(`${module.content} `)).not.toBe(digest);
+    expect(digestWith(module.content.replaceAll("\n", "\r\n"))).toBe(digest);
+  }
+  expect(digestOfProgram(join(write(FILES), "shop.mts"))).toBe(digest);
+});
+
+test("a copy gives the recorded fees beside the edited program at the same paths", LIMIT, () => {
+  const folder = write(FILES);
+  const entry = join(folder, "shop.mts");
+  const script = `import { importCopy } from "${compiledUrlOf("import-copy.js")}";
+    import { importModule } from "${compiledUrlOf("load-service.js")}";
+    const edited = await importModule(process.argv[2]);
+    const copy = await importCopy(${JSON.stringify(traceProgram(entry))}, process.argv[2], new Promise(() => {}));
+    console.log(copy.fees.join(""), edited.fees.join(""));`;
+  write({ ...FILES, "both.mjs": script }, 2, folder);
+  expect(String(execFileSync(process.execPath, [join(folder, "both.mjs"), entry]))).toBe(
+    "111111111 222222222\n",
+  );
+});
+
+test("reading a program with declared imports gives the fixed digest, and runs no code", LIMIT, () => {
+  const folder = write({
+    "shop.mjs": 'import "common";',
+    "node_modules/common/index.js": 'require("./fee"); require("fs").writeFileSync(__dirname + "/ran", "");',
+    "node_modules/common/fee.js": COMMON,
+  });
+  const digest = digestOfProgram(join(folder, "shop.mjs"), { mode: "read" });
+  expect(existsSync(join(folder, "node_modules/common/ran"))).toBe(false);
+  expect(digestOfProgram(join(folder, "shop.mjs"))).toBe(digest);
+  expect(digest).toMatchInlineSnapshot(`"0aefbfd39ece8128086233bffa94ca71d406f8c139478e4f7d557706b327347c"`);
+});
+
+test("a program whose file has changed since the process started has no digest", LIMIT, async () => {
+  const directory = write({ "shop.mjs": ES });
+  const given = { file: join(directory, "shop.mjs"), program: STORE_PROGRAM, directory, mayDiffer: false };
+  const code = await inspectProgram({ ...given, served: () => new Promise(() => undefined) });
+  expect(String(code.loadedDigest())).toContain("shop.mjs has changed since the process started");
+});
