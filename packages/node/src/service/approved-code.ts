@@ -42,7 +42,9 @@ export class ApprovedCode {
     const { programDigest: approved, service = null } = epoch;
     if (approved === undefined) {
       if (rulesOf(parametersOf(epoch)).loadedDigests && service && !isSameService(service, this.#newest))
-        this.#log("warn", "no digest binds the running version, so its rules come from the new program");
+        this.#log("warn", "no digest binds the running version, so its rules come from the new program", {
+          version: service.version,
+        });
       return undefined;
     }
     this.check(epoch, epoch);
@@ -92,10 +94,10 @@ export class ApprovedCode {
     return digest === this.#code.sourceDigest || digest === this.#code.loadedDigest();
   }
 
-  #copyFor({ programDigest, service = null }: Genesis): ServiceVersion | undefined {
+  #copyFor({ programDigest, service }: Genesis): ServiceVersion | undefined {
     const { copy } = this.#code;
     if (copy === undefined || "failure" in copy || copy.approved !== programDigest) return undefined;
-    return lineOf(copy.program).find((each) => isSameService(each, service));
+    return lineOf(copy.program).find((each) => isSameService(each, service ?? null));
   }
 
   #keep(approved: string, service: ServiceId | null): void {

@@ -112,7 +112,7 @@ function programWarnings(current: Genesis, next: Genesis): string[] {
   }
   return [
     "WARNING: the change names no digest of the program, so any code with this version can come into force. " +
-      "A digest needs feature level 4",
+      "A digest needs feature level 4, and --program FILE or replicas that have the version",
   ];
 }
 
