@@ -297,6 +297,90 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyQuotaNearlyUsed fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_state_bytes{job="destiny",instance="a"}', values: 81x60 }
+      - { series: 'destiny_state_quota_bytes{job="destiny",instance="a"}', values: 100x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyQuotaNearlyUsed",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyQuotaNearlyUsed stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_state_bytes{job="destiny",instance="a"}', values: 79x60 }
+      - { series: 'destiny_state_quota_bytes{job="destiny",instance="a"}', values: 100x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyQuotaNearlyUsed",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyShareNearlyUsed fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_share_used_ratio{job="destiny",instance="a"}', values: 0.9x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyShareNearlyUsed",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyShareNearlyUsed stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_share_used_ratio{job="destiny",instance="a"}', values: 0.7x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyShareNearlyUsed",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyDiskNearlyFull fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_disk_room_bytes{job="destiny",instance="a"}', values: 9x60 }
+      - { series: 'destiny_disk_bytes{job="destiny",instance="a"}', values: 100x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyDiskNearlyFull",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyDiskNearlyFull stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_disk_room_bytes{job="destiny",instance="a"}', values: 11x60 }
+      - { series: 'destiny_disk_bytes{job="destiny",instance="a"}', values: 100x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyDiskNearlyFull",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyWritesRefused fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_quota_refusals_total{job="destiny",instance="a"}', values: 0+1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyWritesRefused",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyWritesRefused stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_quota_refusals_total{job="destiny",instance="a"}', values: 5x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyWritesRefused",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyClocksDisagree fires
     interval: 1m
     input_series:

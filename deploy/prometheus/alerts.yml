@@ -96,6 +96,34 @@ groups:
         annotations:
           summary: A replica has too little processor time
           description: The event loop is more than 50 ms late.
+      - alert: DestinyQuotaNearlyUsed
+        expr: destiny_state_bytes / destiny_state_quota_bytes > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The state takes more than 80% of its quota
+          description: Delete data, or raise the quota with destiny quota.
+      - alert: DestinyShareNearlyUsed
+        expr: destiny_share_used_ratio > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A client uses more than 80% of its share
+          description: destiny quota names the client, and raises its share.
+      - alert: DestinyDiskNearlyFull
+        expr: destiny_disk_room_bytes / destiny_disk_bytes < 0.1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A replica's disk has little room left for the state
+          description: Delete data, or enlarge the disk. When f + 1 disks have no room, writes that grow the state are refused.
+      - alert: DestinyWritesRefused
+        expr: increase(destiny_quota_refusals_total[5m]) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Writes are refused for lack of room
+          description: The quota, a client's share or the disks are full. See destiny quota.
       - alert: DestinyClocksDisagree
         expr: destiny_clocks_disagree == 1
         for: 1m

@@ -31,6 +31,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   admins: async () => (await import("./commands/admins.ts")).adminsCommand(),
   clients: async () => (await import("./commands/clients.ts")).clientsCommand(),
   access: async () => (await import("./commands/access.ts")).accessCommand(),
+  quota: async () => (await import("./commands/quota.ts")).quotaCommand(),
   upgrade: async () => (await import("./commands/upgrade.ts")).upgradeCommand(),
   approve: async () => (await import("./commands/approve.ts")).approveCommand(),
   change: async () => (await import("./commands/change.ts")).changeCommand(),

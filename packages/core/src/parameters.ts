@@ -97,6 +97,12 @@ export interface Parameters {
   readonly eventsKept?: number | undefined;
   /** Size of the newest events that are kept; 1 GiB if absent. Up to an eighth more is stored. */
   readonly eventBytesKept?: number | undefined;
+  /** The size beyond which no command may grow the service's state; unlimited if absent. Needs feature level 5, as shares do. */
+  readonly quotaBytes?: number | undefined;
+  /** The share of each identity that `shares` does not name: the most that the entries which it created or enlarged last may take. Unlimited if absent. */
+  readonly shareBytes?: number | undefined;
+  /** The shares of single identities in bytes, by their ids. */
+  readonly shares?: Readonly<Record<string, number>> | undefined;
   /**
    * The maximum distance between the f + 1 clock readings that give an agreed time; 1 s if absent. The agreed
    * time lags by at most this much.

@@ -59,6 +59,8 @@ export type ErrorCode =
   | "LEASE_NOT_FOUND"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "LIMIT_EXCEEDED"
+  /** The write would exceed the state's quota or this client's share, or the disks are nearly full. Nothing has changed. Reads and deletes still work. */
+  | "QUOTA_EXCEEDED"
   /** The reason of a lock's signal: the lock was released or lost, or its lease was not renewed in time. */
   | "LOCK_LOST"
   /** The events after the cursor are no longer kept. */
@@ -163,6 +165,7 @@ function describe(error: unknown): Described | undefined {
 
 function describeFailed({ code }: OperationFailedError): Described {
   if (code === OutcomeCode.InvalidArguments) return ["BAD_ARGUMENT", ""];
+  if (code === OutcomeCode.QuotaExceeded) return ["QUOTA_EXCEEDED", ""];
   return code === OutcomeCode.Malformed
     ? ["UNKNOWN_OPERATION", ": does the cluster run this version of this service?"]
     : ["SERVICE_FAILED", "", code !== OutcomeCode.ServiceFailed];

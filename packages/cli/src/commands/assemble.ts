@@ -11,6 +11,7 @@ import { shellWord } from "../output/command-name.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
 import { clientsOption, withOption } from "./founding-options.ts";
 import { accessOption, jsonOption, programOption, repliesOption, slowOption, whole } from "./options.ts";
+import { quotaOption, shareOption } from "./quota-options.ts";
 import {
   fromOption,
   keepEventsMibOption,
@@ -62,6 +63,8 @@ export function assembleCommand(): Command {
     .addOption(repliesOption())
     .addOption(keepEventsOption())
     .addOption(keepEventsMibOption())
+    .addOption(quotaOption())
+    .addOption(shareOption())
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(assemble);

@@ -25,6 +25,7 @@ import {
   slowOption,
 } from "./options.ts";
 import { protocolOrFileOption, takeProtocolFiles } from "./protocol-options.ts";
+import { quotaOption, shareOption } from "./quota-options.ts";
 import {
   fromOption,
   keepEventsMibOption,
@@ -96,6 +97,8 @@ export function initCommand(): Command {
     .addOption(thresholdOption())
     .addOption(keepEventsOption())
     .addOption(keepEventsMibOption())
+    .addOption(quotaOption())
+    .addOption(shareOption())
     .option("--host-template <host>", "host of each replica, {i} standing for its id (default: 127.0.0.1)")
     .addOption(
       portOption(

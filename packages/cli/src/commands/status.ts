@@ -5,7 +5,9 @@ import { conversionRemarksOf } from "@destiny/node/gateway/live/conversion-remar
 import { divergences } from "@destiny/node/gateway/live/divergences";
 import { epochNumberOf, isGuest } from "@destiny/node/gateway/live/epoch-of-status";
 import { obstaclesOf } from "@destiny/node/gateway/live/obstacles";
+import { quotaWarningsOf } from "@destiny/node/gateway/live/quota-warnings";
 import { timeWarningsOf } from "@destiny/node/gateway/live/time-warnings";
+import { formatBytes } from "@destiny/node/gateway/live/wording";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { epochReportOf } from "@destiny/node/observability/epoch-facts";
@@ -48,6 +50,7 @@ The first table has a line for each replica:
               run destiny build-native on that machine and restart the replica
   engine      its version of Destiny / the highest feature level of that version
   service     the versions of the service that its program has
+  size        the size of the state, as it counts against the quota
 
 The second table has a line for each instance, or one for each opinion on it:
   instance    O orders; D0 disseminates the commands that replica 0 coordinates
@@ -63,7 +66,7 @@ With external signers, a third table has a line for each signer:
 
 Below the tables are what the cluster survives, who approves a new signer, the epoch, a
 pending change with who is not ready and why, the machines that join or leave, the
-progress of conversions and indexes with their failed entries, and warnings about clocks and the agreed time.
+progress of conversions and indexes with their failed entries, and warnings about clocks, the agreed time, the quota and the disks.
 
 Exit status 1 if commands cannot execute: too few replicas work, their states differ, or commands
 have waited for 10 s while nothing has executed.`;
@@ -111,7 +114,12 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
     const verdict = isKnown ? `\n${view.remarks[0]?.text}` : "";
     printLine(`${tableOf(found)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
     const reports = statuses.filter((each) => each !== null);
-    for (const line of [...conversionRemarksOf(reports), ...timeWarningsOf(reports)]) printLine(line);
+    for (const line of [
+      ...conversionRemarksOf(reports),
+      ...timeWarningsOf(reports),
+      ...quotaWarningsOf(reports),
+    ])
+      printLine(line);
   }
   if (failures.length > 0 || answering === 0) throwCause(found, dir);
   if (failures.length > 0) throw new Failure(failures.join(" "));
@@ -175,6 +183,7 @@ const HEADINGS = [
   "crypto",
   "engine",
   "service",
+  "size",
 ];
 
 function stateOf(report: StatusReport, isPresent: boolean): string {
@@ -196,6 +205,7 @@ function cellsOf(report: StatusReport): (string | number)[] {
     cryptoOf(report),
     engineText(report.engine),
     servicesText(report.services),
+    report.quota === undefined ? "-" : formatBytes(report.quota.bytes),
   ];
 }
 

@@ -1,5 +1,6 @@
 import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
+import { quotaOf } from "@destiny/node/genesis/quota";
 import { readAccessFile } from "@destiny/node/operator/init/access-file";
 import { readClientsFile } from "@destiny/node/operator/init/clients-file";
 import type { ClusterTerms } from "@destiny/node/operator/init/init-cluster";
@@ -17,6 +18,8 @@ export interface TermsOptions extends FoundingOptions {
   readonly slow: number;
   readonly keepEvents: number;
   readonly keepEventsMib: number;
+  readonly quota?: number;
+  readonly share?: number;
   readonly replies?: ReplyStyle;
   readonly access?: string;
   readonly from?: string;
@@ -80,7 +83,8 @@ export function checkOrigin({ from, cluster }: Pick<TermsOptions, "from" | "clus
 export async function termsOf(options: TermsOptions, command: Command): Promise<ClusterTerms> {
   const { name, program, clients, from } = options;
   checkOrigin(options);
-  const parameters = { slowReplicas: options.slow, replies: options.replies };
+  const quota = quotaOf({ quotaBytes: options.quota, shareBytes: options.share });
+  const parameters = { slowReplicas: options.slow, replies: options.replies, ...quota };
   const access = options.access === undefined ? undefined : readAccessFile(options.access);
   if (from === undefined) {
     const retention = { eventsKept: options.keepEvents, eventBytesKept: options.keepEventsMib * MIB };

@@ -67,7 +67,9 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
   ]);
   printLine(formatTable(["replica", "address", "clients", "HTTP", "status", "card", "signer"], members));
   const kinds = [...new Set(Object.values(schemes).flatMap((scheme) => scheme?.kind ?? []))].join(" and ");
-  const parameters = Object.entries(unusualParameters(genesis)).map(([key, value]) => `${key} = ${value}`);
+  const parameters = Object.entries(unusualParameters(genesis)).map(
+    ([key, value]) => `${key} = ${typeof value === "object" ? JSON.stringify(value) : value}`,
+  );
   const rows: Row[] = [
     ["name", name],
     ["protocol", `${protocol} with ${n} replicas, f = ${f}, ${kinds} certificates`],

@@ -24,6 +24,7 @@ export function resultOf(outcome: Outcome | undefined): Uint8Array {
 }
 
 const FAILURE_MESSAGES: ReadonlyMap<number, string> = new Map([
+  [OutcomeCode.QuotaExceeded, "the state has no room for this write"],
   [OutcomeCode.ServiceFailed, "the service threw"],
   [OutcomeCode.Malformed, "the service does not know such an operation"],
   [OutcomeCode.ResultTooLarge, "the result is above its limit"],

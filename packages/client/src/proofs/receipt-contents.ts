@@ -119,6 +119,7 @@ function describeOutcome(outcome: Outcome, { value, isOfStore }: DecodedCall): R
   if (refusal !== null) return { ok: false, code: refusal.code, message: refusal.reason };
   if (outcome.code === OutcomeCode.Malformed) return { ok: false, code: "UNKNOWN_OPERATION", message };
   if (outcome.code === OutcomeCode.InvalidArguments) return { ok: false, code: "BAD_ARGUMENT", message };
+  if (outcome.code === OutcomeCode.QuotaExceeded) return { ok: false, code: "QUOTA_EXCEEDED", message };
   const failure = readFailure(message);
   return { ok: false, code: failure.versions ? "OTHER_VERSION" : "SERVICE_FAILED", ...failure };
 }

@@ -16,6 +16,7 @@ import { Executor, type ExecutorOptions } from "./executor.ts";
 import { KeyTable } from "./idempotency/key-table.ts";
 import { KeyedRunner } from "./idempotency/keyed-runner.ts";
 import { type Identities, Membership } from "./membership.ts";
+import { StateQuota } from "./quota/state-quota.ts";
 import type { ReadSource } from "./reads/read-source.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
@@ -96,8 +97,12 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const events = new EventLog(parameters);
   // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
   const sources = parameters.treeFrom === 0 ? [new EventSource(events, service)] : [];
+  const quota = rulesOf(parameters).stateQuota
+    ? new StateQuota({ ...options, hostKeys, events, isStore: isKeyValue(service) })
+    : undefined;
   const executor = new Executor({
     ...options,
+    quota,
     ...{ n: faults.n, clients, members, epoch, time, events, schedule: time },
     keyed: rulesOf(parameters).idempotencyKeys ? new KeyedRunner(keys, time, hash) : undefined,
     get partitioned() {
@@ -107,13 +112,14 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const enterEpoch = (restore: () => void): void => {
     epoch.enter(restore);
     time.enterEpoch();
+    quota?.enterEpoch();
     const restoredAt = options.epoch?.restoredAt;
     if (restoredAt === undefined) return;
     events.renumberAfter(numberAtRestore(restoredAt, events.count));
     time.skipScheduledNumbers(events.restoreMark);
     time.forgetAgreedTime();
   };
-  const parts = { clients, members: epoch, service: service.state, direct: [events, time, keys] };
+  const parts = { clients, members: epoch, service: service.state, direct: [events, time, keys], quota };
   return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
 }
 

@@ -5,6 +5,7 @@ import type { CollectionProgress } from "../service/background-work.ts";
 import type { EpochStatus } from "./epochs/epochs.ts";
 import type { ExecutionState } from "./execution-state.ts";
 import type { KeyUsage } from "./idempotency/key-table.ts";
+import type { QuotaStatus } from "./quota/state-quota.ts";
 import type { TransferProgress } from "./state-transfer/state-transfer.ts";
 import type { PeerProgress } from "./status-exchange.ts";
 import type { TimeStatus } from "./time/clock-reader.ts";
@@ -39,6 +40,8 @@ export interface ReplicaStatus {
   readonly idempotency?: KeyUsage;
   /** The collections whose conversions or indexes are unfinished; undefined for a service without collections. */
   readonly conversions?: readonly CollectionProgress[] | undefined;
+  /** Undefined below feature level 5. */
+  readonly quota?: QuotaStatus | undefined;
   readonly epoch: EpochStatus;
   readonly instances: readonly InstanceStatus[];
 }
@@ -48,7 +51,7 @@ export function statusOfState(
   state: ExecutionState,
 ): Pick<
   ReplicaStatus,
-  "commands" | "clients" | "configuration" | "admittedWith" | "conversions" | "idempotency"
+  "commands" | "clients" | "configuration" | "admittedWith" | "conversions" | "idempotency" | "quota"
 > {
   const { executed, ownSince } = state.roster;
   return {
@@ -57,6 +60,7 @@ export function statusOfState(
     idempotency: state.keys.usage,
     configuration: executed,
     admittedWith: Number.isFinite(ownSince) ? ownSince : null,
+    quota: state.quota?.status,
     conversions: state.background()?.progress(),
   };
 }

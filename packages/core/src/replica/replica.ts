@@ -108,7 +108,7 @@ export class Replica {
     const state = createExecutionState({ ...options, ...this.#stateHooks() });
     this.#state = state;
     this.time = state.time;
-    const { clients, roster: members, members: epoch, executor, time } = state;
+    const { clients, roster: members, members: epoch, executor, time, quota } = state;
     this.#epoch = epoch;
     this.#history = historyInEpoch(given.history, epoch);
     const silence = new Silence(peersOf(self, faults.n));
@@ -131,7 +131,7 @@ export class Replica {
     });
     this.#handler = handler;
     const isBehind = (): boolean => checkpointer.behind;
-    this.#clock = new ClockReader({ ...options, ...common, time, orderer, handler, isBehind });
+    this.#clock = new ClockReader({ ...options, ...common, time, quota, orderer, handler, isBehind });
     this.#batches = new BatchSource({ ...options, handler, port: this.#port, checkpointer, epoch });
     this.#status = new StatusExchange({
       orderer,
@@ -392,7 +392,7 @@ export class Replica {
       this.#checkpointer.renew();
       this.#readmission.tick();
       this.#epochs.renew();
-      this.#clock.tick();
+      this.#clock.renew();
       this.#memory?.renew();
       this.announce();
       this.#port.setTimer(STATUS_TIMER, this.#options.parameters.statusPeriod);

@@ -11,6 +11,7 @@ import { MerkleTree } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import type { ClientTable } from "./client-table.ts";
+import type { StateQuota } from "./quota/state-quota.ts";
 import type { OlderCheckpoint, RestoredState, StateForm, TakenState, Taking } from "./state-form.ts";
 import type { Collecting } from "./state-transfer/collecting.ts";
 import type { Snapshot } from "./state-transfer/snapshots.ts";
@@ -54,6 +55,7 @@ export interface StateParts {
   readonly members: PagedState;
   readonly service: PagedState;
   readonly direct?: readonly DirectPart[] | undefined;
+  readonly quota?: StateQuota | undefined;
 }
 
 /**
@@ -67,7 +69,7 @@ export class TreeForm implements StateForm {
   readonly #directParts: readonly DirectPart[];
   readonly #service: PagedState;
   /** The part of the tree that holds the service's entries, if the service's state is a map. */
-  readonly #serviceEntries: Entries;
+  readonly #serviceEntries: PartEntries;
   /** The root of the tree at the newest checkpoint. */
   #checkpointRoot: Branch | null = null;
   /** Nodes that were replaced since the newest checkpoint. The next checkpoint lists them as dropped. */
@@ -80,12 +82,17 @@ export class TreeForm implements StateForm {
   #changedAtSlice = 0;
 
   /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
-  constructor(nodes: HotNodes, { clients, members, service, direct = [] }: StateParts, isNext = false) {
+  constructor(
+    nodes: HotNodes,
+    { clients, members, service, direct = [], quota }: StateParts,
+    isNext = false,
+  ) {
     this.#nodes = nodes;
     this.#tree = new StateTree(nodes);
-    this.#directParts = direct;
+    this.#directParts = quota === undefined ? direct : [...direct, quota];
     this.#service = service;
     this.#serviceEntries = new PartEntries(this.#tree, Part.Map);
+    quota?.attach(this.#tree, this.#serviceEntries);
     const parts: CopiedPart[] = [
       new ClientPart(clients, this.#tree),
       new PagedPart(Part.Members, members, this.#tree),
@@ -290,6 +297,8 @@ function walk(nodes: HotNodes, node: Node, visit: (node: Node) => boolean): void
  */
 export class PartEntries implements Entries {
   readonly tree: TreeView;
+  /** Called before each write while a quota watches the entries. `value` is undefined for a deletion. */
+  onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null = null;
   readonly #tree: StateTree;
   readonly #part: Part;
   /** One array for each length of a short key, because making an array takes longer than filling it. */
@@ -306,10 +315,12 @@ export class PartEntries implements Entries {
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
+    this.onWrite?.(key, value);
     return this.#tree.put(this.#keyOf(key), value);
   }
 
   delete(key: Uint8Array): boolean {
+    this.onWrite?.(key, undefined);
     return this.#tree.delete(this.#keyOf(key));
   }
 

@@ -19,6 +19,8 @@ export const Part = {
   Time: 5,
   /** The events that commands have emitted. */
   Events: 6,
+  /** The reports on the disks, and the owners of the entries that count towards shares of the quota. */
+  Quota: 9,
   /** The outcomes of commands with idempotency keys. */
   Idempotency: 11,
 } as const;

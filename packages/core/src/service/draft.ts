@@ -1,8 +1,11 @@
 import { PlainDataError } from "./canonical-json.ts";
+import type { Growth } from "./growth.ts";
 import type { Path } from "./plain-data.ts";
 
 /** The methods that a draft needs from the transaction to which it belongs. */
 export interface DraftOwner {
+  /** Present while a quota limits the state. */
+  readonly growth: Growth | undefined;
   /** Throws if the transaction has ended. */
   checkReadable(): void;
   /** Throws unless a command is running. */
@@ -42,6 +45,11 @@ export abstract class Draft<Target extends object = object> {
     this.#location = location;
     this.depth = location === null ? 0 : location.parent.depth + 1;
     this.proxy = new Proxy(target, this);
+  }
+
+  /** The draft of the object that contained this one before the command; undefined for the root. */
+  get parent(): Draft | undefined {
+    return this.#location?.parent;
   }
 
   /** Whether the object is still reached from the root through its original parents. Only for use after the command's last change. */

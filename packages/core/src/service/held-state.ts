@@ -65,10 +65,12 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
     this.#tree = new CopyingTree(copyData(initial, ["state"]));
   }
 
-  change<Result>(run: (state: State) => Result): Result {
+  change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {
     const tree = this.#tree;
     const result = this.plainReferences
-      ? new Transaction(this.dropsUndefined).change(tree.root, (state) => run(state as State))
+      ? new Transaction(this.dropsUndefined, invocation?.reserve).change(tree.root, (state) =>
+          run(state as State),
+        )
       : tree.change(() => run(tree.draft as State));
     this.pages.invalidate();
     return result;
@@ -115,10 +117,12 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
     this.#state = snapshots.restore(copyOf(this.#bytes));
   }
 
-  change<Result>(run: (state: State) => Result): Result {
+  change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {
     try {
       const result = this.read(run);
-      this.#bytes = this.#snapshots.snapshot(this.#state);
+      const bytes = this.#snapshots.snapshot(this.#state);
+      invocation?.reserve?.(bytes.length - this.#bytes.length);
+      this.#bytes = bytes;
       this.pages.invalidate();
       return result;
     } catch (error) {

@@ -40,6 +40,11 @@ export interface Invocation {
   readonly featureLevel?: number | undefined;
   /** The work of the operation so far. The store and collections add to the count, and a service with a state of its own may do so. */
   readonly work?: WorkMeter | undefined;
+  /**
+   * Present while a quota limits a state that has no `moveInto`. A command calls it before it commits, with the bytes by which its pages
+   * grow or, if negative, shrink. It throws if there is no room, and the service must then leave its state unchanged.
+   */
+  readonly reserve?: ((bytes: number) => void) | undefined;
   /** An id of 32 bytes that is unique among all operations of this cluster. */
   id(): Digest;
   /**

@@ -75,6 +75,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const { target } = this;
     const { length } = target;
     const old = target[index];
+    this.owner.growth?.note(target, [old], values);
     this.#markChanged(Math.min(index, length), index + 1);
     this.owner.record(this, values, () => {
       if (index < length) target[index] = old;
@@ -88,6 +89,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     if (length === before) return true;
     const removed = target.slice(length);
     target.length = length;
+    this.owner.growth?.note(target, removed, []);
     if (length > before) this.#markChanged(before, length);
     this.owner.record(this, [], () => {
       target.length = Math.min(before, length);
@@ -119,6 +121,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     const isShift = start === 0 && count === 1 && inserted.length === 0 && 0 in target;
     const removed = isShift ? [target.shift()] : target.splice(start, count, ...inserted);
     this.#hasMovedItems = true;
+    owner.growth?.note(target, removed, inserted);
     if (this.#changedTo > start) {
       if (this.#changedFrom > start) this.#changedFrom = Math.max(start, this.#changedFrom - removed.length);
       this.#changedTo += inserted.length;

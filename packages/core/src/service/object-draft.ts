@@ -58,6 +58,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const next = this.owner.unwrap(value);
     if (existed && Object.is(old, next)) return true;
     target[key] = next;
+    this.owner.growth?.note(target, existed ? [old] : [], [next], key);
     this.#written ??= new Map();
     if (!this.#written.has(key)) this.#written.set(key, !existed);
     this.owner.record(this, [next], () => {
@@ -73,6 +74,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const old = target[key];
     delete target[key];
     this.#written?.delete(key);
+    this.owner.growth?.note(target, [old], [], key);
     this.owner.record(this, [], () => {
       target[key] = old;
     });

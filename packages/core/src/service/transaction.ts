@@ -1,5 +1,6 @@
 import { checkScalar, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 import type { Draft, DraftOwner, Location } from "./draft.ts";
+import { Growth } from "./growth.ts";
 import { ListDraft } from "./list-draft.ts";
 import { ObjectDraft } from "./object-draft.ts";
 import { withPath } from "./plain-data.ts";
@@ -23,6 +24,8 @@ export class StateOutsideCommandError extends Error {
  * A transaction is used once. The cost depends on what the function touches, not on the size of the state.
  */
 export class Transaction implements DraftOwner {
+  readonly growth: Growth | undefined;
+  readonly #reserve: ((bytes: number) => void) | undefined;
   /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
   readonly #drafts = new Map<object, Draft>();
   readonly #changed = new Set<Draft>();
@@ -32,8 +35,10 @@ export class Transaction implements DraftOwner {
   readonly #dropsUndefined: boolean;
   #mode: "write" | "read" | "ended" = "read";
 
-  /** `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. */
-  constructor(dropsUndefined = true) {
+  /** `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. `reserve` is that of the invocation. */
+  constructor(dropsUndefined = true, reserve?: (bytes: number) => void) {
+    this.#reserve = reserve;
+    this.growth = reserve && new Growth((value) => this.unwrap(value));
     this.#dropsUndefined = dropsUndefined;
   }
 
@@ -114,6 +119,7 @@ export class Transaction implements DraftOwner {
       if (!draft.isInPlace()) continue;
       for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
     }
+    if (this.growth !== undefined) this.#reserve?.(this.growth.total(this.#changed));
     for (const [target, key, copy] of replacements) {
       if (copy === undefined) delete target[key];
       else target[key] = copy;

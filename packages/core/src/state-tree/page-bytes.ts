@@ -2,7 +2,7 @@ import { Leaf } from "../wire/merkle.ts";
 import { DecodeError } from "../wire/reader.ts";
 
 /** Size of an entry's header: the key's length (16 bits) and the value's length (32 bits), little-endian. */
-const HEAD_BYTES = 6;
+export const HEAD_BYTES = 6;
 /** Offset of the first entry, which follows the page's one-byte tag. */
 export const FIRST = 1;
 

@@ -44,7 +44,7 @@ export interface Entries {
 export interface TreeView {
   readonly hash: Hash;
   /**
-   * A number that changes when a restart or a state transfer replaces the entries. It may differ between
+   * A number that changes when a restart or a state transfer replaces the entries, or the quota undoes a command. It may differ between
    * replicas.
    */
   generation(): number;
@@ -90,6 +90,8 @@ export class StateTree implements Entries {
   #replaced: Replaced[] = [];
   #changedBytes = 0;
   #generation = 0;
+  /** The size of the entries of each part, with their headers. */
+  readonly #partBytes = new Float64Array(CELLS);
 
   constructor(nodes: HotNodes) {
     this.#nodes = nodes;
@@ -101,6 +103,16 @@ export class StateTree implements Entries {
   /** Total size of the pages created since the last capture. These pages cannot be evicted from memory. */
   get changedBytes(): number {
     return this.#changedBytes;
+  }
+
+  /** The size of the entries whose keys begin with this byte, which must be below 16. It depends only on those entries. */
+  bytesOf(first: number): number {
+    return this.#partBytes[first] as number;
+  }
+
+  /** Begins a new generation, so that services drop what they have cached about the entries. */
+  invalidate(): void {
+    this.#generation += 1;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -117,6 +129,7 @@ export class StateTree implements Entries {
     const at = pageBytes.findEntry(bytes, key);
     if (at >= 0 && this.#overwrite(page, bytes, at, value)) return true;
     const next = pageBytes.withEntry(bytes, at, { key, value });
+    (this.#partBytes[(key[0] ?? 0) % CELLS] as number) += next.length - bytes.length;
     // The path to a writable branch is writable, and a page that has not shrunk cannot be merged.
     if (branch.owner === this.#owner && next.length >= bytes.length)
       this.#storeSplitting(
@@ -134,7 +147,9 @@ export class StateTree implements Entries {
     const bytes = this.#nodes.bytesOf(page);
     const at = pageBytes.findEntry(bytes, key);
     if (at < 0) return false;
-    this.#replace(pathOf(key, digest), page, pageBytes.withoutEntry(bytes, at));
+    const next = pageBytes.withoutEntry(bytes, at);
+    (this.#partBytes[partOf(key)] as number) += next.length - bytes.length;
+    this.#replace(pathOf(key, digest), page, next);
     return true;
   }
 
@@ -166,11 +181,23 @@ export class StateTree implements Entries {
     return { root: this.#root, replaced };
   }
 
-  /** Replaces the tree by the tree with this root. Changes since the last capture are discarded. */
+  /** Replaces the tree by the tree with this sealed root. Changes since the last capture are discarded. */
   adopt(root: Branch): void {
     this.#root = root;
     this.#generation += 1;
     this.capture();
+    this.#measureParts();
+  }
+
+  /** A sealed branch knows the size of its pages, so only the pages directly below the root are read. */
+  #measureParts(): void {
+    const sizes = this.#partBytes.fill(0);
+    for (const [cell, node] of childrenOf(this.#nodes.cellsOf(this.#root), 0)) {
+      if (node instanceof Branch) sizes[cell] = node.length - node.pages * pageBytes.FIRST;
+      else
+        for (const { key, value } of entriesBelow(this.#nodes, node))
+          (sizes[partOf(key)] as number) += pageBytes.HEAD_BYTES + key.length + value.length;
+    }
   }
 
   #pathOf(key: Uint8Array): Digest {

@@ -18,6 +18,12 @@ export interface ClockReading {
   readonly elapsed?: number | undefined;
 }
 
+/**
+ * The rounds of the agreed time begin at 1. From feature level 5, a reading of this round is a report on the replica's disk, and its
+ * `clock` is the size of state for which that disk has room (docs/adr/quota.md).
+ */
+export const DISK_ROUND = 0;
+
 /** Encodes a reading as an operation. */
 export function encodeReading({ round, clock, elapsed }: ClockReading): Uint8Array {
   const out = new Writer(WITH_ELAPSED_BYTES).u8(Control.Reading).u48(round).u48(clock);

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Genesis, type GenesisClientPolicy, parametersOf } from "./genesis.ts";
+import { quotaOf } from "./quota.ts";
 
 /** The keys that a policy names: the admitted keys of a list, and otherwise the removed keys. */
 export function namedKeysOf(admission: GenesisClientPolicy): readonly string[] {
@@ -38,7 +39,7 @@ export function checkRemovedClients(genesis: Genesis): void {
 }
 
 /**
- * Whether the change to `next` alters clients or access rules, and keeps the members and their program, in a cluster where such a change
+ * Whether the change to `next` alters clients, access rules or the quota, and keeps the members and their program, in a cluster where such a change
  * needs no particular member. Results depend on this function. It ignores addresses, which may differ among the copies of a genesis.
  */
 export function isClientChange(current: Genesis, next: Genesis): boolean {
@@ -54,8 +55,8 @@ export function isClientChange(current: Genesis, next: Genesis): boolean {
   );
 }
 
-/** A text that is equal for equal lists and rules, however their objects were made. */
-function clientsOf({ admission, access }: Genesis): string {
+/** A text that is equal for equal lists, rules and quotas, however their objects were made. */
+function clientsOf({ admission, access, parameters }: Genesis): string {
   const rules = access?.map(({ clients, read, write }) => [clients, read, write]);
-  return JSON.stringify([admission.type, namedKeysOf(admission), rules]);
+  return JSON.stringify([admission.type, namedKeysOf(admission), rules, quotaOf(parameters)]);
 }

@@ -15,6 +15,7 @@ import { checkRemovedClients } from "./admission.ts";
 import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 import { checkProtocolFile, ownProtocolOf } from "./own-protocol.ts";
+import { checkQuota } from "./quota.ts";
 
 /**
  * Throws {@link ConfigurationError} if the fields of a genesis are inconsistent. Scheme keys and proofs of
@@ -41,6 +42,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkExternalSigners(genesis);
   checkFounding(genesis);
   checkAccessRules(genesis);
+  checkQuota(genesis);
 }
 
 /** Looks up a protocol. For an unknown name, throws a {@link ConfigurationError} listing the known names. */

@@ -2,6 +2,7 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { COMPOSITIONS } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
+import { QUOTA_LIMITS } from "@destiny/core/replica/quota/state-quota";
 import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
@@ -77,6 +78,15 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
   treeFrom: whole(0, COUNTER_MAX).optional(),
   eventsKept: whole(1, 2 ** 40).optional(),
   eventBytesKept: whole(1, 2 ** 40).optional(),
+  quotaBytes: whole(1, COUNTER_MAX).optional(),
+  shareBytes: whole(1, COUNTER_MAX).optional(),
+  shares: z
+    .record(hexOf(PUBLIC_KEY_BYTES), whole(1, COUNTER_MAX))
+    .refine(
+      (shares) => Object.keys(shares).length <= QUOTA_LIMITS.sharesMax,
+      `may name at most ${QUOTA_LIMITS.sharesMax} clients`,
+    )
+    .optional(),
   featureLevel: whole(1, Number.MAX_SAFE_INTEGER)
     .max(
       NEWEST_FEATURE_LEVEL,

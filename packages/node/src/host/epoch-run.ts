@@ -24,6 +24,7 @@ import { faultsOfGenesis, protocolOfGenesis, provesReplies } from "../genesis/ch
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
+import { type DiskSpace, DiskWatch } from "../observability/disk-space.ts";
 import type { ClientPort } from "../transport/clients/client-port.ts";
 import type { ClientServer } from "../transport/clients/client-server.ts";
 import type { Mesh } from "../transport/mesh/mesh.ts";
@@ -110,6 +111,7 @@ export class EpochRun {
   #clients: ClientServer | undefined;
   #standbyKey: MultisigMember | undefined;
   #nextEpoch: Genesis | undefined;
+  #diskWatch: DiskWatch | undefined;
   #approvals: OwnApprovals | undefined;
 
   constructor(shared: SharedParts, options: EpochRunOptions) {
@@ -152,6 +154,11 @@ export class EpochRun {
    */
   get awaitedApproval(): string | null {
     return this.#approvals?.lack(this.bootEpochAt(this.configuration.id)) ?? null;
+  }
+
+  /** Null while unknown, and at a machine that does not execute. */
+  get diskSpace(): DiskSpace | null {
+    return this.#diskWatch?.space ?? null;
   }
 
   /**
@@ -278,6 +285,8 @@ export class EpochRun {
     };
     const checked = openReplayCheck(life, configuration, { store, service: services.open(epoch), log });
     const { ordering, replies } = protocolOfGenesis(epoch);
+    this.#diskWatch = new DiskWatch({ ...configuration, store, log });
+    life.onStop(async () => this.#diskWatch?.stop());
     const mayLackKeys = hasGainedProofs(known.all);
     const options = {
       ...{ self: configuration.id, ordering, replies, identities, memory: this.#options.memory },
@@ -286,6 +295,7 @@ export class EpochRun {
         localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
+      diskRoom: () => this.diskSpace?.roomBytes ?? null,
       ...withDescription(
         withHistory(checked, configuration, { store, identity: known.identity }),
         configuration.genesis,

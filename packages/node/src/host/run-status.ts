@@ -33,6 +33,7 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
     peers: mesh.statistics().filter(({ peer }) => peer < n),
     clients: clients?.statistics() ?? EMPTY_CLIENT_STATISTICS,
     store: disk.store.statistics(),
+    disk: run.diskSpace,
     held: driver.held,
     misbehaviour: refusals.counts,
   };

@@ -4,6 +4,7 @@ import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { StoreStatistics } from "../store/store-types.ts";
 import type { ClientServerStatistics } from "../transport/clients/options.ts";
 import type { PeerStatistics } from "../transport/mesh/options.ts";
+import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 
 /** The signer that is in force for a member, as far as the reporting replica has executed. */
@@ -50,6 +51,7 @@ export interface NodeStatus {
   readonly peers: readonly PeerStatistics[];
   readonly clients: ClientServerStatistics;
   readonly store: StoreStatistics;
+  readonly disk?: DiskSpace | null;
   /** Number of effects that wait for the disk. */
   readonly held: number;
   /** Counts of refused input from peers, under the key "<peer> <reason>". */

@@ -65,7 +65,7 @@ function status(executed: number): NodeStatus & { ready: boolean } {
       { peer: 2, linked: true, links: 1, framesDropped: 9, ...traffic },
     ],
     clients: { connections: 1, clients: 1, underWayBytes: 0, accepted: 4, ...traffic },
-    store: { liveRecords: 1, historyBytes: 2, pendingBytes: 3, fileBytes: 4, groups: 5 },
+    store: { liveRecords: 1, historyBytes: 2, pendingBytes: 3, fileBytes: 4, reusableBytes: 0, groups: 5 },
     held: 11,
     ready: false,
     misbehaviour: new Map([

@@ -9,7 +9,7 @@ import type { NodeStatus } from "./node-status.ts";
 /** The state that a scrape looks at. */
 export type MetricsSource = Pick<
   NodeStatus,
-  "epoch" | "core" | "peers" | "store" | "clients" | "held" | "misbehaviour" | "awaitedApproval"
+  "epoch" | "core" | "peers" | "store" | "disk" | "clients" | "held" | "misbehaviour" | "awaitedApproval"
 > & { readonly ready: boolean };
 
 /**
@@ -36,6 +36,26 @@ const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
     "transfer_done_pages",
     "Pages of the current state transfer that have arrived",
     ({ transfer }) => transfer?.pagesDone ?? 0,
+  ],
+  [
+    "state_bytes",
+    "Size of the state that counts against its quota; NaN below feature level 5",
+    ({ quota }) => quota?.bytes ?? Number.NaN,
+  ],
+  [
+    "state_quota_bytes",
+    "The quota of the state; NaN without a quota",
+    ({ quota }) => quota?.quotaBytes ?? Number.NaN,
+  ],
+  [
+    "share_used_ratio",
+    "The highest usage of a share that names its client, as a part of that share",
+    ({ quota }) => Math.max(0, ...(quota?.shares ?? []).map(({ bytes, shareBytes }) => bytes / shareBytes)),
+  ],
+  [
+    "quota_refusals_total",
+    "Commands refused in this epoch because of the quota, a share or full disks",
+    ({ quota }) => quota?.refused ?? 0,
   ],
   ["state_transfers_total", "Completed state transfers", ({ transfers }) => transfers],
   ["clients", "Clients that have executed anything", (replica) => replica.clients],
@@ -147,6 +167,12 @@ const STORE_READINGS: readonly Reading<StoreStatistics>[] = [
 
 const HOST_READINGS: readonly Reading<MetricsSource>[] = [
   ["held_effects", "Messages and other effects that wait for a write to become durable", ({ held }) => held],
+  ["disk_bytes", "Size of the data folder's file system", ({ disk }) => disk?.totalBytes ?? Number.NaN],
+  [
+    "disk_room_bytes",
+    "What the state may still take on this disk, above the reserve for logs and checkpoints",
+    ({ disk }) => disk?.roomBytes ?? Number.NaN,
+  ],
   ["epoch", "Number of the epoch that the replica is in", ({ epoch }) => epoch.number],
   ["feature_level", "Feature level of that epoch", ({ epoch }) => epoch.featureLevel],
   [

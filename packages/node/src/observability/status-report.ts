@@ -1,6 +1,7 @@
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
+import type { QuotaStatus } from "@destiny/core/replica/quota/state-quota";
 import type { TransferProgress } from "@destiny/core/replica/state-transfer/state-transfer";
 import type { TimeStatus } from "@destiny/core/replica/time/clock-reader";
 import type { CollectionProgress } from "@destiny/core/service/background-work";
@@ -8,6 +9,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
+import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
 import type { NodeStatus, SignerInForce } from "./node-status.ts";
 
@@ -132,6 +134,10 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly time?: TimeStatus;
   /** The collections whose conversions or indexes are unfinished. Absent before version 0.4.0. */
   readonly conversions?: readonly ConversionReport[];
+  /** The size of the state and its limits. Absent below feature level 5. */
+  readonly quota?: QuotaStatus | undefined;
+  /** The disk of the data folder; null while unknown. Absent before version 0.5.0. */
+  readonly disk?: DiskSpace | null;
   /** Whether the native addon is in use. Absent before version 0.3.0. */
   readonly nativeCode?: boolean;
 }
@@ -191,6 +197,8 @@ export function statusReport(
     clients,
     queuedBytes,
     time: core.time,
+    quota: core.quota,
+    disk: status.disk ?? null,
     conversions: (core.conversions ?? []).map(({ failures: _, ...counts }) => counts),
     instances,
     refused: Object.fromEntries(misbehaviour),

@@ -71,6 +71,11 @@ class GuardedInvocation implements Invocation, AgreedValues {
     return this.#inner.featureLevel;
   }
 
+  get reserve(): Invocation["reserve"] {
+    const { reserve } = this.#inner;
+    return reserve && ((bytes) => inScope("replica", () => reserve(bytes)));
+  }
+
   id(): Digest {
     return inScope("replica", () => this.#inner.id());
   }

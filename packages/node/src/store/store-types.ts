@@ -25,6 +25,8 @@ export interface StoreStatistics {
   readonly historyBytes: number;
   readonly pendingBytes: number;
   readonly fileBytes: number;
+  /** The part of `fileBytes` that deleted state has left, and that new state fills first. */
+  readonly reusableBytes: number;
   /** The number of the log's groups since the store was opened. Each is one write with one sync. */
   readonly groups: number;
 }

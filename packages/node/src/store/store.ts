@@ -333,6 +333,7 @@ export class Store {
       historyBytes: reader.historyBytes,
       pendingBytes: pendingBytes + this.#groupCommit.pendingBytes + this.#nodes.waitingBytes,
       fileBytes: logBytes + this.#file.bytes + this.#nodes.fileBytes,
+      reusableBytes: this.#parts.nodeFile.reusableBytes,
       groups: this.#durable.groups,
     };
   }

@@ -115,11 +115,11 @@ export class OperationRunner {
     try {
       result = isCommand ? service.apply(body, invocation) : service.query(body, invocation);
     } catch (error) {
-      invocation?.endCommand(false);
-      return this.#failure(error);
+      return invocation?.endCommand(false) ?? this.#failure(error);
     }
     // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
-    invocation?.endCommand(true);
+    const refusal = invocation?.endCommand(true);
+    if (refusal) return refusal;
     if (result.length > LIMITS.resultBytesMax) return { ok: false, code: OutcomeCode.ResultTooLarge };
     return { ok: true, result };
   }

@@ -3,9 +3,11 @@ import { rulesOf } from "../../kernel/rules.ts";
 import { type Invocation, type ServiceEvent, TimeNeeded } from "../../service/invocation.ts";
 import { WORK, type WorkMeter } from "../../service/work.ts";
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
+import type { Outcome } from "../../wire/reply.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
+import type { StateQuota } from "../quota/state-quota.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
 import { ScheduleChanges, type ScheduleSink } from "./schedule-changes.ts";
 
@@ -46,6 +48,8 @@ export interface InvocationOptions {
   /** Receives the emitted events. Without a sink, events are validated and then dropped. */
   readonly events?: EventSink | undefined;
   readonly schedule?: ScheduleSink | undefined;
+  /** Absent below feature level 5. */
+  readonly quota?: StateQuota | undefined;
   /** The cluster's feature level; level 1 if absent. */
   readonly parameters?: { readonly featureLevel?: number | undefined };
 }
@@ -91,6 +95,12 @@ export class RunningInvocation implements Invocation {
     return this.#options.parameters?.featureLevel;
   }
 
+  get reserve(): Invocation["reserve"] {
+    const { quota } = this.#options;
+    if (!(this.#isInCommand && quota?.isActive === true && quota.isPaged)) return undefined;
+    return (bytes) => quota.reserve(bytes, this.#eventBytes);
+  }
+
   /** Whether `now` or `id` has thrown {@link TimeNeeded} in this operation. */
   get needsTime(): boolean {
     return this.#needsTime;
@@ -107,19 +117,29 @@ export class RunningInvocation implements Invocation {
   /** Allows events and scheduled commands until {@link endCommand}. */
   beginCommand(): void {
     this.#isInCommand = true;
+    const { quota } = this.#options;
+    if (quota?.isActive === true) quota.begin();
   }
 
-  /** Passes the command's events and scheduled commands on if the command has returned, and drops them otherwise. */
-  endCommand(hasReturned: boolean): void {
+  /**
+   * Passes the command's events and scheduled commands on if the command has returned and fits the quota, and drops them otherwise.
+   * Returns the outcome of a command that the quota refuses.
+   */
+  endCommand(hasReturned: boolean): Outcome | null {
+    const { quota } = this.#options;
+    let refusal: Outcome | null = null;
+    if (this.#isInCommand && quota?.isActive === true)
+      refusal = hasReturned ? quota.commit(this.caller, this.#eventBytes) : quota.abort();
     this.#isInCommand = false;
-    if (this.#events.length === 0 && this.#scheduleChanges === null) return;
+    if (this.#events.length === 0 && this.#scheduleChanges === null) return refusal;
     const [events, scheduleChanges] = [this.#events, this.#scheduleChanges];
     this.#events = [];
     this.#scheduleChanges = null;
     this.#eventBytes = 0;
-    if (!hasReturned) return;
+    if (!hasReturned || refusal !== null) return refusal;
     for (const event of events) this.#options.events?.append(event, this.#occasion.caller);
     scheduleChanges?.commit();
+    return null;
   }
 
   id(): Digest {

@@ -2,9 +2,11 @@ import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import type { Parameters } from "../../parameters.ts";
-import { type ClockReading, encodeReading } from "../../wire/clock-reading.ts";
+import { type ClockReading, DISK_ROUND, encodeReading } from "../../wire/clock-reading.ts";
 import type { Hash } from "../../wire/value.ts";
 import { signHostRequest } from "../host-request.ts";
+import { DiskReporter } from "../quota/disk-reporter.ts";
+import type { StateQuota } from "../quota/state-quota.ts";
 import { TIME_TIMER } from "../root-timers.ts";
 import type { AgreedTime } from "./agreed-time.ts";
 import type { CountedReading } from "./agreement.ts";
@@ -32,6 +34,8 @@ export interface ClockOptions {
   readonly clock?: (() => number) | undefined;
   /** Milliseconds on a clock that nobody sets. Without it, the replica notices no steps of `clock`. */
   readonly monotonicClock?: (() => number) | undefined;
+  /** The free bytes of this replica's disk above its reserve, or null if unknown. Reports on the disk travel as readings. */
+  readonly diskRoom?: (() => number | null) | undefined;
   /** Called when `aheadMillis` or `jumpMillis` of the status has become 0, or has ceased to be 0. */
   readonly onTimeStatus?: ((status: TimeStatus) => void) | undefined;
   /**
@@ -50,6 +54,7 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly time: AgreedTime;
+  readonly quota?: StateQuota | undefined;
   readonly epoch?: { readonly number: number } | undefined;
   /** Whether this replica is catching up with its peers. It then submits no readings. */
   readonly isBehind: () => boolean;
@@ -84,6 +89,7 @@ export class ClockReader {
   readonly #time: AgreedTime;
   readonly #clock: LocalClock | null;
   readonly #pace = new StepPace();
+  readonly #disk: DiskReporter | undefined;
   #seenChanges = 0;
   #round = 0;
   /** The number of readings that this replica has taken in the round `#round`. */
@@ -104,6 +110,8 @@ export class ClockReader {
   constructor(options: ClockReaderOptions) {
     this.#options = options;
     this.#time = options.time;
+    const host = options.hostKeys?.[options.self];
+    this.#disk = options.quota && host !== undefined ? new DiskReporter(options.quota, host) : undefined;
     // A new epoch may begin with background work, which should not wait for the first status period.
     if (options.time.mayHaveBackgroundWork) this.#seenChanges = -1;
     this.#clock = options.clock === undefined ? null : new LocalClock(options.clock, options.monotonicClock);
@@ -114,6 +122,15 @@ export class ClockReader {
     const clocksDisagree = this.#disagreedRound === round && isAwaited;
     const [aheadMillis, jumpMillis] = [this.#aheadMillis, this.#jumpMillis];
     return { agreed, deferred: deferred.size, scheduled, clocksDisagree, aheadMillis, jumpMillis };
+  }
+
+  /** To be called in every status period. Submits a report on the disk and a reading of the clock, if they are due. */
+  renew(): void {
+    const { diskRoom, isBehind } = this.#options;
+    const room = diskRoom?.() ?? null;
+    const report = room !== null && this.#time.isAvailable && !isBehind() ? this.#disk?.tick(room) : null;
+    if (report) this.#submit({ round: DISK_ROUND, clock: report.capacity }, report.repeats);
+    this.tick();
   }
 
   /** To be called after events. Does nothing unless the replicated time has changed. */
@@ -198,15 +215,19 @@ export class ClockReader {
   }
 
   #submitReading(clock: number): void {
-    const { self, hostKeys, time, epoch } = this.#options;
-    const client = hostKeys?.[self];
-    if (client === undefined) return;
     const repeats = this.#readingCount;
     this.#readingCount += 1;
     if (repeats > 1) this.#noteDisagreement();
+    this.#submit(this.#takeReading(clock), repeats);
+  }
+
+  #submit(reading: ClockReading, repeats: number): void {
+    const { self, hostKeys, time, epoch } = this.#options;
+    const client = hostKeys?.[self];
+    if (client === undefined) return;
     const floor = (epoch?.number ?? 0) * TIMESTAMPS_PER_EPOCH;
     this.#timestamp = Math.min(Math.max(this.#timestamp, time.lastReading(client), floor) + 1, COUNTER_MAX);
-    const operations = [encodeReading(this.#takeReading(clock))];
+    const operations = [encodeReading(reading)];
     const fields = { client, timestamp: this.#timestamp, operations };
     signHostRequest(this.#options, fields, (request) => {
       request.valid = true;

@@ -13,6 +13,7 @@ import type { EpochState } from "../epochs/epoch-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
 import { NO_TIME, type TimeAnswer } from "../operations/running-invocation.ts";
 import type { ScheduledCommand } from "../operations/schedule-changes.ts";
+import { QUOTA_LIMITS } from "../quota/state-quota.ts";
 import type { AgreedTime } from "./agreed-time.ts";
 import { bytesOf, type Deferred } from "./deferred-requests.ts";
 import { TIME_LIMITS } from "./limits.ts";
@@ -80,6 +81,7 @@ export class RequestRunner {
     if (time?.isReading(request) !== true) return false;
     if (request.valid !== true) return true;
     time.executeReading(request);
+    this.#options.quota?.takeReading(request);
     taken?.(request.client, request.timestamp);
     return true;
   }
@@ -209,6 +211,7 @@ export class RequestRunner {
     const operation = encodeOperation(OperationKind.Command, scheduled.command);
     const outcome = this.#operations.runOne(operation, occasion, 0);
     if (outcome?.ok !== false) return;
+    if (outcome.code === OutcomeCode.QuotaExceeded) return time.postpone(scheduled, QUOTA_LIMITS.retryMillis);
     const retryMillis = rulesOf(parameters).largeCollections ? retryMillisOf(outcome) : undefined;
     if (retryMillis === undefined) onScheduledFailure?.(scheduled, outcome);
     else time.postpone(scheduled, retryMillis);

@@ -1,4 +1,5 @@
 import { present } from "../../kernel/invariant.ts";
+import { HEAD_BYTES } from "../../state-tree/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { WORK } from "../work.ts";
@@ -88,6 +89,12 @@ export class ChangeHistory {
   /** The etcd revision, including the changes that the running operation has made so far. */
   get revision(): number {
     return this.#marks.revision + Number(this.#pending.length > 0);
+  }
+
+  /** What the history takes in the state tree, whose keys have one more byte. The state's quota leaves this out. */
+  get storedBytes(): number {
+    const { changes, bytes, firstChunk, lastChunk } = this.#marks;
+    return changes === 0 ? 0 : bytes + (lastChunk - firstChunk + 1) * (HEAD_BYTES + 1 + keyOfChunk(0).length);
   }
 
   /** The oldest revision at which a read or a watch may begin. */

@@ -31,6 +31,8 @@ const FIRST_REVISION_KEY = recordKey(RecordKind.FirstRevision);
 /** The revisions that are reported for every key while the store keeps no revisions. */
 const NO_REVISIONS: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 
+type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel">;
+
 /** A value with the store's revisions, and with the revisions that etcd's API shows. */
 interface Found extends Stored {
   readonly etcdRevisions: Revisions;
@@ -57,7 +59,7 @@ export class StoreDraft {
   readonly #events: ServiceEvent[] = [];
   readonly #expectedChanges: number;
   readonly #restoreMark: number;
-  readonly #invocation: Invocation;
+  readonly #invocation: DraftContext;
   /** The operation's work before this draft. An operation may run on two drafts. */
   readonly #workBefore: number;
   #changes = 0;
@@ -75,7 +77,7 @@ export class StoreDraft {
    * The revision of all changes of an operation is the number of its last event, so the draft must know the
    * number of changes in advance. After a restore, revisions and lease ids continue above `restoreMark`.
    */
-  constructor(entries: Entries, expectedChanges: number, invocation: Invocation) {
+  constructor(entries: Entries, expectedChanges: number, invocation: DraftContext) {
     const { restoreMark = 0, work } = invocation;
     this.tree = present(entries.tree, "entries in a state tree");
     this.#writes = new PendingWrites(entries, work);

@@ -45,6 +45,7 @@ const ETCD_ERRORS = {
   "wrong token": ["Unauthenticated", "invalid auth token"],
   "wrong password": ["InvalidArgument", "authentication failed, invalid user ID or password"],
   "no authentication": ["FailedPrecondition", "authentication is not enabled"],
+  "no space": ["ResourceExhausted", "mvcc: database space exceeded"],
   busy: ["ResourceExhausted", "too many requests"],
   "timed out": ["Unavailable", "request timed out"],
   stopped: ["Unavailable", "server stopped"],
@@ -67,6 +68,7 @@ export function grpcErrorOf(error: unknown): GrpcError | undefined {
   if (status === 413 || status === 422) return etcdError("too large", message);
   if (status === 501) return etcdError("not capable", message);
   if (status === 504) return etcdError("timed out");
+  if (status === 507) return etcdError("no space");
   if (code === "no-such-lease") return etcdError("lease not found");
   if (code === "busy") return etcdError("busy");
   return new GrpcError(status === 503 ? Status.Unavailable : Status.Unknown, message);

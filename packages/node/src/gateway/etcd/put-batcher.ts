@@ -8,7 +8,7 @@ import type { EtcdStore } from "./etcd-store.ts";
 /** The keys and values of a batch of several puts have at most this size. */
 const BATCH_BYTES_MAX = 131_072;
 /** With these codes the store refuses a batch because of one of its puts, and executes none. */
-const REFUSALS: readonly string[] = ["access-denied", "no-such-lease", "limit-exceeded"];
+const REFUSALS: readonly string[] = ["access-denied", "no-such-lease", "limit-exceeded", "quota-exceeded"];
 
 interface WaitingPut extends BlindPut {
   readonly resolve: (revision: number) => void;

@@ -76,6 +76,8 @@ export type GatewayErrorCode =
   | "bad-version"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "limit-exceeded"
+  /** The write would exceed the state's quota or the gateway's share, or the disks are nearly full. Nothing has changed. Reads and deletes still work. */
+  | "quota-exceeded"
   /**
    * Another lease still holds the lock. Repeat the request to keep waiting, or send `DELETE` to stop waiting.
    */

@@ -117,6 +117,8 @@ export function httpErrorOfOutcome({ code, text = "" }: Outcome & { readonly ok:
       return new HttpError(400, "bad-operation", "The service does not know such an operation.");
     case OutcomeCode.InvalidArguments:
       return new HttpError(400, "bad-operation", "The arguments do not fit their schema.");
+    case OutcomeCode.QuotaExceeded:
+      return new HttpError(507, "quota-exceeded", toSentence(text || "the state has no room for this write"));
     case OutcomeCode.ResultTooLarge:
       return new HttpError(413, "result-too-large", "The result is above its limit.");
     default:

@@ -6,6 +6,7 @@ import { divergences } from "./divergences.ts";
 import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
 import { type Obstacle, obstaclesOf, SILENT_SECONDS } from "./obstacles.ts";
+import { quotaWarningsOf } from "./quota-warnings.ts";
 import { timeWarningsOf } from "./time-warnings.ts";
 import { formatDuration, formatReplicaNames } from "./wording.ts";
 
@@ -220,6 +221,7 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
       noticeRemark(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
     ),
     ...timeWarningsOf(statuses).map(noticeRemark),
+    ...quotaWarningsOf(statuses).map(noticeRemark),
     ...conversionRemarksOf(statuses).map(noticeRemark),
     ...pendingChangeRemarks(statuses),
     ...complaintRemarks(sight),

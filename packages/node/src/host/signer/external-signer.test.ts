@@ -91,7 +91,14 @@ test("a replica that waits logs one reason once, and stops when it is told to", 
 
 test("a replacement that has served counts as new beside data that names no signer", async () => {
   const configuration = await withSigner();
-  const statistics = { liveRecords: 9, historyBytes: 0, pendingBytes: 0, fileBytes: 0, groups: 0 };
+  const statistics = {
+    liveRecords: 9,
+    historyBytes: 0,
+    pendingBytes: 0,
+    fileBytes: 0,
+    reusableBytes: 0,
+    groups: 0,
+  };
   const store = { statistics: () => statistics, loadCheckpoint: () => undefined };
   const isLost = (bootEpoch: number) => originOf(configuration, store, { past: "started", bootEpoch }).lost;
   expect([isLost(dealt.self.signer.bootEpoch), isLost(card.bootEpoch)]).toEqual([false, true]);

@@ -10,6 +10,7 @@ import { protocolOfGenesis } from "../../genesis/check-genesis.ts";
 import { encodeDescription } from "../../genesis/description.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import { clusterOf, GENESIS_FORMAT, type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import { withQuota } from "../../genesis/quota.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { seatOfCard } from "./card-seat.ts";
 import { withGateways } from "./gateway-keys.ts";
@@ -49,13 +50,14 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
   const seats = nextSeats(basis, current, intent);
   const administrators =
     intent.type === "admins" ? intent.administrators : (current.administrators ?? firstAdministrators);
+  const parameters = parametersFor(kept, seats.length);
   const next = withGateways(current, {
     ...withSeats(kept, seats),
     format: GENESIS_FORMAT,
     identity: toHex(clusterOf(current)),
     epoch: (current.epoch ?? 0) + 1,
     administrators,
-    parameters: parametersFor(kept, seats.length),
+    parameters: intent.type === "quota" ? withQuota(parameters, intent.quota) : parameters,
   });
   const clients = intent.type === "clients" ? nextClients(basis.epochs, current, intent.change) : {};
   return checkSize(parseGenesis(JSON.parse(JSON.stringify({ ...next, ...clients }))));
@@ -73,7 +75,7 @@ function nextSeats(basis: Basis, current: Genesis, intent: Intent): readonly Sea
   const seats = seatsOf(current).map((seat, position) =>
     withSigner(seat, usableSigner(basis, current, position)),
   );
-  if (intent.type === "admins" || intent.type === "upgrade" || intent.type === "clients") return seats;
+  if (intent.type !== "add" && !("member" in intent)) return seats;
   const position = intent.type === "add" ? seats.length : positionOf(current, intent.member);
   const old = (): Seat => present(seats[position], "a member has a seat");
   if (intent.type === "move") return seats.with(position, { ...old(), ...addressesOf(intent.addresses) });

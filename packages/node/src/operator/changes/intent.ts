@@ -4,6 +4,7 @@ import type { ServiceId } from "@destiny/core/service/service";
 import type { MemberCard } from "../../configuration/member-card.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
+import { type Quota, quotaOf } from "../../genesis/quota.ts";
 import { type ClientsIntent, nextClients } from "./next-clients.ts";
 import { upgraded } from "./upgraded.ts";
 
@@ -20,6 +21,7 @@ export type Intent =
   | { readonly type: "remove"; readonly member: number }
   | { readonly type: "move"; readonly member: number; readonly addresses: MemberAddresses }
   | { readonly type: "clients"; readonly change: ClientsIntent }
+  | { readonly type: "quota"; readonly quota: Quota }
   | { readonly type: "admins"; readonly administrators: AdministratorKeys }
   /**
    * An upgrade of the service or of the feature level. With neither field, the feature level rises to the
@@ -67,6 +69,8 @@ export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: 
       const { admission, access } = nextClients(epochs, current, intent.change);
       return isDeepStrictEqual([admission, access], [current.admission, current.access]);
     }
+    case "quota":
+      return isDeepStrictEqual(quotaOf(intent.quota), quotaOf(current.parameters));
     case "upgrade":
       return isDeepStrictEqual(upgraded(current, intent), current);
   }

@@ -13,6 +13,7 @@ import {
   type GenesisAccessRule,
   parametersOf,
 } from "../../genesis/genesis.ts";
+import { quotaOf } from "../../genesis/quota.ts";
 import { ExportError } from "../../host/export/format.ts";
 import { portableAccessRules } from "../init/access-file.ts";
 import {
@@ -140,7 +141,11 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     name: plan.name ?? old.name,
     admission: plan.admission ?? admissionOf(old, access),
     removedClients: old.admission.type === "anyone" ? old.admission.removed : undefined,
-    parameters: { ...plan.parameters, ...parametersFor(old, plan.program === undefined) },
+    parameters: {
+      ...quotaOf(old.parameters),
+      ...plan.parameters,
+      ...parametersFor(old, plan.program === undefined),
+    },
   };
 }
 

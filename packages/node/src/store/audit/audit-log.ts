@@ -86,6 +86,11 @@ export class AuditLog {
     this.#durableSlot = restored;
   }
 
+  /** The size of the log's files. */
+  get bytes(): number {
+    return this.#segments.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
   /** The slot after the last one that was appended or skipped. */
   get end(): SequenceNumber {
     return this.#end;

@@ -17,6 +17,11 @@ export class FreeBlocks {
     return this.#blockCount;
   }
 
+  /** Number of free blocks that are used again before the file grows. */
+  get reusable(): number {
+    return Math.max(0, this.#freeCount - Math.ceil(this.#blockCount / FREE_SHARE));
+  }
+
   /** Returns the first of `blocks` consecutive free blocks. They remain free until {@link use} is called. */
   find(blocks: number): number {
     const found = this.#freeCount * FREE_SHARE > this.#blockCount ? this.#search(blocks) : -1;

@@ -86,6 +86,11 @@ export class NodeFile {
     return this.#blocks.end * BLOCK_BYTES;
   }
 
+  /** Bytes of new nodes that the file takes without growing. */
+  get reusableBytes(): number {
+    return this.#blocks.reusable * BLOCK_BYTES;
+  }
+
   /** Whether the file is long enough for all places in use. */
   get isWhole(): boolean {
     return this.bytes === 0 || (this.#fd !== null && fstatSync(this.#fd).size >= this.bytes);

@@ -1,0 +1,33 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import type { Parameters } from "@destiny/core/parameters";
+import { type Genesis, parametersOf } from "./genesis.ts";
+
+/** The parameters that limit the size of the state. */
+export type Quota = Pick<Parameters, "quotaBytes" | "shareBytes" | "shares">;
+
+/** The limits that are set, in a form in which equal limits have equal JSON. */
+export function quotaOf({ quotaBytes, shareBytes, shares = {} }: Quota): Quota {
+  const named = Object.entries(shares).sort(([one], [other]) => (one < other ? -1 : 1));
+  return {
+    ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(shareBytes !== undefined && { shareBytes }),
+    ...(named.length > 0 && { shares: Object.fromEntries(named) }),
+  };
+}
+
+/** The parameters with `quota` in place of their limits. */
+export function withQuota(parameters: Parameters, quota: Quota): Parameters {
+  const { quotaBytes: _q, shareBytes: _e, shares: _s, ...others } = parameters;
+  return { ...others, ...quotaOf(quota) };
+}
+
+/** Throws {@link ConfigurationError} for limits that the replicas would not enforce. */
+export function checkQuota(genesis: Genesis): void {
+  const parameters = parametersOf(genesis);
+  if (Object.keys(quotaOf(parameters)).length === 0) return;
+  if (rulesOf(parameters).stateQuota && parameters.treeFrom === 0) return;
+  throw new ConfigurationError(
+    "a quota needs feature level 5 and the state as a tree: run destiny upgrade first",
+  );
+}

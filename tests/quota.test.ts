@@ -1,0 +1,90 @@
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createClientKey } from "@destiny/node/configuration/key-files";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { connect } from "destiny";
+import { Etcd3 } from "etcd3";
+import { expect, onTestFinished, test } from "vitest";
+import { destiny } from "./support/command.ts";
+import { startGateway, untilReady } from "./support/gateway-process.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+import { until } from "./support/until.ts";
+
+const VALUE = "x".repeat(9_000);
+
+test("a quota that is set while serving refuses growth on every way in, and is raised while a replica is down", {
+  timeout: 240_000,
+}, async () => {
+  const cluster = await TestCluster.start({ replicas: 3 });
+  onTestFinished(() => cluster.close());
+  const { directory, genesis } = cluster.local;
+  const run = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await destiny(...args, "--dir", directory);
+    expect(code, stdout + stderr).toBe(0);
+    return stdout;
+  };
+  const db = await connect(directory);
+  onTestFinished(() => db.close());
+  await db.put("a", VALUE);
+  await run("quota", "10KiB");
+
+  await expect(db.put("b", VALUE)).rejects.toMatchObject({ code: "QUOTA_EXCEEDED", mayHaveExecuted: false });
+  const { host, port } = genesis.replicas[0]?.http ?? {};
+  const response = await fetch(`http://${host}:${port}/kv/b`, { method: "PUT", body: VALUE });
+  expect([response.status, await response.json()]).toMatchObject([
+    507,
+    { error: { code: "quota-exceeded" } },
+  ]);
+  expect(await (await fetch(`http://${host}:${port}/metrics`)).text()).toMatch(
+    /^destiny_state_bytes\S* 9008$/m,
+  );
+  const key = join(directory, "gateway.key");
+  createClientKey(key);
+  const gateway = await startGateway("--dir", directory, "--key", key, "--etcd", "127.0.0.1:0");
+  onTestFinished(() => void gateway.command.child.kill("SIGKILL"));
+  const [put, status] = await Promise.all([
+    destiny("put", "b", VALUE, "--dir", directory),
+    run("status"),
+    untilReady(gateway),
+  ]);
+  expect(put).toMatchObject({ code: 1, stderr: expect.stringContaining("its quota of 10240 bytes") });
+  expect(status).toContain("87% of its quota of 10 KiB");
+  const endpoint = (): string => /etcd's clients on (\S+)/.exec(gateway.command.stdout)?.[1] ?? "";
+  await until("the port is named", () => endpoint() !== "");
+  const etcd = new Etcd3({ hosts: endpoint() });
+  onTestFinished(() => etcd.close());
+  await expect(etcd.put("b").value(VALUE).exec()).rejects.toThrow("mvcc: database space exceeded");
+  expect(await db.get("a")).toBe(VALUE);
+  await db.delete("a");
+  await db.put("b", VALUE);
+
+  await cluster.local.kill(2);
+  await run("quota", "1MiB", "--share", "10KiB", "--client", db.id);
+  await db.put("c", VALUE);
+  await expect(db.put("d", VALUE)).rejects.toThrow("its share of 10240 bytes");
+  expect(await run("quota")).toMatch(new RegExp(`${db.id} +8.8 KiB +10 KiB`));
+});
+
+test.each(IS_FULL_RUN ? ["destiny", "single-hybster"] : ["destiny"])(
+  "%s refuses growth while two of three disks are full, and not while one is",
+  { timeout: 240_000 },
+  async (protocol) => {
+    const runtimeOptions = ["--import", new URL("./support/full-disk.mjs", import.meta.url).href];
+    const cluster = await TestCluster.start({ replicas: 3, protocol, runtimeOptions });
+    onTestFinished(() => cluster.close());
+    const { directory } = cluster.local;
+    const db = await connect(directory);
+    onTestFinished(() => db.close());
+    await db.put("a", VALUE);
+    let count = 0;
+    const put = (): Promise<string> => db.put(`key ${count++}`, "1").then(() => "ok", String);
+    for (const replica of [1, 2]) writeFileSync(join(directory, `replica-${replica}`, "full"), "");
+    await until("puts are refused", async () => (await put()).includes("disks are nearly full"));
+    expect(await db.delete("a")).toBe(true);
+    expect((await destiny("status", "--dir", directory)).stdout).toContain(
+      "Disk space is low at replicas 1 and 2",
+    );
+    rmSync(join(directory, "replica-2", "full"));
+    await until("puts succeed", async () => (await put()) === "ok");
+  },
+);
