@@ -54,6 +54,21 @@ test("a list of older keys and a watch from its revision miss nothing, and a ran
   await watch.return?.();
 });
 
+test("costly calls of one request all succeed in their order, and another client's puts run between them", async () => {
+  await admin.put("large", "x".repeat(250_000));
+  const compare = Array.from({ length: 100 }, () => ({ key: "large", value: { "!=": "" } }));
+  const call = () => admin.transaction({ compare, success: [{ put: "jobs/turn", value: "" }] });
+  let isRunning = true;
+  const costly = Promise.all(Array.from({ length: 10 }, call)).finally(() => {
+    isRunning = false;
+  });
+  while (isRunning) await worker.put("workers/turn", "");
+  const revisions = (await costly).map(({ revision }) => revision);
+  expect(revisions).toEqual(revisions.toSorted((a, b) => a - b));
+  expect(Math.max(...revisions) - Math.min(...revisions)).toBeGreaterThan(revisions.length);
+  await cluster.converged();
+});
+
 test("the rules hold for the library, for a gateway, and for proofs of entries", async () => {
   await expect(worker.get("secret")).rejects.toMatchObject({ code: "ACCESS_DENIED" });
   await expect(worker.watch().next()).rejects.toMatchObject({ code: "ACCESS_DENIED" });

@@ -164,6 +164,7 @@ function describe(error: unknown): Described | undefined {
 }
 
 function describeFailed({ code }: OperationFailedError): Described {
+  if (code === OutcomeCode.Overloaded) return ["OVERLOADED", ": await some calls before you make more"];
   if (code === OutcomeCode.InvalidArguments) return ["BAD_ARGUMENT", ""];
   if (code === OutcomeCode.QuotaExceeded) return ["QUOTA_EXCEEDED", ""];
   return code === OutcomeCode.Malformed

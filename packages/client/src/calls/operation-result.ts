@@ -29,4 +29,5 @@ const FAILURE_MESSAGES: ReadonlyMap<number, string> = new Map([
   [OutcomeCode.Malformed, "the service does not know such an operation"],
   [OutcomeCode.ResultTooLarge, "the result is above its limit"],
   [OutcomeCode.InvalidArguments, "the arguments do not fit their schema"],
+  [OutcomeCode.Overloaded, "the operation has not run, because too many requests wait for their turn"],
 ]);

@@ -21,6 +21,7 @@ import type { ReadSource } from "./reads/read-source.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
 import type { StateParts } from "./tree-form.ts";
+import { WorkTurns } from "./work/work-turns.ts";
 
 type RequiredOption = "self" | "clientPolicy" | "replies" | "hash" | "service";
 type OptionalOption =
@@ -88,7 +89,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const background = (): BackgroundWork | undefined =>
     epoch.hasEnded ? undefined : service.state.background;
   const keys = new KeyTable(options.keyShareBytes);
+  const turns = new WorkTurns();
   const time = new AgreedTime({
+    turns: rulesOf(parameters).workLimits ? turns : undefined,
     ...{ faults, parameters, hash, hostKeys, keys, isForLeases: isKeyValue(service) },
     hasBackgroundWork: service.state.background && (() => background()?.isPending() === true),
   });
@@ -119,7 +122,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time.skipScheduledNumbers(events.restoreMark);
     time.forgetAgreedTime();
   };
-  const parts = { clients, members: epoch, service: service.state, direct: [events, time, keys], quota };
+  const parts = { clients, members: epoch, service: service.state, direct: [events, time, keys, turns], quota };
   return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
 }
 

@@ -108,7 +108,10 @@ export class RequestHandler {
     const coordinator = this.coordinatorOf(client);
     const ours = coordinator === this.#options.self;
     // After `Busy`, a client sends all its requests again, oldest first.
-    const outcome = this.#predecessors.isMissing(request) ? "busy" : this.#queue.add(request, ours);
+    const { time } = this.#options;
+    const isCrowded = time?.turns?.waiting.has(request.identity) && time.deferred.isCrowded(request.identity);
+    const outcome =
+      isCrowded || this.#predecessors.isMissing(request) ? "busy" : this.#queue.add(request, ours);
     if (outcome === "busy") return this.#refuse(request, RefusalCode.Busy);
     // A request for another coordinator is kept too: that coordinator must propose it in time, and this
     // replica may become the coordinator (dqbft.md 4.1, 8).
@@ -187,6 +190,7 @@ export class RequestHandler {
   /** Resets the peers' forwarding quotas and the budget of late proofs at the start of a status period. */
   renew(): void {
     this.#forwardedBytes.clear();
+    this.#queue.renew();
     this.#hostWaits.settle();
     this.#options.proofs.late?.renew();
   }

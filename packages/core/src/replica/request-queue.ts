@@ -1,6 +1,13 @@
 import { isWithinShare } from "../kernel/fair-share.ts";
 import type { Digest } from "../kernel/ids.ts";
 import type { Request } from "../wire/request.ts";
+import { inTurns, RequestSizes } from "./work/fair-batches.ts";
+
+/** An identity's further requests stay in the queue while 4 MiB of its requests are proposed, so that others need not wait behind more. */
+const PROPOSED_BYTES_MAX = 4_194_304;
+/** Shorter requests do not count against that limit. Verifying their signatures limits their rate. */
+const COUNTED_BYTES_MIN = 4_096;
+const NONE = { count: 0, bytes: 0 } as const;
 
 export interface IntakeLimits {
   /** The maximum number of waiting requests of one client. */
@@ -11,7 +18,7 @@ export interface IntakeLimits {
   readonly batchBytes: number;
 }
 
-/** Holds client requests, in the order of arrival, from their acceptance until they have executed. */
+/** Holds client requests from their acceptance until they have executed, and serves identities in turn. */
 export class RequestQueue {
   readonly #limits: IntakeLimits;
   #queue: Request[] = [];
@@ -25,6 +32,11 @@ export class RequestQueue {
   #parkedBytes = 0;
   /** All queued, parked and proposed requests, by client and timestamp. */
   readonly #heldRequests = new Map<Digest, Map<number, Request>>();
+  readonly #heldBytesOf = new Map<Digest, number>();
+  /** The long requests that were proposed in this status period and have not executed; null if there were none. */
+  #proposed: RequestSizes | null = null;
+  /** The queued requests that wait until their identities' proposed requests have executed. */
+  #heldBack: { readonly count: number; readonly bytes: number } = NONE;
 
   constructor(limits: IntakeLimits) {
     this.#limits = limits;
@@ -32,12 +44,12 @@ export class RequestQueue {
 
   /** The total size of the requests that could be proposed now. */
   get queuedBytes(): number {
-    return this.#queuedBytes;
+    return this.#queuedBytes - this.#heldBack.bytes;
   }
 
   /** The number of requests that could be proposed now. */
   get queuedRequests(): number {
-    return this.#queue.length;
+    return this.#queue.length - this.#heldBack.count;
   }
 
   get empty(): boolean {
@@ -46,7 +58,7 @@ export class RequestQueue {
 
   /** Whether the queued requests fill a batch. */
   get full(): boolean {
-    return this.#queuedBytes >= this.#limits.batchBytes;
+    return this.#queuedBytes - this.#heldBack.bytes >= this.#limits.batchBytes;
   }
 
   /**
@@ -57,7 +69,7 @@ export class RequestQueue {
     const ofClient = this.#heldRequests.get(request.client);
     if (ofClient?.has(request.timestamp) === true) return "known";
     if ((ofClient?.size ?? 0) >= this.#limits.pipeline) return "busy";
-    if (!this.#hasRoomFor(request, ofClient)) return "busy";
+    if (!this.#hasRoomFor(request)) return "busy";
     this.#hold(request);
     if (ours) this.#enqueue(request);
     else this.#park(request);
@@ -66,27 +78,31 @@ export class RequestQueue {
   }
 
   /**
-   * Removes and returns the oldest queued requests, up to a full batch. Requests that `may` rejects are
-   * parked.
+   * Removes and returns queued requests, up to a full batch. If more are queued, the identities take turns. Requests that `may`
+   * rejects are parked.
    */
   take(may: (request: Request) => boolean): readonly Request[] {
+    const { batchBytes } = this.#limits;
     const batch: Request[] = [];
     const later: Request[] = [];
     let bytes = 0;
-    for (const [index, request] of this.#queue.entries()) {
-      if (bytes >= this.#limits.batchBytes) {
-        later.push(...this.#queue.slice(index));
-        break;
-      }
-      if (may(request)) {
+    for (const request of this.#queuedBytes > batchBytes ? inTurns(this.#queue) : this.#queue) {
+      if (bytes >= batchBytes || this.#proposed?.hasAtLeast(request.identity, PROPOSED_BYTES_MAX))
+        later.push(request);
+      else if (may(request)) {
         batch.push(request);
         bytes += request.bytes.length;
+        if (request.bytes.length >= COUNTED_BYTES_MIN) this.#countProposed(request);
       } else this.#park(request);
     }
-    this.#queue = later;
-    this.#queuedBytes = 0;
-    for (const request of later) this.#queuedBytes += request.bytes.length;
+    this.#requeue(later, bytes < batchBytes);
     return batch;
+  }
+
+  /** Begins a status period. Earlier proposals count no longer, so that a lost proposal holds no identity back for long. */
+  renew(): void {
+    this.#proposed = null;
+    this.#heldBack = NONE;
   }
 
   /**
@@ -153,6 +169,7 @@ export class RequestQueue {
 
   /** Parks and returns the queued requests of the clients that are no longer `ours`. */
   yield(ours: (client: Digest) => boolean): readonly Request[] {
+    this.renew();
     const yielded = this.#queue.filter(({ client }) => !ours(client));
     this.#queue = this.#queue.filter(({ client }) => ours(client));
     for (const request of yielded) {
@@ -171,6 +188,7 @@ export class RequestQueue {
     if (this.#heldRequests.size === 0) return [];
     const left = batch.flatMap((request) => this.#find(request) ?? []);
     if (left.length === 0) return [];
+    this.renew();
     const queued = new Set(this.#queue);
     const again = left.filter((request) => !queued.has(request) && may(request));
     const parked = left.filter((request) => !may(request));
@@ -193,14 +211,24 @@ export class RequestQueue {
     if (front.length > 0) this.#queue = [...new Set([...front, ...this.#queue])];
   }
 
-  /** A client's first request may take any free room. Further requests must keep the client within its share. */
-  #hasRoomFor({ bytes }: Request, ofClient: ReadonlyMap<number, Request> | undefined): boolean {
+  #countProposed(request: Request): void {
+    this.#proposed ??= new RequestSizes();
+    if (this.#isHeld(request)) this.#proposed.add(request);
+  }
+
+  #requeue(requests: Request[], areHeldBack: boolean): void {
+    this.#queue = requests;
+    this.#queuedBytes = 0;
+    for (const request of requests) this.#queuedBytes += request.bytes.length;
+    this.#heldBack = areHeldBack ? { count: requests.length, bytes: this.#queuedBytes } : NONE;
+  }
+
+  /** An identity's first request may take any free room. Further requests must keep the identity within its share. */
+  #hasRoomFor({ identity, bytes }: Request): boolean {
     const { bytesMax } = this.#limits;
     const total = this.#heldBytes - this.#parkedBytes + bytes.length;
-    if (ofClient === undefined || 2 * total <= bytesMax) return total <= bytesMax;
-    let own = bytes.length;
-    for (const held of ofClient.values()) own += held.bytes.length;
-    return isWithinShare(own, total, bytesMax);
+    const own = 2 * total <= bytesMax ? undefined : this.#heldBytesOf.get(identity);
+    return own === undefined ? total <= bytesMax : isWithinShare(own + bytes.length, total, bytesMax);
   }
 
   /** The held request with the same client, timestamp and digest. */
@@ -237,6 +265,11 @@ export class RequestQueue {
     ofClient.delete(request.timestamp);
     if (ofClient.size === 0) this.#heldRequests.delete(request.client);
     this.#heldBytes -= request.bytes.length;
+    const own = (this.#heldBytesOf.get(request.identity) ?? 0) - request.bytes.length;
+    if (own > 0) this.#heldBytesOf.set(request.identity, own);
+    else this.#heldBytesOf.delete(request.identity);
+    this.#proposed?.delete(request);
+    this.#heldBack = NONE;
   }
 
   #hold(request: Request): void {
@@ -244,6 +277,10 @@ export class RequestQueue {
     ofClient.set(request.timestamp, request);
     this.#heldRequests.set(request.client, ofClient);
     this.#heldBytes += request.bytes.length;
+    this.#heldBytesOf.set(
+      request.identity,
+      (this.#heldBytesOf.get(request.identity) ?? 0) + request.bytes.length,
+    );
   }
 
   #enqueue(request: Request): void {

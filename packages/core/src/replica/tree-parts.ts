@@ -23,6 +23,8 @@ export const Part = {
   Quota: 9,
   /** The outcomes of commands with idempotency keys. */
   Idempotency: 11,
+  /** The recent work of identities, and the identities that wait for a turn. */
+  Work: 12,
 } as const;
 export type Part = (typeof Part)[keyof typeof Part];
 

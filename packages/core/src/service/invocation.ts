@@ -38,7 +38,7 @@ export interface Invocation {
   readonly restoreMark?: number | undefined;
   /** The cluster's feature level. */
   readonly featureLevel?: number | undefined;
-  /** The work of the operation so far. The store and collections add to the count, and a service with a state of its own may do so. */
+  /** Counts work, by which replicas serve identities in turn. The store and collections add to the count, and a service with a state of its own may do so. */
   readonly work?: WorkMeter | undefined;
   /**
    * Present while a quota limits a state that has no `moveInto`. A command calls it before it commits, with the bytes by which its pages

@@ -1,4 +1,4 @@
-/** Counts the work of one operation. A unit is about a microsecond. The count must be equal at all replicas, so it must not depend on caches. */
+/** Counts the work of operations. A unit is about a microsecond. The count must be equal at all replicas, so it must not depend on caches. */
 export interface WorkMeter {
   units: number;
 }

@@ -54,6 +54,8 @@ export const OutcomeCode = {
   ResultTooLarge: 3,
   /** The arguments do not fit the schema of the command or query. The text names the member. Only from feature level 3 on. */
   InvalidArguments: 4,
+  /** The operation has not run, because too many requests wait for their turn. Only from feature level 5 on. */
+  Overloaded: 5,
   /** The command would grow the state beyond its quota, the caller's share or the room on the disks. Only from feature level 5 on. */
   QuotaExceeded: 6,
   /** The idempotency key has the record of another command. This and the next two codes are only for `OperationKind.Keyed`. */

@@ -4,6 +4,7 @@ import { withDetails } from "../../service/failure-details.ts";
 import { failureText } from "../../service/failure-text.ts";
 import { OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
+import { WORK, type WorkMeter } from "../../service/work.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/reply.ts";
@@ -25,8 +26,13 @@ export interface OperationRunnerOptions extends InvocationOptions {
 const UTF8_BYTES_MAX = 3;
 const MALFORMED: Outcome = { ok: false, code: OutcomeCode.Malformed };
 
+/** What the next operation of a request waits for: the agreed time, or a turn of its identity. */
+export type Awaited = "time" | "turn";
+
 /** Passes operations to the service, and turns what the service returns or throws into outcomes that are equal at all replicas. */
 export class OperationRunner {
+  /** The work of the last call of `run`. `runOne` adds to the count. */
+  readonly work: WorkMeter;
   readonly #options: OperationRunnerOptions;
   /** The invocation that the service gets with each operation; undefined below feature level 3. */
   readonly #invocation: RunningInvocation | undefined;
@@ -36,24 +42,37 @@ export class OperationRunner {
     this.#options = options;
     const hasInvocations = rulesOf(options.parameters).applications;
     this.#invocation = hasInvocations ? new RunningInvocation(options) : undefined;
+    this.work = this.#invocation?.work ?? { units: 0 };
   }
 
   /**
    * Runs the operations of one request that have no result in `results` yet, and appends their encoded outcomes. Stops before an
-   * operation that must wait for the agreed time, and then returns false. The results must fit into one reply, so an outcome that
+   * operation that must wait for the agreed time, or once the work has reached `workMax`. Returns null if all have run.
+   * The results must fit into one reply, so an outcome that
    * exceeds the remaining space is reduced to an error code.
    */
-  run(operations: readonly Uint8Array[], occasion: Occasion, results: Uint8Array[]): boolean {
+  run(
+    operations: readonly Uint8Array[],
+    occasion: Occasion,
+    results: Uint8Array[],
+    workMax: number = Number.POSITIVE_INFINITY,
+  ): Awaited | null {
+    const { work } = this;
+    work.units = 0;
     let room: number = LIMITS.requestResultsBytesMax;
     for (const result of results) room -= result.length;
     for (let index = results.length; index < operations.length; index += 1) {
+      if (work.units >= workMax) return "turn";
       const outcome = this.runOne(operations[index] as Uint8Array, occasion, index);
-      if (outcome === null) return false;
+      if (outcome === null) return "time";
+      work.units += outcome.ok
+        ? WORK.operation + outcome.result.length / WORK.scannedBytesPerUnit
+        : WORK.failure;
       const bytes = this.#encode(room < sizeOf(outcome) ? withoutContent(outcome) : outcome);
       room -= bytes.length;
       results.push(bytes);
     }
-    return true;
+    return null;
   }
 
   /**
@@ -83,6 +102,7 @@ export class OperationRunner {
   /** Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed. */
   runUnordered(operation: Uint8Array, caller: Digest): Outcome | null {
     if (operation[0] !== OperationKind.Query) return MALFORMED;
+    this.work.units = 0;
     this.#invocation?.begin({ caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null }, 0);
     const outcome = this.#call(operation);
     if (this.#invocation?.needsTime === true) return null;

@@ -110,7 +110,6 @@ export class RunningInvocation implements Invocation {
   begin(occasion: Occasion, index: number): void {
     this.#occasion = occasion;
     this.#operationIndex = index;
-    this.work.units = 0;
     this.#needsTime = false;
   }
 

@@ -16,6 +16,7 @@ import type { KeyTable } from "../idempotency/key-table.ts";
 import { NO_TIME } from "../operations/running-invocation.ts";
 import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../operations/schedule-changes.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
+import type { WorkTurns } from "../work/work-turns.ts";
 import { agreementOf, type CountedReading } from "./agreement.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
 import { ElapsedTime } from "./elapsed-time.ts";
@@ -39,6 +40,8 @@ export interface AgreedTimeOptions {
   readonly isForLeases: boolean;
   /** The idempotency keys, which expire in rounds. */
   readonly keys?: KeyTable | undefined;
+  /** Absent below feature level 5. */
+  readonly turns?: WorkTurns | undefined;
   /** Whether the service has background work, of which each round runs one step (docs/adr/background-steps.md). */
   readonly hasBackgroundWork?: (() => boolean) | undefined;
 }
@@ -58,6 +61,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   readonly toleranceMillis: number;
   /** Whether the service reads the elapsed time, and readings may name one. */
   readonly hasElapsedTime: boolean;
+  /** Undefined while work is not limited. A turn needs rounds, and so a cluster with an agreed time. */
+  turns: WorkTurns | undefined;
   readonly #options: AgreedTimeOptions;
   /**
    * This part's entries in the state tree; null until the state is a tree, and in a cluster without host
@@ -200,8 +205,11 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   /** How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and infinite if none waits. */
-  millisUntilWanted({ clock, offset }: CountedReading): number {
-    if (this.#deferred.size > 0) return 0;
+  millisUntilWanted(
+    { clock, offset }: CountedReading,
+    hasRequests: boolean = this.#deferred.size > 0,
+  ): number {
+    if (hasRequests) return 0;
     const due = Math.min(
       this.#nextDueTime,
       this.#options.keys?.dueTime(this.serviceTime) ?? this.#nextDueTime,
@@ -344,6 +352,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     const { parameters, hostKeys } = this.#options;
     if (hostKeys.length === 0) return;
     this.#entries = entries;
+    this.turns = this.#options.turns;
     this.#schedule = new Schedule(entries, rulesOf(parameters).clientShares);
     this.#deferred = this.#noDeferredRequests();
     const record = readRecord(entries);
@@ -398,10 +407,13 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return new DeferredRequests(hash, parameters.pipeline, rulesOf(parameters).clientShares);
   }
 
-  /** Ends a round that only a background step waits for, so that steps also run while the clocks disagree. */
+  /** Ends a round that only turns or a background step wait for, so that these also run while the clocks disagree. */
   #endRoundWithoutTime(): boolean {
-    if (this.#readings.size < this.readingsNeeded || !this.hasBackgroundWork) return false;
-    if ([...this.#readings.values()].some((reading) => this.millisUntilWanted(reading) <= 0)) return false;
+    const hasTurns = (this.turns?.waiting.size ?? 0) > 0;
+    if (this.#readings.size < this.readingsNeeded || !(hasTurns || this.hasBackgroundWork)) return false;
+    const isAsked = [...this.#deferred.all()].some(({ needsTime }) => needsTime || !hasTurns);
+    if ([...this.#readings.values()].some((reading) => this.millisUntilWanted(reading, isAsked) <= 0))
+      return false;
     this.#beginRound();
     return true;
   }
@@ -413,7 +425,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   #hasBacklog(): boolean {
-    const [oldest] = this.#deferred.all();
+    const oldest = this.#deferred.oldestExcept(this.turns?.waiting);
     return this.hasDueCommand || (oldest !== undefined && oldest.round <= this.#agreedRound);
   }
 }

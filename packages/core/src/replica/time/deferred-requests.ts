@@ -9,7 +9,7 @@ import { Writer } from "../../wire/writer.ts";
 import { fits, TIME_LIMITS } from "./limits.ts";
 
 /**
- * An ordered request that waits for the agreed time, or for an earlier deferred request of the same client.
+ * An ordered request that waits for the agreed time, for its identity's turn, or for an earlier request of its client.
  */
 export interface Deferred {
   readonly request: Request;
@@ -18,12 +18,14 @@ export interface Deferred {
   /** The results of the operations that have run. */
   results: readonly Uint8Array[];
   /**
-   * Whether the next operation has asked for the time. If not, the request waits for an earlier one of its
-   * client.
+   * Whether the next operation has asked for the time. If not, the request waits for a turn or for an earlier
+   * request of its client.
    */
   needsTime: boolean;
 }
 
+/** An identity that is alone is crowded at a quarter of its share. The rest is for results and for accepted requests. */
+const CROWDED_FACTOR = 7;
 const NO_REQUESTS: readonly Deferred[] = [];
 
 /** The deferred requests, in the order in which they were ordered. */
@@ -34,7 +36,7 @@ export class DeferredRequests {
   readonly #requests = new Set<Deferred>();
   readonly #byClient = new Map<Digest, Deferred[]>();
   /** The deferred requests of all sessions of each identity. */
-  readonly #usage = new Map<Digest, { count: number; bytes: number }>();
+  readonly #usage = new Map<Digest, { readonly requests: Set<Deferred>; bytes: number }>();
   #bytes = 0;
 
   constructor(hash: Hash, perClientMax: number, hasShares: boolean) {
@@ -57,6 +59,27 @@ export class DeferredRequests {
     return this.#requests.size === 0 ? NO_REQUESTS : (this.#byClient.get(client) ?? NO_REQUESTS);
   }
 
+  /** The requests of all sessions of an identity, oldest first. Requests may be removed during the iteration. */
+  ofIdentity(identity: Digest): Iterable<Deferred> {
+    return this.#usage.get(identity)?.requests ?? NO_REQUESTS;
+  }
+
+  /** The oldest request that is of none of these identities. */
+  oldestExcept(identities: ReadonlySet<Digest> | undefined): Deferred | undefined {
+    for (const each of this.#requests) if (identities?.has(each.request.identity) !== true) return each;
+    return undefined;
+  }
+
+  /** Whether an identity uses so much of its share that replicas should accept no more of its requests for now. */
+  isCrowded(identity: Digest): boolean {
+    const usage = this.#usage.get(identity);
+    if (usage === undefined) return false;
+    return (
+      !isWithinShare(CROWDED_FACTOR * usage.bytes, this.#bytes, 2 * TIME_LIMITS.deferredBytesMax) ||
+      !isWithinShare(CROWDED_FACTOR * usage.requests.size, this.size, TIME_LIMITS.deferredMax)
+    );
+  }
+
   /** The timestamp of a client's newest deferred request; 0 if the client has none. */
   lastOf(client: Digest): number {
     return this.#requests.size === 0 ? 0 : (this.of(client).at(-1)?.request.timestamp ?? 0);
@@ -66,7 +89,7 @@ export class DeferredRequests {
   hasRoom(request: Request, results: readonly Uint8Array[]): boolean {
     if (this.size >= TIME_LIMITS.deferredMax || this.of(request.client).length >= this.#perClientMax)
       return false;
-    const own = (this.#usage.get(request.identity)?.count ?? 0) + 1;
+    const own = (this.#usage.get(request.identity)?.requests.size ?? 0) + 1;
     if (own > this.#perClientMax && !isWithinShare(own, this.size + 1, TIME_LIMITS.deferredMax)) return false;
     return this.#hasRoomFor(request.identity, request.bytes.length + bytesOf(results));
   }
@@ -79,15 +102,15 @@ export class DeferredRequests {
   }
 
   /**
-   * Stores the results of a request that has run up to an operation that needs the time. Returns false, and
+   * Stores the results of a request that has run up to an operation that must wait. Returns false, and
    * stores nothing, if the deferred requests would then exceed their size limit.
    */
-  advance(deferred: Deferred, results: readonly Uint8Array[]): boolean {
+  advance(deferred: Deferred, results: readonly Uint8Array[], needsTime: boolean): boolean {
     const added = bytesOf(results) - bytesOf(deferred.results);
     if (added > 0 && !this.#hasRoomFor(deferred.request.identity, added)) return false;
-    this.#charge(deferred, 0, added);
+    this.#charge(deferred, added);
     deferred.results = results;
-    deferred.needsTime = true;
+    deferred.needsTime = needsTime;
     return true;
   }
 
@@ -98,7 +121,7 @@ export class DeferredRequests {
     if (later.length === 0) this.#byClient.delete(client);
     else this.#byClient.set(client, later);
     this.#requests.delete(deferred);
-    this.#charge(deferred, -1, -bytes.length - bytesOf(deferred.results));
+    this.#charge(deferred, -bytes.length - bytesOf(deferred.results));
   }
 
   write(out: Writer): void {
@@ -119,12 +142,14 @@ export class DeferredRequests {
     }
   }
 
-  #charge({ request: { identity } }: Deferred, count: number, bytes: number): void {
-    const usage = this.#usage.get(identity) ?? { count: 0, bytes: 0 };
-    usage.count += count;
+  #charge(deferred: Deferred, bytes: number): void {
+    const { identity } = deferred.request;
+    const usage = this.#usage.get(identity) ?? { requests: new Set(), bytes: 0 };
+    if (this.#requests.has(deferred)) usage.requests.add(deferred);
+    else usage.requests.delete(deferred);
     usage.bytes += bytes;
     this.#bytes += bytes;
-    if (usage.count === 0) this.#usage.delete(identity);
+    if (usage.requests.size === 0) this.#usage.delete(identity);
     else this.#usage.set(identity, usage);
   }
 
@@ -137,7 +162,7 @@ export class DeferredRequests {
     const { client, bytes } = deferred.request;
     this.#byClient.set(client, [...this.of(client), deferred]);
     this.#requests.add(deferred);
-    this.#charge(deferred, 1, bytes.length + bytesOf(deferred.results));
+    this.#charge(deferred, bytes.length + bytesOf(deferred.results));
   }
 }
 

@@ -10,10 +10,15 @@ import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { ClientChange } from "../epochs/client-change.ts";
 import type { EpochState } from "../epochs/epoch-state.ts";
-import { OperationRunner, type OperationRunnerOptions } from "../operations/operation-runner.ts";
+import {
+  type Awaited,
+  OperationRunner,
+  type OperationRunnerOptions,
+} from "../operations/operation-runner.ts";
 import { NO_TIME, type TimeAnswer } from "../operations/running-invocation.ts";
 import type { ScheduledCommand } from "../operations/schedule-changes.ts";
 import { QUOTA_LIMITS } from "../quota/state-quota.ts";
+import { WORK_LIMITS } from "../work/limits.ts";
 import type { AgreedTime } from "./agreed-time.ts";
 import { bytesOf, type Deferred } from "./deferred-requests.ts";
 import { TIME_LIMITS } from "./limits.ts";
@@ -48,16 +53,26 @@ export interface RunningEntry {
   bytes: number;
 }
 
+/** A request with the outcomes of the operations that have run. */
+interface RunningRequest {
+  readonly request: Request;
+  readonly results: Uint8Array[];
+  /** The work that is not charged to the request's identity. */
+  readonly freeWork?: number;
+}
+
 const TOO_MANY_WAITING_MESSAGE = "too many requests wait for the agreed time; try again later";
 const REMOVED_OUTCOME = encodeOutcome({
   ok: false,
   code: OutcomeCode.ServiceFailed,
   text: "the client's key was removed while this operation waited for the agreed time",
 });
+const OVERLOADED_OUTCOME = encodeOutcome({ ok: false, code: OutcomeCode.Overloaded });
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
 /**
- * Runs requests, and defers those that need the agreed time. When a round of clock readings ends, this class
+ * Runs requests, and defers those that need the agreed time or have used their turn (docs/adr/work-limits.md).
+ * When a round of clock readings ends, this class
  * runs the scheduled commands that are due, and then the deferred requests.
  */
 export class RequestRunner {
@@ -87,54 +102,72 @@ export class RequestRunner {
   }
 
   /**
-   * Runs a client's new request. The request is deferred if an operation needs the time, or if an earlier
+   * Runs a client's new request. The request is deferred if an operation must wait, or if an earlier
    * request of the client is deferred.
    */
   run(request: Request, entry: RunningEntry): void {
     const { time, taken } = this.#options;
     const results: Uint8Array[] = [];
     const isFirst = time === undefined || time.deferred.of(request.client).length === 0;
-    if (
-      isFirst &&
-      this.#runRemainingOperations(request, results, entry, time?.isAvailable === true ? null : NO_TIME)
-    )
+    const answer = time?.isAvailable === true ? null : NO_TIME;
+    const freeWork = request.bytes.length / WORK_LIMITS.freeBytesPerUnit;
+    const awaited = isFirst ? this.#runOperations({ request, results, freeWork }, entry, answer) : "earlier";
+    if (awaited === null)
       // The results are copied to drop the array's spare capacity, because the reply keeps them for a long
       // time.
       return end(entry, { request, results: results.slice() });
     if (time?.deferred.hasRoom(request, results) === true) {
-      time.defer(request, results, isFirst);
+      time.defer(request, results, awaited === "time");
       return taken?.(request.client, request.timestamp);
     }
     this.release(request.client, entry);
-    this.#runRemainingOperations(request, results, entry, TOO_MANY_WAITING_MESSAGE);
+    this.#finishAtOnce({ request, results }, entry);
     end(entry, { request, results });
   }
 
   /**
    * Finishes a client's deferred requests at once, because a later request of the client cannot be deferred
-   * behind them. Operations that need the time fail.
+   * behind them. Operations that must wait fail.
    */
   release(client: Digest, entry: RunningEntry): void {
     const { time } = this.#options;
     if (time === undefined) return;
-    for (const deferred of time.deferred.of(client))
-      this.#resume(time, deferred, entry, TOO_MANY_WAITING_MESSAGE);
+    for (const deferred of time.deferred.of(client)) {
+      const [request, results] = [deferred.request, [...deferred.results]];
+      time.onResumed();
+      this.#finishAtOnce({ request, results }, entry);
+      time.deferred.remove(deferred);
+      end(entry, { request, results, wasDeferred: true });
+    }
   }
 
-  /**
-   * Called after the requests of each entry. If a round has ended, runs a background step, the due scheduled
-   * commands and then the deferred requests, so a request sees the effects of all commands that were due at its time.
-   */
+  /** Called after the requests of each entry. Runs what has waited for the end of a round or for a turn. */
   endEntry(entry: RunningEntry): void {
     const { time, epoch } = this.#options;
     if (epoch?.hasEnded === true) return this.#endEpoch(epoch.clientChange, entry);
-    if (time?.endEntry() !== true) return;
+    if (time === undefined) return;
+    const { turns } = time;
+    const hasRoundEnded = time.endEntry();
+    turns?.repay(hasRoundEnded);
+    if (hasRoundEnded) this.#endRound(time, entry);
+    if (turns !== undefined && turns.waiting.size > 0)
+      turns.giveTurns((identity) => this.#runTurn(time, identity, entry));
+  }
+
+  /**
+   * Runs a background step, the due scheduled commands and then the deferred requests, so a request sees the effects of all
+   * commands that were due at its time.
+   */
+  #endRound(time: AgreedTime, entry: RunningEntry): void {
     if (time.hasBackgroundWork) {
       this.#options.service.state.background?.step();
       this.#steps += 1;
     }
+    const { work } = this.#operations;
+    work.units = 0;
     for (let count = 0; time.hasDueCommand; count += 1) {
       if (count === TIME_LIMITS.scheduledPerEntryMax) return;
+      if (time.turns !== undefined && work.units >= WORK_LIMITS.scheduledMax) return;
       this.#runScheduled(time, entry.delivery);
     }
     this.#resumeAll(time, entry);
@@ -164,39 +197,70 @@ export class RequestRunner {
    */
   #resumeAll(time: AgreedTime, entry: RunningEntry): void {
     for (const deferred of time.deferred.all()) {
-      if (time.deferred.of(deferred.request.client)[0] !== deferred) continue;
-      if (deferred.round <= time.agreedRound) this.#resume(time, deferred, entry, time.now);
-      else if (!deferred.needsTime) this.#resume(time, deferred, entry, null);
-      if (entry.bytes >= LIMITS.entryResultsBytesMax) return;
+      if (
+        time.turns?.waiting.has(deferred.request.identity) !== true &&
+        this.#resume(time, deferred, entry) &&
+        entry.bytes >= LIMITS.entryResultsBytesMax
+      )
+        return;
     }
   }
 
-  #resume(time: AgreedTime, deferred: Deferred, entry: RunningEntry, answer: TimeAnswer): void {
+  /** Continues the requests of an identity, oldest first, until the identity must wait again. */
+  #runTurn(time: AgreedTime, identity: Digest, entry: RunningEntry): void {
+    for (const deferred of time.deferred.ofIdentity(identity)) {
+      this.#resume(time, deferred, entry);
+      if (time.turns?.waiting.has(identity) === true) return;
+    }
+  }
+
+  /** Continues a deferred request as far as possible. Returns false if the request waits for an earlier one of its client. */
+  #resume(time: AgreedTime, deferred: Deferred, entry: RunningEntry): boolean {
     const { request } = deferred;
+    if (time.deferred.of(request.client)[0] !== deferred) return false;
+    const hasTime = deferred.round <= time.agreedRound && !(time.turns !== undefined && time.hasDueCommand);
+    if (deferred.needsTime && !hasTime) return true;
+
     const results = [...deferred.results];
     time.onResumed();
-    if (!this.#runRemainingOperations(request, results, entry, answer)) {
-      if (time.deferred.advance(deferred, results)) return;
-      this.#runRemainingOperations(request, results, entry, TOO_MANY_WAITING_MESSAGE);
+    const awaited = this.#runOperations({ request, results }, entry, hasTime ? time.now : null);
+    if (awaited !== null) {
+      if (time.deferred.advance(deferred, results, awaited === "time")) return true;
+      this.#finishAtOnce({ request, results }, entry);
     }
     time.deferred.remove(deferred);
     end(entry, { request, results, wasDeferred: true });
+    return true;
   }
 
-  /** Runs the operations that have no result yet. Returns false if one of them must wait. */
-  #runRemainingOperations(
-    request: Request,
-    results: Uint8Array[],
+  /** Gives each remaining operation a result, because the request has no room to wait. */
+  #finishAtOnce(running: RunningRequest, entry: RunningEntry): void {
+    if (this.#runOperations(running, entry, TOO_MANY_WAITING_MESSAGE) === null) return;
+    const { request, results } = running;
+    for (let left = request.operations.length - results.length; left > 0; left -= 1)
+      results.push(OVERLOADED_OUTCOME);
+  }
+
+  /** Runs the operations that have no result yet, within the allowance of their identity. Returns null if all have run. */
+  #runOperations(
+    { request, results, freeWork = 0 }: RunningRequest,
     { delivery }: RunningEntry,
     time: TimeAnswer,
-  ): boolean {
+  ): Awaited | null {
     const { identity: caller, digest: origin, operations } = request;
     const { seq, entry } = delivery;
-    return this.#operations.run(
+    const turns = this.#options.time?.turns;
+    const allowance = turns?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
+    const awaited = this.#operations.run(
       operations,
       { caller, origin, isScheduled: false, seq, entry, time, serviceTime: this.#options.time?.serviceTime },
       results,
+      allowance > 0 ? allowance + freeWork : 0,
     );
+    const { units } = this.#operations.work;
+    if (units > freeWork) turns?.charge(caller, units - freeWork);
+    if (awaited === "turn") turns?.waiting.add(caller);
+    return awaited;
   }
 
   #runScheduled(time: AgreedTime, { seq, entry }: Delivery): void {
@@ -209,7 +273,9 @@ export class RequestRunner {
       ...{ seq, entry, time: time.now, serviceTime: time.serviceTime },
     };
     const operation = encodeOperation(OperationKind.Command, scheduled.command);
+    const before = this.#operations.work.units;
     const outcome = this.#operations.runOne(operation, occasion, 0);
+    time.turns?.addDebt(scheduled.caller, this.#operations.work.units - before);
     if (outcome?.ok !== false) return;
     if (outcome.code === OutcomeCode.QuotaExceeded) return time.postpone(scheduled, QUOTA_LIMITS.retryMillis);
     const retryMillis = rulesOf(parameters).largeCollections ? retryMillisOf(outcome) : undefined;

@@ -119,6 +119,8 @@ export function httpErrorOfOutcome({ code, text = "" }: Outcome & { readonly ok:
       return new HttpError(400, "bad-operation", "The arguments do not fit their schema.");
     case OutcomeCode.QuotaExceeded:
       return new HttpError(507, "quota-exceeded", toSentence(text || "the state has no room for this write"));
+    case OutcomeCode.Overloaded:
+      return new HttpError(503, "busy", "Too many commands wait, and this one had no effect.", RETRY_HEADERS);
     case OutcomeCode.ResultTooLarge:
       return new HttpError(413, "result-too-large", "The result is above its limit.");
     default:

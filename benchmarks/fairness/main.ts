@@ -1,0 +1,89 @@
+// How long a put takes beside a client that sends the most costly requests. Usage: npm run bench:fairness -- --help
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { protocolOption, whole } from "@destiny/cli/commands/options";
+import { formatTable, note, printLine } from "@destiny/cli/output/print";
+import type { Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
+import { resultOf } from "@destiny/client/calls/operation-result";
+import { Command } from "commander";
+import { connect } from "destiny";
+import { BenchCluster } from "../cluster/bench-cluster.ts";
+import { FIRST_REQUEST, LOADS, type Load } from "./loads.ts";
+
+const ABOUT = `
+Each load gets a new cluster on this machine. One identity opens sessions at all coordinators, and each session keeps four requests of the
+largest size in flight. Another identity puts one small value after the other, at each coordinator in turn. The exit status is 1 if a put
+takes a second or more.`;
+
+const GOAL_MILLIS = 1_000;
+const TIMEOUT_MILLIS = 120_000;
+const REQUESTS_IN_FLIGHT = 4;
+const PAUSE_MILLIS = 20;
+
+interface Options {
+  readonly protocol: string;
+  readonly replicas: number;
+  readonly sessions: number;
+  readonly seconds: number;
+  readonly load?: number;
+}
+
+await new Command("bench:fairness")
+  .description("measure the puts of one client beside the most costly requests of another")
+  .addOption(protocolOption().default("destiny"))
+  .option("--replicas <n>", "how many replicas", whole(1, 9), 3)
+  .option("--sessions <n>", "how many sessions the costly identity has", whole(1, 100), 6)
+  .option("--seconds <n>", "how long each load lasts", whole(1, 100), 7)
+  .option("--load <n>", "run only the load in this row", whole(1, LOADS.length))
+  .addHelpText("after", ABOUT)
+  .action(run)
+  .parseAsync();
+
+async function run(options: Options): Promise<void> {
+  const rows: (string | number)[][] = [];
+  for (const load of LOADS.filter((_, at) => (options.load ?? at + 1) === at + 1)) {
+    note(load.name);
+    const cluster = await BenchCluster.start(options);
+    const millis = (await measure(cluster, load, options).finally(cluster.stop)).sort((a, b) => a - b);
+    const [median = 0, longest = 0] = [millis[millis.length >> 1], millis.at(-1)];
+    rows.push([load.name, millis.length, Math.round(median), Math.round(longest)]);
+    if (longest >= GOAL_MILLIS) process.exitCode = 1;
+  }
+  printLine(`${options.protocol}, ${options.replicas} replicas, ${options.sessions} sessions`);
+  printLine(formatTable(["beside", "puts", "median put, ms", "longest put, ms"], rows));
+}
+
+/** Returns the duration of each put in milliseconds. */
+async function measure(cluster: BenchCluster, load: Load, options: Options): Promise<number[]> {
+  const { replicas, sessions, seconds } = options;
+  const shared = { cluster: cluster.description, seed: randomBytes(32) };
+  const costly = await Promise.all(
+    Array.from({ length: sessions }, (_, at) => openClient({ ...shared, coordinator: at % replicas })),
+  );
+  const open = (coordinator: number) =>
+    connect(join(cluster.folder, "cluster"), { coordinator, timeoutMillis: TIMEOUT_MILLIS });
+  const others = await Promise.all(Array.from({ length: replicas }, (_, at) => open(at)));
+  const submit = (client: Client, operations: Load["request"]) =>
+    client.submit(operations, { deadlineMillis: TIMEOUT_MILLIS });
+  for (const request of [FIRST_REQUEST, ...load.prepare])
+    (await submit(costly[0] as Client, request)).outcomes.forEach(resultOf);
+  for (const db of others) await db.put("probe", "0");
+
+  const end = performance.now() + 1_000 * seconds;
+  const flood = async (client: Client): Promise<void> => {
+    while (performance.now() < end) await submit(client, load.request).catch(() => setTimeout(PAUSE_MILLIS));
+  };
+  const floods = costly.flatMap((client) => Array.from({ length: REQUESTS_IN_FLIGHT }, () => flood(client)));
+  const millis: number[] = [];
+  do {
+    await setTimeout(PAUSE_MILLIS);
+    const begun = performance.now();
+    await others[millis.length % replicas]?.put("probe", "1");
+    millis.push(performance.now() - begun);
+  } while (performance.now() < end);
+  await Promise.all([...costly, ...others].map((each) => each.close()));
+  await Promise.all(floods);
+  return millis;
+}
