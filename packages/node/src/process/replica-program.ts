@@ -28,6 +28,7 @@ import {
 import { checkAndRecordRuntime } from "./runtime-record.ts";
 import { serve } from "./serve.ts";
 import { onStopRequest } from "./stop-requests.ts";
+import { watchDisk } from "./watched-disk.ts";
 
 /** How long a clean stop may take before the process ends anyway. */
 const STOP_TIMEOUT_MILLIS = 15_000;
@@ -95,6 +96,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       told,
     },
     async (configuration, log) => {
+      watchDisk(configuration, log.logger, parent);
       surviveHangups((message) => log.logger.info(message));
       checkAndRecordService(configuration, replicated, program);
       if (service !== undefined) {

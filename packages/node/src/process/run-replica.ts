@@ -23,7 +23,7 @@ import { StoppedWhileWaiting } from "../host/signer/external-signer.ts";
 import { throughRelay } from "../network/dial-relay.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
-import { isDiskFailure } from "./disk-failure.ts";
+import { isDiskFailure, withDiskAdvice } from "./disk-failure.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";
@@ -127,7 +127,7 @@ export async function runReplica(
     const code = await runUntilStopped(replica, surroundings, started.log);
     return removalOf(directory) === null ? code : reportRemoval(directory, surroundings);
   } catch (error) {
-    return reportStartFailure(error, surroundings, log);
+    return reportStartFailure(withDiskAdvice(error), surroundings, log);
   } finally {
     await log?.flush();
   }
