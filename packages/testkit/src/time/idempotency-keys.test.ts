@@ -4,9 +4,10 @@ import { KEY_LIMITS } from "@destiny/core/replica/idempotency/limits";
 import { isTemporaryRefusal } from "@destiny/core/replica/idempotency/temporary-outcome";
 import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { DISK_ROUND } from "@destiny/core/wire/clock-reading";
 import { decodeOutcome, type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { keyOf, request, Stage } from "./stage.ts";
 
 const START = 1_000_000;
@@ -99,6 +100,16 @@ test("an identity that has used up its share leaves room for another", () => {
   const accepted = (client: string) =>
     [1, 2, 3, 4, 5, 6, 7].filter((key) => call(stage, keyed(key), client).ok);
   expect([accepted("ada").length, accepted("bob").length]).toEqual([5, 2]);
+});
+
+test("large outcomes fill the room on the disks, after which new keys are refused and repeats are answered", () => {
+  const service = new KeyValue();
+  vi.spyOn(service, "apply").mockReturnValue(new Uint8Array(262_144));
+  const stage = open({ service });
+  stage.execute(...[0, 1].map((host) => stage.reading(`host ${host}`, 1_000_000, { round: DISK_ROUND })));
+  for (let key = 0; key < 64; key += 1) expect(call(stage, keyed(key)).ok).toBe(true);
+  expect(call(stage, keyed(64))).toMatchObject({ code: OutcomeCode.QuotaExceeded });
+  expect(call(stage, keyed(0)).ok).toBe(true);
 });
 
 test("a repeat for a receipt has the first stamp, which no other identity gets", () => {

@@ -97,6 +97,8 @@ export class KeyTable implements DirectPart {
       number = this.#created;
       groups.create(number, owned.identity, keepSeconds);
       bytes += GROUP_BYTES;
+      // The quota reads this part's size, which must not depend on whether a checkpoint was taken.
+      if (number === 1) this.flush();
     }
     groups.addKey(number, owned.key, bytes);
     entries.put(recordKey(owned), record);

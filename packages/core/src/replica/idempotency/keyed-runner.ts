@@ -9,6 +9,7 @@ import type { Occasion } from "../operations/running-invocation.ts";
 import type { AgreedTime } from "../time/agreed-time.ts";
 import type { KeyTable } from "./key-table.ts";
 import { decodeKeyedCommand, type KeyedCommand } from "./keyed-command.ts";
+import { KEY_LIMITS } from "./limits.ts";
 import { isTemporaryRefusal } from "./temporary-outcome.ts";
 
 /** The store's answer to a request that it has not executed, because it is still building its index. */
@@ -16,6 +17,12 @@ const INDEXING = encodeResult({ type: "indexing" });
 
 /** The text of the outcome `KeyReused` if a former identity has got the receipt. No receipt may name another caller for that call. */
 export const FORMER_RECEIPT = "a former identity has the receipt";
+
+const DISKS_FULL: Outcome = {
+  ok: false,
+  code: OutcomeCode.QuotaExceeded,
+  text: "the replicas' disks have no room for idempotency keys: delete data without such a key, or give the replicas more disk space",
+};
 
 type Time = Pick<AgreedTime, "isAvailable" | "now" | "serviceTime">;
 
@@ -48,6 +55,7 @@ export class KeyedRunner {
   run(
     operation: Uint8Array,
     occasion: Occasion,
+    areDisksFull: boolean,
     execute: (plain: Uint8Array) => Outcome | null,
   ): Outcome | null {
     const isForReceipt = operation[0] === OperationKind.Receipt;
@@ -61,6 +69,7 @@ export class KeyedRunner {
       const record = this.#table.get(each);
       if (record !== undefined) return repeatOf(record, digest, each === own);
     }
+    if (areDisksFull && this.#table.usage.bytes >= KEY_LIMITS.bytesOnFullDisksMax) return DISKS_FULL;
     const refusal = this.#refusalOf(command, occasion);
     if (refusal !== undefined) return refusal;
 

@@ -94,9 +94,11 @@ export class OperationRunner {
   }
 
   #runKeyed(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
-    const { keyed } = this.#options;
+    const { keyed, quota } = this.#options;
     if (keyed === undefined) return MALFORMED;
-    return keyed.run(operation, occasion, (plain) => this.runOne(plain, occasion, index));
+    return keyed.run(operation, occasion, quota?.areDisksFull === true, (plain) =>
+      this.runOne(plain, occasion, index),
+    );
   }
 
   /** Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed. */

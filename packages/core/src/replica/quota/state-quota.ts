@@ -123,12 +123,18 @@ export class StateQuota implements DirectPart {
     };
   }
 
-  /** The size that counts against the capacity of the disks: the service's state with its history, and the events. */
+  /** The size that counts against the capacity of the disks: the service's state with its history, the idempotency keys, and the events. */
   get storedBytes(): number {
     const { events } = this.#options;
     return (
-      this.#serviceBytes + (events.count > events.deleted ? events.bytesOf(events.deleted, events.count) : 0)
+      this.#serviceBytes +
+      this.#tree.bytesOf(Part.Idempotency) +
+      (events.count > events.deleted ? events.bytesOf(events.deleted, events.count) : 0)
     );
+  }
+
+  get areDisksFull(): boolean {
+    return this.#diskRoom <= 0;
   }
 
   /** The size of the changes that this replica has only in memory. It is not replicated. */
