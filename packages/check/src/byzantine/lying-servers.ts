@@ -107,6 +107,6 @@ export class LyingServers {
 }
 
 /** The reply with the fields that say which request it answers. */
-function relabelled(reply: ProvenReply | PlainReply, { client, timestamp }: Request): Reply {
-  return { ...reply, client, timestamp };
+function relabelled(reply: ProvenReply | PlainReply, { client, timestamp, digest }: Request): Reply {
+  return { ...reply, client, timestamp, digest };
 }

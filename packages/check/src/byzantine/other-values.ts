@@ -1,8 +1,10 @@
 import type { Random } from "@destiny/core/kernel/random";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/batch";
+import { writeClient } from "@destiny/core/wire/client-id";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { Request } from "@destiny/core/wire/request";
 import { Value } from "@destiny/core/wire/value";
+import { Writer } from "@destiny/core/wire/writer";
 import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { spoilt } from "./mutation.ts";
 
@@ -92,7 +94,7 @@ export class OtherValues {
     const to = Buffer.alloc(8);
     to.writeUInt16LE(this.#random.below(this.#n + 1), 0);
     to.writeUIntLE(1 + this.#random.below(20), 2, 6);
-    const client = Buffer.from(victim.client, "latin1");
+    const client = writeClient(new Writer(64), victim.client).finish();
     return Buffer.concat([Uint8Array.of(ASSIGN_TAG), client, to, new Uint8Array(SIGNATURE_BYTES)]);
   }
 }

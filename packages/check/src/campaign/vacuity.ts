@@ -91,8 +91,9 @@ const CONNECTION_FAULTS = [
 ];
 
 /** What runs with connections ought to have seen and have not. */
-export function missingInConnections({ faults }: Tally): readonly string[] {
-  return CONNECTION_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0);
+export function missingInConnections({ counts, faults }: Tally): readonly string[] {
+  const missing = CONNECTION_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0);
+  return (counts["evicted sessions"] ?? 0) === 0 ? [...missing, "evicted sessions"] : missing;
 }
 
 /** What a campaign ought to have seen and has not. */

@@ -51,14 +51,14 @@ export function applyConnects(
 ): void {
   for (const decision of decisions) {
     if (decision.kind !== "connect") continue;
-    const { at, home, clockOffsetMillis: offset } = decision;
+    const { at, home, seed, isClone = false, clockOffsetMillis: offset } = decision;
     const [client, key] = [clients[decision.client], clients[decision.keyOf]?.firstKey];
     if (client === undefined || key === undefined) continue;
     const clock = (): number => (offset === null ? 0 : RIGHT_CLOCK_START + offset + engine.now / 1_000);
     engine.after(at, () => {
       const isShared = clients.some((other) => other !== client && other.key === key);
       tally.fault(isShared ? "shared key" : "new connection");
-      client.reconnect({ key, firstReplica: home, clock });
+      client.reconnect({ key, firstReplica: home, clock, random: new Random(seed), isClone });
     });
   }
 }

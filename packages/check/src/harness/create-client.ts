@@ -36,6 +36,7 @@ export function createClient(
     connection: {
       key,
       firstReplica: coordinator,
+      random: plan.connections && random.fork(1),
       // A stopped clock gives the timestamps 1, 2, 3, which forgers can guess.
       clock: () => (evictsClients(plan) ? clockStart + world.engine.now / 1_000 : 0),
     },

@@ -1,3 +1,4 @@
+import { createSigner } from "@destiny/client/calls/session-options";
 import { RequestSigner } from "@destiny/client/session/request-signer";
 import { Session } from "@destiny/client/session/session";
 import type { ProofJob, SessionOptions, SessionPort, Settlement } from "@destiny/client/session/session-port";
@@ -7,9 +8,11 @@ import type { Protocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import type { Random } from "@destiny/core/kernel/random";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
 import type { Replica } from "@destiny/core/replica/replica";
+import { hasSession } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
 import {
   decodeClientMessage,
@@ -17,19 +20,12 @@ import {
   encodeReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
 import { fromDigest } from "@destiny/core/wire/reader";
-import { encodeOutcome, RefusalCode, type Reply } from "@destiny/core/wire/reply";
+import { encodeOutcome, isStale, type Reply } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
 import type { World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
 import type { ClientCall } from "./client-call.ts";
-
-/** Refusals before which a server sends a notice. */
-const PASSED: readonly RefusalCode[] = [
-  RefusalCode.TimestampUsed,
-  RefusalCode.Superseded,
-  RefusalCode.Expired,
-];
 
 /** Is told of a client's calls. `settled` runs inside the session, and must not make a call. */
 interface CallListener {
@@ -49,6 +45,10 @@ export interface Connection {
   readonly firstReplica: ReplicaId;
   /** The client's wall clock, in milliseconds. */
   readonly clock: () => number;
+  /** Without randomness, the connection has neither a session nor reserved timestamps, like a library before 0.5.0. */
+  readonly random?: Random | undefined;
+  /** Whether another connection has the same randomness, as in two copies of one virtual machine. */
+  readonly isClone?: boolean;
 }
 
 /** The parts of an epoch's harness that a client needs. */
@@ -132,7 +132,8 @@ export class SessionClient {
   join(cluster: ClientCluster): void {
     const epoch = this.#epochs.length;
     const onReply = (from: ReplicaId, reply: Reply): void => {
-      if (epoch === this.#epoch) this.#onReply(from, reply);
+      if (epoch === this.#epoch && (reply.client === this.#signer.client || cluster.faulty.has(from)))
+        this.#onReply(from, reply);
     };
     this.#epochs.push({ cluster, address: cluster.world.join({ key: this.key, onReply }) });
   }
@@ -141,7 +142,9 @@ export class SessionClient {
   follow(epoch: number): void {
     this.#epoch = epoch;
     this.#links.clear();
-    this.#session = this.#session.follow(this.#sessionOptions());
+    const lacksSession = this.#connection.random !== undefined && !hasSession(this.#signer.client);
+    const isDraining = lacksSession && rulesOf(this.#cluster.parameters).clientSessions;
+    this.#session = this.#session.follow({ ...this.#sessionOptions(), isDraining });
     this.start();
   }
 
@@ -163,6 +166,7 @@ export class SessionClient {
         operations,
         submittedAt: now,
         connection: this.#closedConnections,
+        isOfClone: this.#connection.isClone === true,
         requests: [],
         answer: null,
         failure: null,
@@ -191,9 +195,24 @@ export class SessionClient {
 
   #createSigner(): RequestSigner {
     const { trust } = this.#options.cluster.world;
-    const { key, clock } = this.#connection;
+    const { key, clock, random } = this.#connection;
     const pair = { publicKey: fromDigest(key), sign: trust.clientSigner(key) };
-    return new RequestSigner(trust.preamble, pair, new Timestamps(clock));
+    if (random === undefined) return new RequestSigner(trust.preamble, pair, new Timestamps(clock));
+    const randomBytes = (length: number): Uint8Array => Uint8Array.from({ length }, () => random.below(256));
+    const parts = { cluster: trust.preamble, key: pair, hasNewKey: false };
+    return createSigner(parts, this.#cluster.parameters, this.#sessionOptions().firstReplica, {
+      clock,
+      randomBytes,
+    });
+  }
+
+  /** Continues in a client session after the feature level has risen. */
+  #beginClientSession(): void {
+    if (hasSession(this.#signer.client)) return;
+    this.#links.clear();
+    this.#signer = this.#createSigner();
+    this.#session = this.#session.follow(this.#sessionOptions(), this.#signer);
+    this.start();
   }
 
   #greeting(replica: ReplicaId): Greeting {
@@ -219,7 +238,7 @@ export class SessionClient {
     const reply = overTheWire(sent);
     if (reply === null || this.#links.get(from) !== "up") return;
     const cluster = this.#cluster;
-    if (reply.type === "refusal" && PASSED.includes(reply.code) && cluster.serves(from))
+    if (reply.type === "refusal" && isStale(reply.code) && cluster.serves(from))
       this.#step((now) => this.#session.notice(from, this.#greeting(from).notice, now));
     this.#step((now) => this.#session.receive(from, reply, now));
   }
@@ -270,6 +289,7 @@ export class SessionClient {
         engine.after(0, () => this.#verify(job, cluster, session));
       },
       settle: (ticket, settlement) => this.#settle(ticket, settlement),
+      drained: () => engine.after(0, () => this.#beginClientSession()),
       wake: (at) => this.#wake(at),
       report: () => {},
     };

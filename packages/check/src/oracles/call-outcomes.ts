@@ -57,7 +57,7 @@ export class CallOutcomes {
   /** Without client sessions, the connections of one key may make each other's calls fail. */
   #mayFail(call: ClientCall): boolean {
     const plan = this.#plan;
-    if (evictsClients(plan) || plan.keptBytesMax !== undefined) return true;
+    if (call.isOfClone === true || evictsClients(plan) || plan.keptBytesMax !== undefined) return true;
     if (plan.connections !== true) return false;
     const removesKeys = plan.decisions.some((each) => each.kind === "change" && each.type === "clients");
     return call.failure instanceof ClosedError || removesKeys || !rulesOf(call).clientSessions;

@@ -84,7 +84,7 @@ function checkCallOrder(number: number, calls: readonly ClientCall[], model: Seq
   for (const [index, call] of [...calls.entries()].reverse()) {
     const name = `call ${index} of client ${number}`;
     const [executed] = executionsOf(call, model);
-    if (executed === undefined || !rulesOf(call).predecessors) continue;
+    if (executed === undefined || call.isOfClone === true || !rulesOf(call).predecessors) continue;
     const { position } = executed;
     demand(
       position < earliest.position || calls[earliest.index]?.connection !== call.connection,

@@ -1,4 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
+import { identityOf } from "@destiny/core/wire/client-id";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
@@ -37,7 +38,7 @@ export class GenuineRequests implements Observer {
     if (message.type === "hello") return;
     const said = message.type === "submit" ? message.request : message.assign;
     // Others may say it after the client; it is the client who begins.
-    if (said.client !== clientAt(from) || !isSigned(said)) return;
+    if (identityOf(said.client) !== clientAt(from) || !isSigned(said)) return;
     if (message.type === "submit") this.#requests.add(message.request.digest);
     else this.#reassignments.add(nameOf(message.assign));
   }

@@ -216,7 +216,7 @@ export class ModelTime {
   /** Runs operations until one needs a time and has none. Returns whether all have run. */
   #proceed({ request, results, places }: ModelRun, time: Time): boolean {
     for (const operation of request.operations.slice(results.length)) {
-      const result = this.#execute(operation, request.client, time);
+      const result = this.#execute(operation, request.identity, time);
       if (result === null) return false;
       results.push(result);
       places.push(this.#operations);

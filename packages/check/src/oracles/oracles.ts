@@ -2,6 +2,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { RulebookContext } from "@destiny/core/ordering/orderer";
 import type { Approval } from "@destiny/core/wire/approval";
+import { identityOf, sessionOf } from "@destiny/core/wire/client-id";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import { Request } from "@destiny/core/wire/request";
 import {
@@ -215,6 +216,6 @@ function isSigned({ world }: Harness, message: Request | AssignRequest): boolean
   const statement =
     message instanceof Request
       ? requestStatement(preamble, message.digest)
-      : assignStatement(preamble, message.coordinator, message.nonce);
-  return Buffer.compare(trust.clientSigner(message.client)(statement), message.signature) === 0;
+      : assignStatement(preamble, message.coordinator, message.nonce, sessionOf(message.client));
+  return Buffer.compare(trust.clientSigner(identityOf(message.client))(statement), message.signature) === 0;
 }

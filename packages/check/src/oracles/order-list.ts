@@ -8,6 +8,8 @@ export type ListedEntry =
 
 const REFERENCE_BYTES = 9;
 const ASSIGN_BYTES = 1 + 32 + 2 + 6 + 64;
+/** These 16 bytes and 16 of a session precede the key of a client that has a session. */
+const SESSION_MARK = "\xffclient session\xff";
 
 /** An O-value read by hand (dqbft.md 2): a count, then entries of two kinds. Bytes that are no list are the empty list. */
 export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
@@ -28,7 +30,8 @@ export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
 /** Bytes of the entry that begins there; 0 if none does. */
 function sizeAt(view: DataView, at: number): number {
   if (at >= view.byteLength) return 0;
-  const size = [0, REFERENCE_BYTES, ASSIGN_BYTES][view.getUint8(at)] ?? 0;
+  const assignBytes = ASSIGN_BYTES + (textAt(view, at + 1, 16) === SESSION_MARK ? 32 : 0);
+  const size = [0, REFERENCE_BYTES, assignBytes][view.getUint8(at)] ?? 0;
   return at + size > view.byteLength ? 0 : size;
 }
 
@@ -37,6 +40,12 @@ function readReference(view: DataView, at: number): ListedEntry {
 }
 
 function readAssign(view: DataView, at: number): ListedEntry {
-  const client = Buffer.from(view.buffer, view.byteOffset + at, 32).toString("latin1");
-  return { type: "assign", client, nonce: u48(view, at + 34) };
+  if (textAt(view, at, 16) !== SESSION_MARK)
+    return { type: "assign", client: textAt(view, at, 32), nonce: u48(view, at + 34) };
+  const client = textAt(view, at + 32, 32) + textAt(view, at + 16, 16);
+  return { type: "assign", client, nonce: u48(view, at + 66) };
+}
+
+function textAt({ buffer, byteOffset, byteLength }: DataView, at: number, length: number): string {
+  return Buffer.from(buffer, byteOffset, byteLength).toString("latin1", at, at + length);
 }

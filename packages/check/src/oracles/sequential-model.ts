@@ -2,12 +2,14 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { admissionOf, digestOfReplacement } from "@destiny/core/wire/admission";
 import type { Approval } from "@destiny/core/wire/approval";
 import { requestsOf } from "@destiny/core/wire/batch";
+import { identityOf } from "@destiny/core/wire/client-id";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Observer } from "../harness/observer.ts";
 import type { LogEntry } from "./global-log.ts";
 import type { AdmissionRequest, Memberships } from "./memberships.ts";
+import { ModelClients } from "./model-clients.ts";
 import type { ModelEpoch } from "./model-epoch.ts";
 import { MALFORMED, ModelStore } from "./model-store.ts";
 import { type ModelRun, ModelTime, type ModelTimeOptions } from "./model-time.ts";
@@ -19,13 +21,6 @@ const ADMIT = 2;
 const ACCEPTED = Uint8Array.of(0);
 /** Where clients are evicted, no higher timestamp executes. The real limit is higher only after timestamps that no plan has. */
 const TIMESTAMP_MAX = 2 ** 48 - 1 - 2 ** 44 + 2 ** 20;
-
-interface ModelClient {
-  last: number;
-  /** Null until the client is assigned. */
-  coordinator: ReplicaId | null;
-  nonce: number;
-}
 
 /** A request that the model executed. */
 export interface ModelAnswer {
@@ -69,11 +64,8 @@ export class SequentialModel implements Observer {
   readonly store: ModelStore;
   readonly time: ModelTime;
   readonly #options: SequentialModelOptions;
-  readonly #clients: Map<Digest, ModelClient> = new Map();
+  readonly clients: ModelClients = new ModelClients();
   readonly #answers: Map<string, ModelAnswer> = new Map();
-  /** The highest timestamp or nonce of any evicted client. */
-  #floor = 0;
-  #evictions = 0;
 
   constructor(options: SequentialModelOptions) {
     const { previous, time = { hostKeys: [], readingsNeeded: 1 } } = options;
@@ -81,10 +73,8 @@ export class SequentialModel implements Observer {
     this.store = previous?.store ?? new ModelStore();
     this.time = previous?.time ?? new ModelTime(this.store, time);
     if (previous === undefined) return;
-    this.#clients = previous.#clients;
+    this.clients = previous.clients;
     this.#answers = previous.#answers;
-    this.#floor = previous.#floor;
-    this.#evictions = previous.#evictions;
     this.time.enterEpoch(time);
   }
 
@@ -92,21 +82,17 @@ export class SequentialModel implements Observer {
     return this.#answers.size;
   }
 
-  get evictions(): number {
-    return this.#evictions;
-  }
-
   answer(client: Digest, timestamp: number): ModelAnswer | undefined {
     return this.#answers.get(`${timestamp} ${client}`);
   }
 
   grow(entry: LogEntry): void {
-    const { epoch } = this.#options;
+    const { epoch, clientsMax } = this.#options;
     if (epoch?.hasEnded === true)
       return void epoch.skip(entry.type === "assign" ? [] : requestsOf(entry.value, digestOf));
     if (entry.type === "assign") this.#assign(entry);
     else this.#batch({ ...entry, seq: entry.seq + (epoch?.slotsBefore ?? 0) });
-    this.#evict();
+    if (clientsMax !== undefined) this.clients.evict(clientsMax);
   }
 
   #batch(batch: LogEntry & { type: "batch" }): void {
@@ -138,31 +124,19 @@ export class SequentialModel implements Observer {
     );
   }
 
-  /** The clients with the lowest timestamps leave, and among equal timestamps those with the lowest keys. */
-  #evict(): void {
-    const { clientsMax = Number.POSITIVE_INFINITY } = this.#options;
-    if (this.#clients.size <= clientsMax) return;
-    const ranked = [...this.#clients]
-      .map(([key, { last, nonce }]) => ({ key, latest: Math.max(last, nonce) }))
-      .sort((a, b) => a.latest - b.latest || (a.key < b.key ? -1 : 1));
-    const staying = clientsMax - Math.floor(clientsMax / 64);
-    for (const { key, latest } of ranked.slice(0, -staying)) {
-      this.#clients.delete(key);
-      this.#floor = Math.max(this.#floor, latest);
-      this.#evictions += 1;
-    }
-  }
-
   #isRemoved(key: Digest): boolean {
     return this.#options.epoch?.removed.has(key) === true;
   }
 
-  #isInRange(timestamp: number): boolean {
-    return this.#options.clientsMax === undefined || (timestamp > this.#floor && timestamp <= TIMESTAMP_MAX);
+  #isInRange(client: Digest, timestamp: number): boolean {
+    return (
+      this.#options.clientsMax === undefined ||
+      (timestamp > this.clients.floorOf(client) && timestamp <= TIMESTAMP_MAX)
+    );
   }
 
   #assign(entry: LogEntry & { type: "assign" }): void {
-    const client = this.#client(entry.client);
+    const client = this.clients.get(entry.client);
     demand(
       !entry.valid || this.#options.isRequested(entry),
       "S6 client signature",
@@ -170,10 +144,8 @@ export class SequentialModel implements Observer {
         `a client moves to coordinator ${entry.coordinator} (nonce ${entry.nonce}) and never asked for that`,
     );
     if (!entry.valid || entry.coordinator >= this.#options.n || entry.nonce <= client.nonce) return;
-    if (!this.#isInRange(entry.nonce) || this.#isRemoved(entry.client)) return;
-    this.#clients.set(entry.client, client);
-    client.nonce = entry.nonce;
-    client.coordinator = entry.coordinator;
+    if (!this.#isInRange(entry.client, entry.nonce) || this.#isRemoved(identityOf(entry.client))) return;
+    this.clients.update(entry.client, { nonce: entry.nonce, coordinator: entry.coordinator });
   }
 
   #request(batch: LogEntry & { type: "batch" }, request: Request): void {
@@ -184,9 +156,9 @@ export class SequentialModel implements Observer {
     }
     const { members, epoch } = this.#options;
     if (epoch?.takeReady(request, batch.seq) === true) return;
-    const client = this.#client(request.client);
+    const client = this.clients.get(request.client);
     const last = Math.max(client.last, this.time.lastDeferred(request.client));
-    if (request.timestamp <= last || !this.#isInRange(request.timestamp)) return;
+    if (request.timestamp <= last || !this.#isInRange(request.client, request.timestamp)) return;
     const host = members?.hostOf(request.client) ?? null;
     const admission = host === null ? null : readAdmission(request, this.#options);
     // Any coordinator may propose an admission.
@@ -204,7 +176,7 @@ export class SequentialModel implements Observer {
     { client, identity, predecessor }: Request,
     last: number,
   ): boolean {
-    if (this.#isRemoved(identity) || predecessor > Math.max(last, this.#floor)) return false;
+    if (this.#isRemoved(identity) || predecessor > Math.max(last, this.clients.floorOf(client))) return false;
     return !this.#options.partitioned() || this.#coordinatorOf(client) === batch.coordinator;
   }
 
@@ -231,7 +203,7 @@ export class SequentialModel implements Observer {
   #end({ seq, entry }: LogEntry & { type: "batch" }, run: ModelRun): void {
     const { request, results, places } = run;
     const { client, timestamp, operations, digest } = request;
-    this.#clients.set(client, { ...this.#client(client), last: timestamp });
+    this.clients.update(client, { last: timestamp });
     const position = this.#answers.size;
     this.#answers.set(`${timestamp} ${client}`, {
       digest,
@@ -244,15 +216,13 @@ export class SequentialModel implements Observer {
     });
   }
 
-  #client(key: Digest): ModelClient {
-    return this.#clients.get(key) ?? { last: 0, coordinator: null, nonce: 0 };
-  }
-
-  /** An assignment to a position that no longer exists counts as none. Bytes 29 and 30 of the key choose the default coordinator. */
+  /** An assignment to a position that no longer exists counts as none. The two bytes before the last one choose the default coordinator. */
   #coordinatorOf(key: Digest): ReplicaId {
     const { n } = this.#options;
-    const assigned = this.#client(key).coordinator ?? n;
-    return assigned < n ? assigned : (key.charCodeAt(29) * 256 + key.charCodeAt(30)) % n;
+    const assigned = this.clients.get(key).coordinator ?? n;
+    return assigned < n
+      ? assigned
+      : (key.charCodeAt(key.length - 3) * 256 + key.charCodeAt(key.length - 2)) % n;
   }
 }
 

@@ -46,6 +46,9 @@ export interface ConnectDecision {
   readonly home: ReplicaId;
   /** How far the connection's clock is ahead; null if the clock is stopped. */
   readonly clockOffsetMillis: number | null;
+  readonly seed: number;
+  /** Whether another connection has the same seed, and so the same session. */
+  readonly isClone?: boolean;
 }
 
 /** Parcels are meddled with. `seed` is that of its own stream of randomness: no decision shifts another's. */

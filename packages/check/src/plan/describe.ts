@@ -104,7 +104,7 @@ function describeOther(
 function describeConnect(decision: ConnectDecision): string {
   const { client, keyOf, home, clockOffsetMillis: offset } = decision;
   const clock = offset === null ? "a stopped clock" : `a clock that is off by ${offset} ms`;
-  return `${at(decision.at)} client ${client} connects to replica ${home} with the key of client ${keyOf} and ${clock}`;
+  return `${at(decision.at)} client ${client} connects to replica ${home} with the key of client ${keyOf} and ${clock}${decision.isClone === true ? ", as a clone" : ""}`;
 }
 
 function describeClock({ replica, from, until, offsetMillis }: ClockDecision): string {

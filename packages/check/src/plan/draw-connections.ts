@@ -9,6 +9,8 @@ const STREAM = 5_000;
 const CONNECTS_MAX = 4;
 const TWIN_CALLS = 4;
 const TWIN_PAUSE_MICROS = 200_000;
+/** A client table of this size allows each identity two sessions. */
+const FEW_SESSIONS = 32;
 const LEVEL_WITHOUT_SESSIONS = 4;
 /** Right, or a second or an hour off. */
 const CLOCK_OFFSETS = [0, 0, 1_000, -1_000, 3_600_000, -3_600_000];
@@ -20,13 +22,17 @@ const CLOCK_OFFSETS = [0, 0, 1_000, -1_000, 3_600_000, -3_600_000];
 export function withConnections(plan: Plan, maxFaulty: number): Plan {
   const random = new Random(plan.seed).fork(STREAM);
   const level = random.chance(0.5) && { featureLevel: LEVEL_WITHOUT_SESSIONS };
+  const table = plan.parameters.featureLevel === undefined &&
+    random.chance(0.3) && { clientsMax: FEW_SESSIONS };
+  const parameters = { ...level, ...table, ...plan.parameters };
+  const mayClone = parameters.featureLevel === undefined && plan.applications !== true;
   const decisions = [
     ...withClientChanges(random.fork(1), plan),
     ...drawConnects(random.fork(2), plan),
-    ...drawTwins(random.fork(4), plan),
+    ...drawTwins(random.fork(4), plan, mayClone && random.chance(0.5)),
     ...drawLiars(random.fork(3), plan, maxFaulty),
   ];
-  return { ...plan, connections: true, parameters: { ...level, ...plan.parameters }, decisions };
+  return { ...plan, connections: true, parameters, decisions };
 }
 
 /** The model of the agreed time does not know what becomes of a removed key's leases, so plans with applications keep their changes. */
@@ -51,22 +57,45 @@ function drawConnects(random: Random, { homes, n, troubleMicros }: Plan): Connec
         keyOf: sharesKeys ? random.below(Math.min(2, homes.length)) : client,
         home: random.below(n),
         clockOffsetMillis: random.chance(0.25) ? null : oneOf(CLOCK_OFFSETS, random),
+        seed: random.next(),
       }),
     ),
   );
 }
 
-/** Two processes that start together with one key and right clocks, and make their calls at the same moments, as two gateways may. */
-function drawTwins(random: Random, { homes, n, troubleMicros }: Plan): Decision[] {
-  if (homes.length < 2 || random.chance(0.5)) return [];
+/**
+ * Two processes that start together with one key and right clocks, and make their calls at the same moments, as two gateways may. Clones
+ * also draw the same session. Only the digest tells their requests apart, so clones put different values, and then connect anew.
+ */
+function drawTwins(random: Random, { homes, n, troubleMicros }: Plan, isClone: boolean): Decision[] {
+  if (homes.length < 2 || random.chance(0.4)) return [];
   const start = random.below(troubleMicros - TWIN_CALLS * TWIN_PAUSE_MICROS);
-  return [0, 1].flatMap((client): Decision[] => [
-    { kind: "connect", at: start, client, keyOf: 0, home: random.below(n), clockOffsetMillis: 0 },
-    ...Array.from({ length: TWIN_CALLS }, (_, index): Decision => {
-      const at = start + index * TWIN_PAUSE_MICROS;
-      return { kind: "command", at, client, operations: [drawOperation(random, 2)] };
-    }),
-  ]);
+  const connect = (client: number, at: number): ConnectDecision => {
+    return {
+      kind: "connect",
+      at,
+      client,
+      keyOf: 0,
+      home: random.below(n),
+      clockOffsetMillis: 0,
+      seed: random.next(),
+    };
+  };
+  const original = connect(0, start);
+  return [0, 1].flatMap((client): Decision[] => {
+    const calls = Array.from({ length: TWIN_CALLS }, (_, index): Decision => {
+      const operation = isClone
+        ? ({ type: "put", key: 0, value: random.next() } as const)
+        : drawOperation(random, 2);
+      return { kind: "command", at: start + index * TWIN_PAUSE_MICROS, client, operations: [operation] };
+    });
+    if (!isClone) return [connect(client, start), ...calls];
+    return [
+      { ...original, client, isClone },
+      ...calls,
+      connect(client, start + TWIN_CALLS * TWIN_PAUSE_MICROS),
+    ];
+  });
 }
 
 /** The replicas that are faulty anyway, and others while there is room among the f. */

@@ -148,7 +148,8 @@ export function countRun({ world, clients, plan }: Harness, { model, views }: Or
   tally.add("executed requests", model.executed);
   if (plan.connections === true) tally.add("runs with connections");
   if (!views.led) tally.add("runs without primaries");
-  tally.add("evicted clients", model.evictions);
+  tally.add("evicted clients", model.clients.evicted.clients);
+  if (plan.connections === true) tally.add("evicted sessions", model.clients.evicted.sessions);
   for (const { calls } of clients) {
     tally.add("answered requests", calls.filter(({ answer }) => answer !== null).length);
   }

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
+import type { Preamble } from "@destiny/core/wire/statement";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { drawSession } from "../links/draw-session.ts";
@@ -34,18 +35,27 @@ export function sessionOptionsOf(
   };
 }
 
+/** The wall clock in milliseconds, and the randomness, of a connection. A simulation has its own. */
+interface Sources {
+  readonly clock?: () => number;
+  readonly randomBytes: (length: number) => Uint8Array;
+}
+
 /**
  * Creates the signer of a connection that begins in the epoch `current`: with a session that starts at `first` if the epoch has client
  * sessions, and otherwise with reserved timestamps, unless the key was made for this connection.
  */
 export function createSigner(
-  { cluster, key, hasNewKey }: { cluster: ClusterDescription; key: Ed25519Key; hasNewKey: boolean },
-  current: ClusterDescription,
+  { cluster, key, hasNewKey }: { cluster: Preamble; key: Ed25519Key; hasNewKey: boolean },
+  current: Parameters<typeof rulesOf>[0],
   first: ReplicaId | Digest,
+  sources: Sources = { randomBytes },
 ): RequestSigner {
-  const withoutSession = hasNewKey ? {} : { randomBytes };
-  const separation = rulesOf(current).clientSessions ? { session: drawSession(first) } : withoutSession;
-  return new RequestSigner(cluster, key, new Timestamps(), separation);
+  const withoutSession = hasNewKey ? {} : { randomBytes: sources.randomBytes };
+  const separation = rulesOf(current).clientSessions
+    ? { session: drawSession(first, sources.randomBytes) }
+    : withoutSession;
+  return new RequestSigner(cluster, key, new Timestamps(sources.clock), separation);
 }
 
 /**

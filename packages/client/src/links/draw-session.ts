@@ -8,8 +8,11 @@ import type { ClusterDescription } from "../cluster-description.ts";
  * Draws the id of a client session. Two of its bytes select the session's first coordinator (`defaultCoordinatorOf`): the given
  * replica, or the default coordinator of the given key.
  */
-export function drawSession(first: ReplicaId | Digest): Uint8Array {
-  const session = Uint8Array.from(randomBytes(SESSION_BYTES));
+export function drawSession(
+  first: ReplicaId | Digest,
+  draw: (length: number) => Uint8Array = randomBytes,
+): Uint8Array {
+  const session = Uint8Array.from(draw(SESSION_BYTES));
   const selector =
     typeof first === "number" ? [first >> 8, first] : [first.charCodeAt(29), first.charCodeAt(30)];
   session.set(selector, SESSION_BYTES - 3);

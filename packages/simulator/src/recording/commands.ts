@@ -1,4 +1,5 @@
 import type { Digest, Micros } from "@destiny/core/kernel/ids";
+import { identityOf } from "@destiny/core/wire/client-id";
 import type { Request } from "@destiny/core/wire/request";
 import type { Address } from "../network/latency.ts";
 import { type Draft, type EventLog, UNLISTED } from "./event-log.ts";
@@ -46,7 +47,7 @@ export class Commands {
   /** The recorded commands that a message or a value contains. */
   within(content: object): readonly EventId[] {
     const ids = requestsIn(content).flatMap(({ client, timestamp }) =>
-      this.of(this.addresses.get(client), timestamp),
+      this.of(this.addresses.get(identityOf(client)), timestamp),
     );
     return [...new Set(ids)];
   }
