@@ -1,10 +1,8 @@
 import type { Random } from "@destiny/core/kernel/random";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/batch";
-import { writeClient } from "@destiny/core/wire/client-id";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { Request } from "@destiny/core/wire/request";
 import { Value } from "@destiny/core/wire/value";
-import { Writer } from "@destiny/core/wire/writer";
 import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { spoilt } from "./mutation.ts";
 
@@ -12,6 +10,7 @@ const REMEMBERED = 32;
 const COUNT_BYTES = 4;
 const REFERENCE_BYTES = 9;
 const ASSIGN_TAG = 2;
+const ASSIGN_SESSION_TAG = 3;
 const SIGNATURE_BYTES = 64;
 /** Of RCC: a mark, the number of rounds, the number of moves (rcc.md 2). */
 const FILLER_BYTES = 12;
@@ -94,8 +93,9 @@ export class OtherValues {
     const to = Buffer.alloc(8);
     to.writeUInt16LE(this.#random.below(this.#n + 1), 0);
     to.writeUIntLE(1 + this.#random.below(20), 2, 6);
-    const client = writeClient(new Writer(64), victim.client).finish();
-    return Buffer.concat([Uint8Array.of(ASSIGN_TAG), client, to, new Uint8Array(SIGNATURE_BYTES)]);
+    const client = Buffer.from(victim.client, "latin1");
+    const tag = victim.client === victim.identity ? ASSIGN_TAG : ASSIGN_SESSION_TAG;
+    return Buffer.concat([Uint8Array.of(tag), client, to, new Uint8Array(SIGNATURE_BYTES)]);
   }
 }
 

@@ -8,10 +8,9 @@ export type ListedEntry =
 
 const REFERENCE_BYTES = 9;
 const ASSIGN_BYTES = 1 + 32 + 2 + 6 + 64;
-/** These 16 bytes and 16 of a session precede the key of a client that has a session. */
-const SESSION_MARK = "\xffclient session\xff";
+const SESSION_BYTES = 16;
 
-/** An O-value read by hand (dqbft.md 2): a count, then entries of two kinds. Bytes that are no list are the empty list. */
+/** An O-value read by hand (dqbft.md 2): a count, then entries of three kinds. Bytes that are no list are the empty list. */
 export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
   if (bytes.length < 4) return [];
   const entries: ListedEntry[] = [];
@@ -21,7 +20,7 @@ export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
   for (let i = 0; i < count; i += 1) {
     const size = sizeAt(view, at);
     if (size === 0) return [];
-    entries.push(size === REFERENCE_BYTES ? readReference(view, at + 1) : readAssign(view, at + 1));
+    entries.push(size === REFERENCE_BYTES ? readReference(view, at + 1) : readAssign(view, at + 1, size));
     at += size;
   }
   return at === bytes.length ? entries : [];
@@ -30,8 +29,7 @@ export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
 /** Bytes of the entry that begins there; 0 if none does. */
 function sizeAt(view: DataView, at: number): number {
   if (at >= view.byteLength) return 0;
-  const assignBytes = ASSIGN_BYTES + (textAt(view, at + 1, 16) === SESSION_MARK ? 32 : 0);
-  const size = [0, REFERENCE_BYTES, assignBytes][view.getUint8(at)] ?? 0;
+  const size = [0, REFERENCE_BYTES, ASSIGN_BYTES, ASSIGN_BYTES + SESSION_BYTES][view.getUint8(at)] ?? 0;
   return at + size > view.byteLength ? 0 : size;
 }
 
@@ -39,13 +37,8 @@ function readReference(view: DataView, at: number): ListedEntry {
   return { type: "reference", instance: view.getUint16(at, true), seq: u48(view, at + 2) };
 }
 
-function readAssign(view: DataView, at: number): ListedEntry {
-  if (textAt(view, at, 16) !== SESSION_MARK)
-    return { type: "assign", client: textAt(view, at, 32), nonce: u48(view, at + 34) };
-  const client = textAt(view, at + 32, 32) + textAt(view, at + 16, 16);
-  return { type: "assign", client, nonce: u48(view, at + 66) };
-}
-
-function textAt({ buffer, byteOffset, byteLength }: DataView, at: number, length: number): string {
-  return Buffer.from(buffer, byteOffset, byteLength).toString("latin1", at, at + length);
+function readAssign(view: DataView, at: number, size: number): ListedEntry {
+  const clientBytes = 32 + size - ASSIGN_BYTES;
+  const client = Buffer.from(view.buffer, view.byteOffset + at, clientBytes).toString("latin1");
+  return { type: "assign", client, nonce: u48(view, at + clientBytes + 2) };
 }

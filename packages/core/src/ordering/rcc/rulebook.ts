@@ -1,4 +1,5 @@
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+import { readClient } from "../../wire/client-id.ts";
 import { type Message, Proposal } from "../../wire/messages.ts";
 import { fromDigest, Reader } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
@@ -82,7 +83,7 @@ function parseSlotValue(bytes: Uint8Array): SlotValue {
     return nothing;
   }
   const moves = Array.from({ length: count }, () => {
-    const client = input.digest();
+    const client = readClient(input);
     input.u16();
     const nonce = input.u48();
     input.raw(64);
