@@ -12,6 +12,8 @@ const FAILED_SECONDS = 60;
 /** The time for the last line to reach a log file. */
 const LAST_LINE_MILLIS = 200;
 const STANDARD_ERROR = 2;
+/** The bits of SIGTERM and SIGINT in a mask of signals. */
+const STOP_SIGNALS_MASK = 0x4002;
 
 interface Addon {
   /** Whether SIGTERM or SIGINT has come since the first call. Node tells only the main thread of signals. */
@@ -38,7 +40,7 @@ function tick(): void {
   watchedCall = call;
   const seconds = Math.max(blockedSeconds, Atomics.load(backgroundSeconds, 0));
   const hangs = seconds >= HANGING_SECONDS;
-  if (seconds >= FAILED_SECONDS || (hangs && mustStop)) end(seconds);
+  if (seconds >= FAILED_SECONDS || (hangs && (mustStop || isStopSignalPending()))) end(seconds);
   else if (hangs && !isReported) report("error", seconds, `The replica ends after ${FAILED_SECONDS} s`);
   isReported = hangs;
 }
@@ -48,12 +50,23 @@ function tick(): void {
  * thread's page faults and processor time in that state, which stay the same during one wait. Otherwise null.
  */
 function uninterruptibleCall(): string | null {
+  const stat = readMainThread("stat");
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return fields[0] === "D" ? fields.slice(7, 13).join() : null;
+}
+
+/** Linux gives a signal to the main thread also in the state D, and runs no handler until that state ends. */
+function isStopSignalPending(): boolean {
+  const mask = /^ShdPnd:.*(\w{4})$/m.exec(readMainThread("status"))?.[1] ?? "0";
+  return (Number.parseInt(mask, 16) & STOP_SIGNALS_MASK) !== 0;
+}
+
+/** What Linux says of the main thread; empty on other systems. */
+function readMainThread(file: string): string {
   try {
-    const stat = readFileSync(`/proc/self/task/${process.pid}/stat`, "utf8");
-    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    return fields[0] === "D" ? fields.slice(7, 13).join() : null;
+    return readFileSync(`/proc/self/task/${process.pid}/${file}`, "utf8");
   } catch {
-    return null;
+    return "";
   }
 }
 

@@ -1,20 +1,23 @@
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { hasAddon } from "@destiny/crypto/native-addon";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 
 const built = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
 const BLOCK = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30_000)";
 
 /** Runs statements in a watched process, and returns its exit status and its log. `signal` is sent after the first line. */
-async function watched(statements: string, signal?: NodeJS.Signals): Promise<unknown> {
+async function watched(statements: string, signal?: NodeJS.Signals, env = process.env): Promise<unknown> {
   const program = `import { watchDisk } from ${built("../../dist/process/watched-disk.js")};
     import { DiskWait, diskWaits, syncNow } from ${built("../../../system/dist/files/writing.js")};
     process.on("SIGTERM", () => undefined);
     watchDisk({ member: 2, dataDirectory: "data" }, { isLevelEnabled: () => true }, null, 2);
     ${statements}`;
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program]);
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], { env });
   const lines: unknown[] = [];
   createInterface(child.stderr).on("line", (line) => {
     if (lines.push(JSON.parse(line)) === 1 && signal !== undefined) child.kill(signal);
@@ -44,6 +47,32 @@ test.runIf(hasAddon())(
     expect(await watched(`diskWaits[DiskWait.BackgroundSeconds] = 10; ${BLOCK};`, "SIGTERM")).toMatchObject({
       status: 1,
       lines: [{ level: "error" }, { level: "fatal", seconds: 10 }],
+    });
+  },
+);
+
+/** A library in which `umask` hangs. As in a wait for a disk, the parent of `vfork` has the state D. */
+const UNINTERRUPTIBLE = `#include <signal.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+unsigned umask(unsigned mask) {
+  if (mask != 077 || vfork() != 0) return 0;
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  kill(getppid(), SIGTERM);
+  sleep(30);
+  _exit(0);
+}`;
+
+test.runIf(hasAddon() && process.platform === "linux")(
+  "SIGTERM ends a process that hangs uninterruptibly outside a sync",
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), "destiny-hang-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const library = join(folder, "hang.so");
+    execFileSync("cc", ["-shared", "-fPIC", "-xc", "-o", library, "-"], { input: UNINTERRUPTIBLE });
+    expect(await watched("process.umask(0o77);", undefined, { LD_PRELOAD: library })).toMatchObject({
+      status: 1,
+      lines: [{ level: "fatal", seconds: 10 }],
     });
   },
 );

@@ -4,7 +4,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { toHex } from "@destiny/core/wire/hex";
 import { renameDurably } from "@destiny/system/files/replace-file";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { blockOnDisk, syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import {
@@ -89,7 +89,10 @@ function openFile(path: string, readOnly = false): SealedDatabase {
     writeFileSync(`${path}-lock`, READER_TABLE, { mode: 0o600 });
     const fileBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     if (fileBytes === 0 && !readOnly) checkRoom(path);
-    return new SealedDatabase(path, { readOnly, mapBytes: mapBytesFor(fileBytes) });
+    return blockOnDisk(
+      (mapBytes) => new SealedDatabase(path, { readOnly, mapBytes }),
+      mapBytesFor(fileBytes),
+    );
   });
 }
 

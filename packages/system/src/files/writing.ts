@@ -37,10 +37,18 @@ let syncCount = 0;
 
 /** Makes the data of an open file durable, on this thread. With `fsyncSync` as `sync`, all its metadata too. */
 export function syncNow(fd: number, sync: (fd: number) => void = fdatasyncSync): void {
+  blockOnDisk(sync, fd);
+}
+
+/** Makes a call that syncs on this thread, so that the watchdog sees the call. */
+export function blockOnDisk<Argument, Result>(
+  call: (argument: Argument) => Result,
+  argument: Argument,
+): Result {
   syncCount = (syncCount % 0x3fff_ffff) + 1;
   diskWaits[DiskWait.BlockingSync] = syncCount;
   try {
-    sync(fd);
+    return call(argument);
   } finally {
     diskWaits[DiskWait.BlockingSync] = 0;
   }

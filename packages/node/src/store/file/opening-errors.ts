@@ -25,7 +25,8 @@ export function openingError(path: string, error: unknown): ConfigurationError {
   if (error instanceof ConfigurationError) return error;
   const message = messageOf(error);
   const code = codeOf(error);
-  if (code === null || DAMAGE_CODES.includes(Number(code))) return damaged(path, message);
+  if (code === null || DAMAGE_CODES.includes(Number(code)))
+    return damaged(path, message.replace(/^The log is damaged: |\.$/g, ""));
   const remedy = REMEDIES[code] ?? "The file may well be sound: leave it where it is, and mend the cause.";
   return new ConfigurationError(`The store's file ${path} cannot be used: ${message}. ${remedy}`, {
     cause: error,

@@ -1,6 +1,7 @@
 import {
   closeSync,
   existsSync,
+  fdatasyncSync,
   fstatSync,
   ftruncateSync,
   mkdirSync,
@@ -15,7 +16,13 @@ import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type { LogDevice } from "@destiny/core/log/log-device";
-import { rewriteDurably, syncData, syncDirectory, syncNow, writeAll } from "@destiny/system/files/writing";
+import {
+  blockOnDisk,
+  rewriteDurably,
+  syncData,
+  syncDirectory,
+  writeAll,
+} from "@destiny/system/files/writing";
 import type { DiskHealth } from "../file/disk-health.ts";
 import { DiskSpeed } from "./disk-speed.ts";
 
@@ -77,7 +84,7 @@ export class LogFiles implements LogDevice {
       if (writevSync(fd, parts, offset) < bytes) writeAll(fd, Buffer.concat(parts), offset);
       if (offset === 0) return health.watch(Promise.all([syncData(fd), syncFolder(folder)]), synced);
       if (bytes >= LARGE_GROUP_BYTES || this.#speed.isSlow) return health.watch(syncData(fd), synced);
-      syncNow(fd);
+      blockOnDisk(fdatasyncSync, fd);
     } catch (error) {
       return health.fail(error);
     }
