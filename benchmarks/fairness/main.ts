@@ -10,12 +10,14 @@ import { resultOf } from "@destiny/client/calls/operation-result";
 import { Command } from "commander";
 import { connect } from "destiny";
 import { BenchCluster } from "../cluster/bench-cluster.ts";
+import { cpuMillisOf } from "../cluster/processes.ts";
 import { FIRST_REQUEST, LOADS, type Load } from "./loads.ts";
 
 const ABOUT = `
 Each load gets a new cluster on this machine. One identity opens sessions at all coordinators, and each session keeps four requests of the
 largest size in flight. Another identity puts one small value after the other, at each coordinator in turn. The exit status is 1 if a put
-takes a second or more.`;
+takes a second or more. The last column is the most processor time that the average replica has used during one put. It depends less on
+other programs that run on this machine.`;
 
 const GOAL_MILLIS = 1_000;
 const TIMEOUT_MILLIS = 120_000;
@@ -28,6 +30,11 @@ interface Options {
   readonly sessions: number;
   readonly seconds: number;
   readonly load?: number;
+}
+
+interface Put {
+  readonly millis: number;
+  readonly cpuMillis: number;
 }
 
 await new Command("bench:fairness")
@@ -46,17 +53,18 @@ async function run(options: Options): Promise<void> {
   for (const load of LOADS.filter((_, at) => (options.load ?? at + 1) === at + 1)) {
     note(load.name);
     const cluster = await BenchCluster.start(options);
-    const millis = (await measure(cluster, load, options).finally(cluster.stop)).sort((a, b) => a - b);
+    const puts = await measure(cluster, load, options).finally(cluster.stop);
+    const millis = puts.map((put) => put.millis).sort((a, b) => a - b);
+    const cpuMillis = Math.max(...puts.map((put) => put.cpuMillis));
     const [median = 0, longest = 0] = [millis[millis.length >> 1], millis.at(-1)];
-    rows.push([load.name, millis.length, Math.round(median), Math.round(longest)]);
+    rows.push([load.name, millis.length, Math.round(median), Math.round(longest), Math.round(cpuMillis)]);
     if (longest >= GOAL_MILLIS) process.exitCode = 1;
   }
   printLine(`${options.protocol}, ${options.replicas} replicas, ${options.sessions} sessions`);
-  printLine(formatTable(["beside", "puts", "median put, ms", "longest put, ms"], rows));
+  printLine(formatTable(["beside", "puts", "median put, ms", "longest put, ms", "processor, ms"], rows));
 }
 
-/** Returns the duration of each put in milliseconds. */
-async function measure(cluster: BenchCluster, load: Load, options: Options): Promise<number[]> {
+async function measure(cluster: BenchCluster, load: Load, options: Options): Promise<Put[]> {
   const { replicas, sessions, seconds } = options;
   const shared = { cluster: cluster.description, seed: randomBytes(32) };
   const costly = await Promise.all(
@@ -76,14 +84,15 @@ async function measure(cluster: BenchCluster, load: Load, options: Options): Pro
     while (performance.now() < end) await submit(client, load.request).catch(() => setTimeout(PAUSE_MILLIS));
   };
   const floods = costly.flatMap((client) => Array.from({ length: REQUESTS_IN_FLIGHT }, () => flood(client)));
-  const millis: number[] = [];
+  const puts: Put[] = [];
   do {
     await setTimeout(PAUSE_MILLIS);
-    const begun = performance.now();
-    await others[millis.length % replicas]?.put("probe", "1");
-    millis.push(performance.now() - begun);
+    const [cpuBefore, begun] = [cpuMillisOf(cluster.replicaPids), performance.now()];
+    await others[puts.length % replicas]?.put("probe", "1");
+    const millis = performance.now() - begun;
+    puts.push({ millis, cpuMillis: (cpuMillisOf(cluster.replicaPids) - cpuBefore) / replicas });
   } while (performance.now() < end);
   await Promise.all([...costly, ...others].map((each) => each.close()));
   await Promise.all(floods);
-  return millis;
+  return puts;
 }

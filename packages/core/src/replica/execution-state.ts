@@ -122,7 +122,13 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time.skipScheduledNumbers(events.restoreMark);
     time.forgetAgreedTime();
   };
-  const parts = { clients, members: epoch, service: service.state, direct: [events, time, keys, turns], quota };
+  const parts = {
+    clients,
+    members: epoch,
+    service: service.state,
+    direct: [events, time, keys, turns],
+    quota,
+  };
   return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
 }
 

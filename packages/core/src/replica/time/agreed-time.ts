@@ -205,11 +205,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   /** How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and infinite if none waits. */
-  millisUntilWanted(
-    { clock, offset }: CountedReading,
-    hasRequests: boolean = this.#deferred.size > 0,
-  ): number {
-    if (hasRequests) return 0;
+  millisUntilWanted({ clock, offset }: CountedReading, isAsked: boolean = this.#deferred.size > 0): number {
+    if (isAsked) return 0;
     const due = Math.min(
       this.#nextDueTime,
       this.#options.keys?.dueTime(this.serviceTime) ?? this.#nextDueTime,

@@ -133,11 +133,11 @@ export class RequestRunner {
     const { time } = this.#options;
     if (time === undefined) return;
     for (const deferred of time.deferred.of(client)) {
-      const [request, results] = [deferred.request, [...deferred.results]];
+      const running = { request: deferred.request, results: [...deferred.results] };
       time.onResumed();
-      this.#finishAtOnce({ request, results }, entry);
+      this.#finishAtOnce(running, entry);
       time.deferred.remove(deferred);
-      end(entry, { request, results, wasDeferred: true });
+      end(entry, { ...running, wasDeferred: true });
     }
   }
 
