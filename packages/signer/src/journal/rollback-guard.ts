@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, fdatasyncSync, fsyncSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, existsSync, fsyncSync, openSync, readSync, writeSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
+import { syncNow } from "@destiny/system/files/writing";
 import { checked, withChecksum } from "./journal-record.ts";
 
 /** A position that the journal has reached. A journal that ends before this position was rolled back. */
@@ -64,7 +65,7 @@ export class FileGuard implements RollbackGuard {
     try {
       writeSync(file, new Uint8Array(3 * SECTOR), 0, 3 * SECTOR, 0);
       writeSlot(file, 1, mark);
-      fsyncSync(file);
+      syncNow(file, fsyncSync);
     } finally {
       closeSync(file);
     }
@@ -98,7 +99,7 @@ export class FileGuard implements RollbackGuard {
 
   advance(mark: JournalMark): void {
     this.note(mark);
-    fdatasyncSync(this.#file);
+    syncNow(this.#file);
   }
 
   note(mark: JournalMark): void {
@@ -111,7 +112,7 @@ export class FileGuard implements RollbackGuard {
   }
 
   close(): void {
-    fdatasyncSync(this.#file);
+    syncNow(this.#file);
     closeSync(this.#file);
   }
 }
