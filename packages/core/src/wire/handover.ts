@@ -3,7 +3,8 @@ import type { Administrators } from "./approval.ts";
 import { APPROVED_CHANGE, type ApprovedChange, approvalChecks, isApproved } from "./change.ts";
 import type { Check } from "./check.ts";
 import type { HandoverClaim } from "./claim.ts";
-import { certificate, digest, encoded, type Field, messageOf, record, share, u48 } from "./fields.ts";
+import { certificate, digest, encoded, type Field, record, share, u48 } from "./fields.ts";
+import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 import { Reader } from "./reader.ts";
@@ -89,40 +90,27 @@ export function endsEpoch({ slot, approved }: Handover, epoch: Epoch, hash: Hash
  * A member's share of the handover. The member also writes this message to its log, which delays sending it
  * until the final state is durable.
  */
-export class HandoverShare implements Message {
-  readonly kind: MessageKind = MessageKind.HandoverShare;
+export interface HandoverShare extends Message {
   /** The subject of the {@link handoverClaim}. */
   readonly subject: Digest;
   readonly share: Uint8Array;
-
-  constructor(fields: Omit<HandoverShare, "kind">) {
-    this.subject = fields.subject;
-    this.share = fields.share;
-  }
 }
+export const HandoverShare: MessageClass<HandoverShare> = messageClass(
+  "HandoverShare",
+  MessageKind.HandoverShare,
+  { subject: digest, share },
+);
 
 /** A learner asks a member for its newest stable checkpoint. */
-export class FetchAnchor implements Message {
-  readonly kind: MessageKind = MessageKind.FetchAnchor;
+export interface FetchAnchor extends Message {
   /** The newest stable checkpoint that the learner knows. */
   readonly stable: SequenceNumber;
-
-  constructor(stable: SequenceNumber) {
-    this.stable = stable;
-  }
 }
+export const FetchAnchor: MessageClass<FetchAnchor> = messageClass("FetchAnchor", MessageKind.FetchAnchor, {
+  stable: u48,
+});
 
 export const EPOCH_MESSAGES: MessageTable = {
-  [MessageKind.HandoverShare]: {
-    name: "HandoverShare",
-    ...messageOf({ subject: digest, share }, (fields) => new HandoverShare(fields)),
-    log: "state",
-    costsLike: "CheckpointSig",
-  },
-  [MessageKind.FetchAnchor]: {
-    name: "FetchAnchor",
-    ...messageOf({ stable: u48 }, ({ stable }) => new FetchAnchor(stable)),
-    limited: true,
-    costsLike: "Pull",
-  },
+  [MessageKind.HandoverShare]: { ...HandoverShare.entry, log: "state", costsLike: "CheckpointSig" },
+  [MessageKind.FetchAnchor]: { ...FetchAnchor.entry, limited: true, costsLike: "Pull" },
 };

@@ -1,6 +1,7 @@
 import { DIGEST_BYTES, type Digest, type SequenceNumber } from "../kernel/ids.ts";
-import { bytes, digest, list, messageOf, u32, u48 } from "./fields.ts";
+import { bytes, digest, list, u32, u48 } from "./fields.ts";
 import { PATH_MAX } from "./merkle.ts";
+import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageCodec, MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 import { DecodeError } from "./reader.ts";
@@ -89,8 +90,7 @@ export class StatePages implements Message {
  * Digests of consecutive pages, with the Merkle path from their subtree to the certified root. An empty list
  * of digests means that the sender does not have this state.
  */
-export class StateDigests implements Message {
-  readonly kind: MessageKind = MessageKind.StateDigests;
+export interface StateDigests extends Message {
   readonly seq: SequenceNumber;
   readonly ticket: number;
   readonly first: number;
@@ -98,16 +98,19 @@ export class StateDigests implements Message {
   readonly path: readonly Digest[];
   /** The page that lists the number and the lengths of the pages. It is sent only with the first digests. */
   readonly shape: Uint8Array;
-
-  constructor(fields: Omit<StateDigests, "kind">) {
-    this.seq = fields.seq;
-    this.ticket = fields.ticket;
-    this.first = fields.first;
-    this.digests = fields.digests;
-    this.path = fields.path;
-    this.shape = fields.shape;
-  }
 }
+export const StateDigests: MessageClass<StateDigests> = messageClass(
+  "StateDigests",
+  MessageKind.StateDigests,
+  {
+    seq: u48,
+    ticket: u32,
+    first: u32,
+    digests: list(digest, DIGESTS_MAX, DIGEST_BYTES),
+    path: list(digest, PATH_MAX, DIGEST_BYTES),
+    shape: bytes(SHAPE_BYTES_MAX),
+  },
+);
 
 const fetchState: MessageCodec = {
   write(message, out) {
@@ -149,18 +152,6 @@ const statePages: MessageCodec = {
   },
 };
 
-const stateDigests = messageOf(
-  {
-    seq: u48,
-    ticket: u32,
-    first: u32,
-    digests: list(digest, DIGESTS_MAX, DIGEST_BYTES),
-    path: list(digest, PATH_MAX, DIGEST_BYTES),
-    shape: bytes(SHAPE_BYTES_MAX),
-  },
-  (fields) => new StateDigests(fields),
-);
-
 const fetchNodes: MessageCodec = {
   write(message, out) {
     const { seq, ticket, places } = message as FetchNodes;
@@ -186,5 +177,5 @@ export const STATE_TRANSFER_MESSAGES: MessageTable = {
   [MessageKind.FetchState]: { name: "FetchState", ...fetchState },
   [MessageKind.FetchNodes]: { name: "FetchNodes", ...fetchNodes },
   [MessageKind.StatePages]: { name: "StatePages", ...statePages, roles: ["answer"] },
-  [MessageKind.StateDigests]: { name: "StateDigests", ...stateDigests, roles: ["answer"] },
+  [MessageKind.StateDigests]: { ...StateDigests.entry, roles: ["answer"] },
 };

@@ -2,7 +2,8 @@ import type { InstanceId, ReplicaId, SequenceNumber, View } from "../kernel/ids.
 import { ROOT } from "../kernel/ids.ts";
 import type { Check } from "./check.ts";
 import type { StatementClaim } from "./claim.ts";
-import { certificate, messageOf, u16, u48 } from "./fields.ts";
+import { certificate, u16, u48 } from "./fields.ts";
+import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 import { Writer } from "./writer.ts";
@@ -17,23 +18,21 @@ const TAG = 0x434d; // "CM"
  * Deviation: a complaint also states its signer's progress. A signed message can be stored and replayed much
  * later, so a complaint expires once the instance has made enough progress since.
  */
-export class Complaint implements Message {
-  readonly kind: MessageKind = MessageKind.Complaint;
+export interface Complaint extends Message {
   readonly instance: InstanceId;
   readonly view: View;
   /** The signer's decided prefix of the instance at the time of signing. */
   readonly decided: SequenceNumber;
   readonly signer: ReplicaId;
   readonly signature: Uint8Array;
-
-  constructor(fields: Omit<Complaint, "kind">) {
-    this.instance = fields.instance;
-    this.view = fields.view;
-    this.decided = fields.decided;
-    this.signer = fields.signer;
-    this.signature = fields.signature;
-  }
 }
+export const Complaint: MessageClass<Complaint> = messageClass("Complaint", MessageKind.Complaint, {
+  instance: u16,
+  view: u48,
+  decided: u48,
+  signer: u16,
+  signature: certificate,
+});
 
 /** The claim that a complaint's signature covers. */
 export function complaintClaim(about: Pick<Complaint, "instance" | "view" | "decided">): StatementClaim {
@@ -53,12 +52,5 @@ export function complaintChecks(
 }
 
 export const SUSPICION_MESSAGES: MessageTable = {
-  [MessageKind.Complaint]: {
-    name: "Complaint",
-    roles: ["view-change"],
-    ...messageOf(
-      { instance: u16, view: u48, decided: u48, signer: u16, signature: certificate },
-      (fields) => new Complaint(fields),
-    ),
-  },
+  [MessageKind.Complaint]: { ...Complaint.entry, roles: ["view-change"] },
 };

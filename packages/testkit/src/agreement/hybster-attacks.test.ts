@@ -139,7 +139,7 @@ rule(
         return from === 1 && to === 0 && message.kind === MessageKind.FetchBodies;
       });
       expect(asked).toBe(true);
-      if (supplies && hidden.value !== null) faulty.send(new Body(hidden.value), 1);
+      if (supplies && hidden.value !== null) faulty.send(new Body({ value: hidden.value }), 1);
       else cluster.heal();
       cluster.run(30 * SECOND);
       cluster.heal();

@@ -189,7 +189,7 @@ test("7: a primary that was slow to open its view goes on when a later view has 
   expect(cluster.replicas.map((id) => cluster.decisions(id).length)).toEqual([1, 0, 1, 1]);
   cluster.heal();
   cluster.drop(({ to, message }) => to === 1 && !(message instanceof Body));
-  cluster.forge(2, 1, new Body(Value.of(encodeUtf8("a"), digestOf)));
+  cluster.forge(2, 1, new Body({ value: Value.of(encodeUtf8("a"), digestOf) }));
   cluster.run(50_000);
   expect([cluster.agreement(1).view, cluster.agreement(1).active]).toEqual([1, true]);
   cluster.heal();

@@ -213,7 +213,7 @@ test("a learner answers a member's question for milestones, and takes no votes",
     to: 1,
     message: { asks: false, newest: [0, 0, 0] },
   });
-  expect(learner.admits(1, 0, new FetchAnchor(0))).toBe(false);
+  expect(learner.admits(1, 0, new FetchAnchor({ stable: 0 }))).toBe(false);
 });
 
 test("a learner gives a guest no state and no milestones", () => {
@@ -231,7 +231,7 @@ test("a member verifies no certificate for a guest", () => {
   const member = new Stage().simulation.replica(0);
   const proof = new CheckpointProof({ seq: 1, root: "r".repeat(32), aggregate: new Uint8Array(96) });
   expect([1, N].map((from) => member.admits(from, ROOT, proof))).toEqual([true, false]);
-  expect(member.admits(N, ROOT, new FetchAnchor(0))).toBe(true);
+  expect(member.admits(N, ROOT, new FetchAnchor({ stable: 0 }))).toBe(true);
 });
 
 test("a member takes nothing from a guest but requests for the state, and Ready", () => {

@@ -119,7 +119,7 @@ function decideWithOld(scenario: Scenario, admission: Proposal): void {
   cluster.run(SECOND);
   old.send(old.leave(leaving(1, 1, [admission])), LAGGARD);
   cluster.run(SECOND / 10);
-  old.send(new Body(present(admission.value, "a proposal with its value")), LAGGARD);
+  old.send(new Body({ value: present(admission.value, "a proposal with its value") }), LAGGARD);
   cluster.run(SECOND);
   const votes = scenario.headers(LAGGARD, 1).map((header) => old.vote(header));
   expect(votes).toHaveLength(2);

@@ -138,10 +138,7 @@ export const PBFT_MESSAGES: MessageTable = mergeTables(UNTRUSTED_MESSAGES, {
       (fields) => new CommitStatement(fields),
     ),
   },
-  [MessageKind.FetchStatement]: {
-    name: "FetchStatement",
-    ...messageOf({ seq: u48 }, ({ seq }) => new FetchStatement(seq)),
-  },
+  [MessageKind.FetchStatement]: FetchStatement.entry,
   [MessageKind.PbftViewState]: {
     name: "PbftViewState",
     log: "state",

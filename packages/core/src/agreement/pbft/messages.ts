@@ -1,5 +1,7 @@
 import type { Digest, ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import type { Anchor } from "../../wire/anchor.ts";
+import { u48 } from "../../wire/fields.ts";
+import { type MessageClass, messageClass } from "../../wire/message-class.ts";
 import { type Message, MessageKind, type Signed } from "../../wire/messages.ts";
 import type { PbftNewView } from "../shared/untrusted/messages.ts";
 
@@ -108,14 +110,14 @@ export class CommitStatement implements Message {
 }
 
 /** Asks for commit statements about a slot. */
-export class FetchStatement implements Message {
-  readonly kind: MessageKind = MessageKind.FetchStatement;
+export interface FetchStatement extends Message {
   readonly seq: SequenceNumber;
-
-  constructor(seq: SequenceNumber) {
-    this.seq = seq;
-  }
 }
+export const FetchStatement: MessageClass<FetchStatement> = messageClass(
+  "FetchStatement",
+  MessageKind.FetchStatement,
+  { seq: u48 },
+);
 
 /** A replica's durable state of view changes. It is written to the log and never sent. */
 export class PbftViewState implements Message {

@@ -88,7 +88,7 @@ export class Statements {
     if (slot.ownCommit !== null && !slot.statements.has(this.#instance.self)) {
       this.#sign(slot, slot.ownCommit, null);
     }
-    this.#instance.context.port.broadcast(new FetchStatement(slot.seq));
+    this.#instance.context.port.broadcast(new FetchStatement({ seq: slot.seq }));
   }
 
   /** Signs a commit statement and sends it to `to`, or to all replicas if `to` is null. */

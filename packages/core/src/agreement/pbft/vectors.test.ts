@@ -102,7 +102,7 @@ const samples: Record<string, Message> = {
   newView,
   viewChangeForward: new PbftViewChangeForward(viewChange),
   commitStatement: statement,
-  fetchStatement: new FetchStatement(17),
+  fetchStatement: new FetchStatement({ seq: 17 }),
   status: new PbftStatus(5, [{ sender: 1, digest: digest("change") }]),
   viewState: new PbftViewState(viewChange, newView),
   firstViewState: new PbftViewState(first, null),

@@ -31,7 +31,7 @@ export class Bodies {
     for (const digest of new Set(digests)) {
       const value = this.#find(digest);
       if (value === null) continue;
-      this.#port.send(from, new Body(value));
+      this.#port.send(from, new Body({ value }));
       bytes += value.bytes.length;
       if (bytes > BODIES_BYTES_MAX) return;
     }

@@ -271,7 +271,7 @@ export class Epoch {
     if (this.#undecided > 0) return;
     const batches = this.#consensuses.map((consensus, proposer) => this.#resultOf(consensus, proposer));
     if (!batches.includes(undefined))
-      this.#outcome = new DispelDecided(this.seq, batches as (Digest | null)[]);
+      this.#outcome = new DispelDecided({ epoch: this.seq, batches: batches as (Digest | null)[] });
   }
 
   #giveUpLate(consensuses: readonly BinaryConsensus[]): void {

@@ -2,6 +2,7 @@ import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { DIGEST_BYTES, REPLICAS_MAX } from "../../kernel/ids.ts";
 import { ASSIGNMENT_BYTES, ASSIGNMENTS } from "../../wire/assignments.ts";
 import { digest, type Field, flag, list, messageOf, nullable, u16, u48, value } from "../../wire/fields.ts";
+import { type MessageClass, messageClass } from "../../wire/message-class.ts";
 import type { MessageTable } from "../../wire/message-table.ts";
 import type { AssignRequest, Message, MessageKind } from "../../wire/messages.ts";
 import { DecodeError } from "../../wire/reader.ts";
@@ -104,29 +105,25 @@ export class DispelVotes implements Message {
 }
 
 /** One replica's statement of an epoch's outcome: the batches that it includes. Also a log record. */
-export class DispelDecided implements Message {
-  readonly kind: MessageKind = DispelKind.Decided;
+export interface DispelDecided extends Message {
   readonly epoch: SequenceNumber;
   /** By proposer: the digest of its batch, or null if the batch is excluded. */
   readonly batches: readonly (Digest | null)[];
-
-  constructor(epoch: SequenceNumber, batches: readonly (Digest | null)[]) {
-    this.epoch = epoch;
-    this.batches = batches;
-  }
 }
+export const DispelDecided: MessageClass<DispelDecided> = messageClass("DispelDecided", DispelKind.Decided, {
+  epoch: u48,
+  batches: list(nullable(digest), REPLICAS_MAX, 1),
+});
 
 /** Asks a peer for the batches of an epoch that have these digests. */
-export class DispelPull implements Message {
-  readonly kind: MessageKind = DispelKind.Pull;
+export interface DispelPull extends Message {
   readonly epoch: SequenceNumber;
   readonly digests: readonly Digest[];
-
-  constructor(epoch: SequenceNumber, digests: readonly Digest[]) {
-    this.epoch = epoch;
-    this.digests = digests;
-  }
 }
+export const DispelPull: MessageClass<DispelPull> = messageClass("DispelPull", DispelKind.Pull, {
+  epoch: u48,
+  digests: list(digest, REPLICAS_MAX, DIGEST_BYTES),
+});
 
 const VOTE: Field<DispelVote> = {
   write(vote, out) {
@@ -164,21 +161,6 @@ export const DISPEL_MESSAGES: MessageTable = {
       (fields) => new DispelVotes(fields),
     ),
   },
-  [DispelKind.Decided]: {
-    name: "DispelDecided",
-    log: "proof",
-    roles: ["answer"],
-    ...messageOf(
-      { epoch: u48, batches: list(nullable(digest), REPLICAS_MAX, 1) },
-      ({ epoch, batches }) => new DispelDecided(epoch, batches),
-    ),
-  },
-  [DispelKind.Pull]: {
-    name: "DispelPull",
-    limited: true,
-    ...messageOf(
-      { epoch: u48, digests: list(digest, REPLICAS_MAX, DIGEST_BYTES) },
-      ({ epoch, digests }) => new DispelPull(epoch, digests),
-    ),
-  },
+  [DispelKind.Decided]: { ...DispelDecided.entry, log: "proof", roles: ["answer"] },
+  [DispelKind.Pull]: { ...DispelPull.entry, limited: true },
 };

@@ -99,6 +99,7 @@ export class Repair {
   /** Asks a peer for the epoch's certified batches that this replica lacks. */
   #ask(peer: ReplicaId, epoch: Epoch): void {
     const missing = epoch.missing();
-    if (missing.length > 0) this.#options.port.send(peer, new DispelPull(epoch.seq, missing));
+    if (missing.length > 0)
+      this.#options.port.send(peer, new DispelPull({ epoch: epoch.seq, digests: missing }));
   }
 }

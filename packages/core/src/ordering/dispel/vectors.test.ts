@@ -40,8 +40,8 @@ const samples: Record<string, Message> = {
       { type: "support", proposer: 2, round: 3, values: BOTH },
     ],
   }),
-  decided: new DispelDecided(epoch, [digest("first"), null]),
-  pull: new DispelPull(epoch, [digest("first")]),
+  decided: new DispelDecided({ epoch, batches: [digest("first"), null] }),
+  pull: new DispelPull({ epoch, digests: [digest("first")] }),
 };
 
 pinFrames(new URL("vectors.json", import.meta.url), samples);

@@ -37,7 +37,7 @@ const authenticator = new Authenticator(
 );
 
 /** As it comes off the wire: nobody has looked at a signature in it. */
-const received = (value: Value): Body => new Body(Value.of(value.bytes.slice(), digestOf));
+const received = (value: Value): Body => new Body({ value: Value.of(value.bytes.slice(), digestOf) });
 
 test("signatures of clients in a value that comes alone are checked like those in a proposal: it may be executed", () => {
   const fields = { client: CLIENT, timestamp: 1, operations: [Uint8Array.of(0)] };

@@ -1,6 +1,7 @@
 import type { InstanceId, SequenceNumber } from "../../kernel/ids.ts";
 import { readHeader, readHeaderKind, writeHeader } from "../../wire/common-codecs.ts";
-import { messageOf, u16, u48 } from "../../wire/fields.ts";
+import { u16, u48 } from "../../wire/fields.ts";
+import { type MessageClass, messageClass } from "../../wire/message-class.ts";
 import type { MessageTable } from "../../wire/message-table.ts";
 import { type Message, MessageKind, type Proposal } from "../../wire/messages.ts";
 import { REINSTATEMENT_MESSAGES } from "../../wire/reinstatement.ts";
@@ -26,19 +27,17 @@ export class HeaderRelay implements Message {
  * that slot, with its proof, through the ordering instance (O-instance). If f + 1 replicas report the same
  * slot, at least one of them is correct.
  */
-export class Need implements Message {
-  readonly kind: MessageKind = MessageKind.Need;
+export interface Need extends Message {
   readonly instance: InstanceId;
   readonly seq: SequenceNumber;
   /** The sender's decided prefix of the O-instance, in which the slot is ordered. */
   readonly ordered: SequenceNumber;
-
-  constructor(fields: Omit<Need, "kind">) {
-    this.instance = fields.instance;
-    this.seq = fields.seq;
-    this.ordered = fields.ordered;
-  }
 }
+export const Need: MessageClass<Need> = messageClass("Need", MessageKind.Need, {
+  instance: u16,
+  seq: u48,
+  ordered: u48,
+});
 
 export const DQBFT_MESSAGES: MessageTable = {
   ...REINSTATEMENT_MESSAGES,
@@ -58,8 +57,5 @@ export const DQBFT_MESSAGES: MessageTable = {
       return [{ instance, message: header }];
     },
   },
-  [MessageKind.Need]: {
-    name: "Need",
-    ...messageOf({ instance: u16, seq: u48, ordered: u48 }, (fields) => new Need(fields)),
-  },
+  [MessageKind.Need]: Need.entry,
 };

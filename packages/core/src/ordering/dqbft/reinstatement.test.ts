@@ -51,10 +51,10 @@ test("a replica whose D-instance is in a foreign view asks for it back, less and
   around.d(SELF).suspect(1);
   reinstatement.onView(SELF);
   expect(timers(REJOIN)).toEqual([100]);
-  expect(around.sent()).toEqual([[-1, new Rejoin(1)]]);
+  expect(around.sent()).toEqual([[-1, new Rejoin({ nonce: 1 })]]);
   reinstatement.onTimer(REJOIN);
   expect(timers(REJOIN).at(-1)).toBe(200);
-  expect(around.sent()).toEqual([[-1, new Rejoin(2)]]);
+  expect(around.sent()).toEqual([[-1, new Rejoin({ nonce: 2 })]]);
   around.d(SELF).enter(5, SELF);
   reinstatement.onView(SELF);
   reinstatement.onTimer(REJOIN);
@@ -79,9 +79,9 @@ test("a replica at home does not ask", () => {
 
 test("who asks is asked whether it is well, and gets a signed word for the next view of its own (H25: no traffic needed)", () => {
   around.d(1).enter(7, 3);
-  reinstatement.onRejoin(1, new Rejoin(9));
-  expect(around.sent()).toEqual([[1, new Challenge(1)]]);
-  reinstatement.onHealth(1, new Health(1, 40));
+  reinstatement.onRejoin(1, new Rejoin({ nonce: 9 }));
+  expect(around.sent()).toEqual([[1, new Challenge({ nonce: 1 })]]);
+  reinstatement.onHealth(1, new Health({ nonce: 1, executed: 40 }));
   sign();
   expect(around.sent()).toEqual([[-1, vote(SELF, 10)]]);
   expect(around.d(1).suspected).toEqual([]);
@@ -89,19 +89,19 @@ test("who asks is asked whether it is well, and gets a signed word for the next 
 
 test("a D-instance that is between views is not given back: its home's request is heard in the next view", () => {
   around.d(1).enter(6, 2);
-  reinstatement.onRejoin(1, new Rejoin(1));
+  reinstatement.onRejoin(1, new Rejoin({ nonce: 1 }));
   around.d(1).suspect(7);
   reinstatement.onView(1);
   around.effects.length = 0;
-  reinstatement.onHealth(1, new Health(1, 40));
-  reinstatement.onRejoin(1, new Rejoin(2));
+  reinstatement.onHealth(1, new Health({ nonce: 1, executed: 40 }));
+  reinstatement.onRejoin(1, new Rejoin({ nonce: 2 }));
   around.d(1).suspect(8);
   reinstatement.onView(1);
   expect(around.effects).toEqual([]);
   around.d(1).enter(8, 4);
   reinstatement.onView(1);
-  expect(around.sent()).toEqual([[1, new Challenge(2)]]);
-  reinstatement.onHealth(1, new Health(2, 40));
+  expect(around.sent()).toEqual([[1, new Challenge({ nonce: 2 })]]);
+  reinstatement.onHealth(1, new Health({ nonce: 2, executed: 40 }));
   sign();
   expect(around.sent()).toEqual([[-1, vote(SELF, 10)]]);
 });
@@ -109,7 +109,7 @@ test("a D-instance that is between views is not given back: its home's request i
 test("nor does a home give itself one back before it has entered a view", () => {
   around.d(SELF).suspect(1);
   reinstatement.onView(SELF);
-  expect(around.sent()).toEqual([[-1, new Rejoin(1)]]);
+  expect(around.sent()).toEqual([[-1, new Rejoin({ nonce: 1 })]]);
   around.d(SELF).suspect(2);
   reinstatement.onView(SELF);
   expect(around.effects).toEqual([]);
@@ -122,22 +122,22 @@ test("nor does a home give itself one back before it has entered a view", () => 
 test("an answer that nobody asked for, or that is behind the last checkpoint, counts for nothing", () => {
   around.d(1).enter(1, 2);
   reinstatement.onStable(41);
-  reinstatement.onHealth(1, new Health(1, 50));
-  reinstatement.onRejoin(1, new Rejoin(9));
-  reinstatement.onHealth(1, new Health(2, 50));
-  reinstatement.onHealth(1, new Health(1, 40));
-  reinstatement.onHealth(1, new Health(1, 50));
+  reinstatement.onHealth(1, new Health({ nonce: 1, executed: 50 }));
+  reinstatement.onRejoin(1, new Rejoin({ nonce: 9 }));
+  reinstatement.onHealth(1, new Health({ nonce: 2, executed: 50 }));
+  reinstatement.onHealth(1, new Health({ nonce: 1, executed: 40 }));
+  reinstatement.onHealth(1, new Health({ nonce: 1, executed: 50 }));
   expect(around.effects.filter(({ type }) => type === "certify")).toEqual([]);
 });
 
 test("who is at home gets nothing", () => {
-  reinstatement.onRejoin(1, new Rejoin(1));
+  reinstatement.onRejoin(1, new Rejoin({ nonce: 1 }));
   expect(around.sent()).toEqual([]);
 });
 
 test("a Challenge is answered, whoever sends it", () => {
-  reinstatement.onChallenge(4, new Challenge(77), 40);
-  expect(around.sent()).toEqual([[4, new Health(77, 40)]]);
+  reinstatement.onChallenge(4, new Challenge({ nonce: 77 }), 40);
+  expect(around.sent()).toEqual([[4, new Health({ nonce: 77, executed: 40 })]]);
 });
 
 test("f + 1 equal words: shown to all, then the views between are skipped (3.2.5)", () => {
@@ -186,7 +186,7 @@ test("H16: one that flaps is given its D-instance back less and less often", () 
   const attempt = (view: number): boolean => {
     around.d(1).enter(view - 1, 0);
     reinstatement.onView(1);
-    reinstatement.onRejoin(1, new Rejoin(1));
+    reinstatement.onRejoin(1, new Rejoin({ nonce: 1 }));
     const asked = around.effects.some(
       (effect) => effect.type === "send" && effect.message instanceof Challenge,
     );
@@ -206,7 +206,7 @@ test("H16: one that flaps is given its D-instance back less and less often", () 
 test("H16: one that opens no view waits anew once a substitute has opened one, however long that took", () => {
   const asked = (): boolean => {
     around.effects.length = 0;
-    reinstatement.onRejoin(1, new Rejoin(1));
+    reinstatement.onRejoin(1, new Rejoin({ nonce: 1 }));
     return around.effects.some((effect) => effect.type === "send" && effect.message instanceof Challenge);
   };
   around.d(1).enter(1, 2);

@@ -119,7 +119,7 @@ export class Reinstatement {
     if (instance === this.#options.self) return this.#sign(instance, this.#nextHomeView(instance));
     this.#nonce += 1;
     this.#challenges.set(instance, this.#nonce);
-    this.#options.port.send(instance, new Challenge(this.#nonce));
+    this.#options.port.send(instance, new Challenge({ nonce: this.#nonce }));
   }
 
   /** Records the slot of a stable checkpoint. */
@@ -129,7 +129,7 @@ export class Reinstatement {
 
   /** Answers with `executed`, the last slot of the global order that this replica has executed. */
   onChallenge(from: ReplicaId, { nonce }: Challenge, executed: SequenceNumber): void {
-    this.#options.port.send(from, new Health(nonce, executed));
+    this.#options.port.send(from, new Health({ nonce, executed }));
   }
 
   onHealth(from: ReplicaId, { nonce, executed }: Health): void {
@@ -198,7 +198,7 @@ export class Reinstatement {
     if (!this.#hasSubstitute(self) || ownSince > configuration) return;
     if (this.#rejoinBackOff.running) return;
     this.#nonce += 1;
-    port.broadcast(new Rejoin(this.#nonce));
+    port.broadcast(new Rejoin({ nonce: this.#nonce }));
     this.#rejoinBackOff.start();
     this.#requesters.add(self);
     this.#handleRejoin(self);

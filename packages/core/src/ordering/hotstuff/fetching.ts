@@ -96,7 +96,7 @@ export class Fetching {
   #ask(peer: ReplicaId): void {
     const { port, chain, timer, delay } = this.#options;
     if (this.#nextDigest === undefined) return;
-    port.send(peer, new HotStuffFetch(this.#nextDigest, chain.committed.seq));
+    port.send(peer, new HotStuffFetch({ digest: this.#nextDigest, above: chain.committed.seq }));
     port.setTimer(timer, delay);
   }
 

@@ -71,7 +71,7 @@ class HotStuff implements Orderer {
   #checkpoint: SequenceNumber = 0;
   #viewChanges = 0;
   /** The last answers to a peer's status. Many peers get the same answers, so each is made once. */
-  #sync = new HotStuffSync(null, null);
+  #sync = new HotStuffSync({ high: null, viewEnd: null });
   #commitSync = this.#sync;
 
   constructor(context: OrdererContext) {
@@ -192,7 +192,7 @@ class HotStuff implements Orderer {
     if (decided < this.executed || view < this.#pacemaker.view) this.#sendSync(from);
     const proof = this.#chain.commitProofFor(decided);
     if (proof === null) return;
-    if (this.#commitSync.high !== proof) this.#commitSync = new HotStuffSync(proof, null);
+    if (this.#commitSync.high !== proof) this.#commitSync = new HotStuffSync({ high: proof, viewEnd: null });
     this.#port.send(from, this.#commitSync);
   }
 
@@ -261,7 +261,7 @@ class HotStuff implements Orderer {
   /** Asks all replicas to keep proposing blocks until this replica's next view as leader. */
   #requestOwnView(): void {
     const view = this.#demand.requestOwnView(this.#context.self, this.#pacemaker.view);
-    this.#port.broadcast(new HotStuffWish(view));
+    this.#port.broadcast(new HotStuffWish({ view }));
   }
 
   #onBlock(from: ReplicaId, block: HotStuffBlock): void {
@@ -374,7 +374,8 @@ class HotStuff implements Orderer {
 
   #sendSync(to: ReplicaId): void {
     const [{ high }, { end }] = [this.#chain, this.#pacemaker];
-    if (this.#sync.high !== high || this.#sync.viewEnd !== end) this.#sync = new HotStuffSync(high, end);
+    if (this.#sync.high !== high || this.#sync.viewEnd !== end)
+      this.#sync = new HotStuffSync({ high, viewEnd: end });
     this.#port.send(to, this.#sync);
   }
 

@@ -21,6 +21,7 @@ import {
   value,
 } from "../../wire/fields.ts";
 import { LIMITS } from "../../wire/limits.ts";
+import { type MessageClass, messageClass } from "../../wire/message-class.ts";
 import type { MessageTable } from "../../wire/message-table.ts";
 import {
   type AssignRequest,
@@ -109,9 +110,20 @@ export class HotStuffBlock implements Message {
   }
 }
 
+const CERTIFICATE = made(
+  { view: u48, seq: u48, digest, aggregate: certificate },
+  (fields) => new Certificate({ kind: HotStuffKind.Certificate, extension: 0, ...fields }),
+);
+
+const VIEW_END = record<ViewEnd>({ view: u48, aggregate: certificate });
+
+const LAST_VOTE = made(
+  { view: u48, seq: u48, digest, share },
+  (fields) => new Vote({ kind: HotStuffKind.Vote, ...fields }),
+);
+
 /** Announces that the sender has timed out in a view and will not vote in it (hotstuff.md 7). */
-export class HotStuffTimeout implements Message {
-  readonly kind: MessageKind = HotStuffKind.Timeout;
+export interface HotStuffTimeout extends Message {
   readonly view: View;
   /** The highest quorum certificate that the sender knows; null if the sender knows none. */
   readonly high: Certificate | null;
@@ -122,51 +134,43 @@ export class HotStuffTimeout implements Message {
   readonly vote: Vote | null;
   /** The sender's signature share for the proof that the view has ended. */
   readonly share: Uint8Array;
-
-  constructor(fields: Omit<HotStuffTimeout, "kind">) {
-    this.view = fields.view;
-    this.high = fields.high;
-    this.vote = fields.vote;
-    this.share = fields.share;
-  }
 }
+export const HotStuffTimeout: MessageClass<HotStuffTimeout> = messageClass(
+  "HotStuffTimeout",
+  HotStuffKind.Timeout,
+  { view: u48, high: nullable(CERTIFICATE), vote: nullable(LAST_VOTE), share },
+);
 
 /** Sends a lagging replica the certificates that prove the current view or a commit. */
-export class HotStuffSync implements Message {
-  readonly kind: MessageKind = HotStuffKind.Sync;
+export interface HotStuffSync extends Message {
   readonly high: Certificate | null;
   readonly viewEnd: ViewEnd | null;
-
-  constructor(high: Certificate | null, viewEnd: ViewEnd | null) {
-    this.high = high;
-    this.viewEnd = viewEnd;
-  }
 }
+export const HotStuffSync: MessageClass<HotStuffSync> = messageClass("HotStuffSync", HotStuffKind.Sync, {
+  high: nullable(CERTIFICATE),
+  viewEnd: nullable(VIEW_END),
+});
 
 /**
  * Asks replicas to keep advancing views until `view`, in which the sender leads and has commands to propose.
  */
-export class HotStuffWish implements Message {
-  readonly kind: MessageKind = HotStuffKind.Wish;
+export interface HotStuffWish extends Message {
   readonly view: View;
-
-  constructor(view: View) {
-    this.view = view;
-  }
 }
+export const HotStuffWish: MessageClass<HotStuffWish> = messageClass("HotStuffWish", HotStuffKind.Wish, {
+  view: u48,
+});
 
 /** Asks for a block and its ancestors down to a height. */
-export class HotStuffFetch implements Message {
-  readonly kind: MessageKind = HotStuffKind.Fetch;
+export interface HotStuffFetch extends Message {
   readonly digest: Digest;
   /** The requester's committed height. Only blocks above it are wanted. */
   readonly above: SequenceNumber;
-
-  constructor(digest: Digest, above: SequenceNumber) {
-    this.digest = digest;
-    this.above = above;
-  }
 }
+export const HotStuffFetch: MessageClass<HotStuffFetch> = messageClass("HotStuffFetch", HotStuffKind.Fetch, {
+  digest,
+  above: u48,
+});
 
 /** Answers a fetch with the requested block and as many of its ancestors as fit, newest first. */
 export class HotStuffBlocks implements Message {
@@ -202,18 +206,6 @@ export function leaderOf(view: View, n: number): ReplicaId {
   return view % n;
 }
 
-const CERTIFICATE = made(
-  { view: u48, seq: u48, digest, aggregate: certificate },
-  (fields) => new Certificate({ kind: HotStuffKind.Certificate, extension: 0, ...fields }),
-);
-
-const VIEW_END = record<ViewEnd>({ view: u48, aggregate: certificate });
-
-const LAST_VOTE = made(
-  { view: u48, seq: u48, digest, share },
-  (fields) => new Vote({ kind: HotStuffKind.Vote, ...fields }),
-);
-
 const BLOCK = made(
   { view: u48, justify: nullable(CERTIFICATE), value, assignments: ASSIGNMENTS, viewEnd: nullable(VIEW_END) },
   HotStuffBlock.of,
@@ -229,31 +221,10 @@ export const HOTSTUFF_MESSAGES: MessageTable = {
     costsLike: "PrePrepare",
     ...codecOf(BLOCK),
   },
-  [HotStuffKind.Timeout]: {
-    name: "HotStuffTimeout",
-    roles: ["view-change"],
-    ...messageOf(
-      { view: u48, high: nullable(CERTIFICATE), vote: nullable(LAST_VOTE), share },
-      (fields) => new HotStuffTimeout(fields),
-    ),
-  },
-  [HotStuffKind.Sync]: {
-    name: "HotStuffSync",
-    roles: ["answer"],
-    ...messageOf(
-      { high: nullable(CERTIFICATE), viewEnd: nullable(VIEW_END) },
-      ({ high, viewEnd }) => new HotStuffSync(high, viewEnd),
-    ),
-  },
-  [HotStuffKind.Wish]: {
-    name: "HotStuffWish",
-    ...messageOf({ view: u48 }, ({ view }) => new HotStuffWish(view)),
-  },
-  [HotStuffKind.Fetch]: {
-    name: "HotStuffFetch",
-    limited: true,
-    ...messageOf({ digest, above: u48 }, (fields) => new HotStuffFetch(fields.digest, fields.above)),
-  },
+  [HotStuffKind.Timeout]: { ...HotStuffTimeout.entry, roles: ["view-change"] },
+  [HotStuffKind.Sync]: { ...HotStuffSync.entry, roles: ["answer"] },
+  [HotStuffKind.Wish]: HotStuffWish.entry,
+  [HotStuffKind.Fetch]: { ...HotStuffFetch.entry, limited: true },
   [HotStuffKind.Blocks]: {
     name: "HotStuffBlocks",
     roles: ["answer"],

@@ -54,7 +54,7 @@ class Stage {
       const mine = this.sent.map((effect) => (effect.type === "broadcast" ? effect.message : null));
       const pace = mine.findLast((message) => message instanceof PrimePace);
       for (const peer of [2, 3]) {
-        this.lateness.onProbe(peer, new PrimeProbe("result", roundTrip));
+        this.lateness.onProbe(peer, new PrimeProbe({ step: "result", ticks: roundTrip }));
         if (pace !== undefined) this.lateness.onPace(peer, pace as PrimePace);
       }
     }
@@ -150,14 +150,14 @@ test("prime.md 6: a round trip is told to who answered, and never as shorter tha
   expect(ping).toMatchObject({ message: { step: "ping", ticks: 8 } });
   stage.pass(2);
   stage.sent.length = 0;
-  stage.lateness.onProbe(2, new PrimeProbe("pong", 8));
+  stage.lateness.onProbe(2, new PrimeProbe({ step: "pong", ticks: 8 }));
   expect(stage.sent).toMatchObject([{ type: "send", to: 2, message: { step: "result", ticks: 3 } }]);
   stage.propose();
   stage.pass(1);
   stage.sent.length = 0;
-  stage.lateness.onProbe(2, new PrimeProbe("pong", 8)); // The clock has stood still since.
-  stage.lateness.onProbe(2, new PrimeProbe("pong", 99));
+  stage.lateness.onProbe(2, new PrimeProbe({ step: "pong", ticks: 8 })); // The clock has stood still since.
+  stage.lateness.onProbe(2, new PrimeProbe({ step: "pong", ticks: 99 }));
   expect(stage.sent).toEqual([]);
-  stage.lateness.onProbe(3, new PrimeProbe("ping", 5));
+  stage.lateness.onProbe(3, new PrimeProbe({ step: "ping", ticks: 5 }));
   expect(stage.sent).toMatchObject([{ type: "send", to: 3, message: { step: "pong", ticks: 5 } }]);
 });

@@ -84,11 +84,11 @@ export class Lateness {
 
   onProbe(from: ReplicaId, { step, ticks }: PrimeProbe): void {
     const { port } = this.#options;
-    if (step === "ping") port.send(from, new PrimeProbe("pong", ticks));
+    if (step === "ping") port.send(from, new PrimeProbe({ step: "pong", ticks }));
     else if (step === "result") this.#bounds.onRoundTrip(from, Math.max(1, ticks));
     else if (ticks > this.#stoppedAt && ticks <= this.#now) {
       // Round up by one tick, because the ping left partway through a tick.
-      port.send(from, new PrimeProbe("result", this.#now - ticks + 1));
+      port.send(from, new PrimeProbe({ step: "result", ticks: this.#now - ticks + 1 }));
     }
   }
 
@@ -103,7 +103,7 @@ export class Lateness {
     const bounds = this.#bounds;
     bounds.onPace(self, turnaround, bounds.own);
     if (this.#now % PERIOD === 0) {
-      port.broadcast(new PrimeProbe("ping", this.#now));
+      port.broadcast(new PrimeProbe({ step: "ping", ticks: this.#now }));
       port.broadcast(new PrimePace({ view, turnaround, bound: bounds.own }));
     }
     if (bounds.acceptable < UNKNOWN && bounds.turnaround > bounds.acceptable * multiplier()) suspect(view);

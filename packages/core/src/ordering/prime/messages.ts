@@ -17,6 +17,7 @@ import {
   u48,
   value,
 } from "../../wire/fields.ts";
+import { type MessageClass, messageClass } from "../../wire/message-class.ts";
 import type { MessageTable } from "../../wire/message-table.ts";
 import type { AssignRequest, Message, MessageKind } from "../../wire/messages.ts";
 import type { Hash, Value } from "../../wire/value.ts";
@@ -145,34 +146,30 @@ const STEPS = ["ping", "pong", "result"] as const;
  * Measures a round trip, in ticks. A ping carries the sender's clock and the pong echoes it; the sender of
  * the ping then reports the elapsed time to the responder as the result.
  */
-export class PrimeProbe implements Message {
-  readonly kind: MessageKind = PrimeKind.Probe;
+export interface PrimeProbe extends Message {
   readonly step: (typeof STEPS)[number];
   readonly ticks: number;
-
-  constructor(step: (typeof STEPS)[number], ticks: number) {
-    this.step = step;
-    this.ticks = ticks;
-  }
 }
+export const PrimeProbe: MessageClass<PrimeProbe> = messageClass("PrimeProbe", PrimeKind.Probe, {
+  step: oneOf(STEPS),
+  ticks: u32,
+});
 
 /**
  * Reports the turnaround of this view's primary as the sender measured it, and the turnaround that the sender
  * could guarantee as primary, both in ticks (prime.md 6).
  */
-export class PrimePace implements Message {
-  readonly kind: MessageKind = PrimeKind.Pace;
+export interface PrimePace extends Message {
   readonly view: View;
   readonly turnaround: number;
   /** {@link UNKNOWN} until the sender knows enough round-trip times. */
   readonly bound: number;
-
-  constructor(fields: Omit<PrimePace, "kind">) {
-    this.view = fields.view;
-    this.turnaround = fields.turnaround;
-    this.bound = fields.bound;
-  }
 }
+export const PrimePace: MessageClass<PrimePace> = messageClass("PrimePace", PrimeKind.Pace, {
+  view: u48,
+  turnaround: u32,
+  bound: u32,
+});
 
 /** Stands for a duration that has not been measured. It is larger than every measured duration. */
 export const UNKNOWN = 0xffff_ffff;
@@ -212,14 +209,6 @@ export const PRIME_MESSAGES: MessageTable = {
       ({ wanted, values }) => new PrimePull(wanted, values),
     ),
   },
-  [PrimeKind.Probe]: {
-    name: "PrimeProbe",
-    fixedSize: true,
-    ...messageOf({ step: oneOf(STEPS), ticks: u32 }, ({ step, ticks }) => new PrimeProbe(step, ticks)),
-  },
-  [PrimeKind.Pace]: {
-    name: "PrimePace",
-    fixedSize: true,
-    ...messageOf({ view: u48, turnaround: u32, bound: u32 }, (fields) => new PrimePace(fields)),
-  },
+  [PrimeKind.Probe]: { ...PrimeProbe.entry, fixedSize: true },
+  [PrimeKind.Pace]: { ...PrimePace.entry, fixedSize: true },
 };

@@ -35,8 +35,8 @@ const samples: Record<string, Message> = {
   ]),
   summary,
   pull: new PrimePull([{ coordinator: 1, number }], true),
-  ping: new PrimeProbe("ping", 7),
-  result: new PrimeProbe("result", 9),
+  ping: new PrimeProbe({ step: "ping", ticks: 7 }),
+  result: new PrimeProbe({ step: "result", ticks: 9 }),
   pace: new PrimePace({ view: 3, turnaround: 12, bound: UNKNOWN }),
 };
 

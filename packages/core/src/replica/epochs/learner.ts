@@ -203,7 +203,7 @@ export class Learner implements Driven {
   }
 
   announce(): void {
-    this.#port.broadcast(new FetchAnchor(this.#newest?.seq ?? 0));
+    this.#port.broadcast(new FetchAnchor({ stable: this.#newest?.seq ?? 0 }));
     if (this.#readyRequest !== null) this.#port.broadcast(new Forward(this.#readyRequest));
   }
 

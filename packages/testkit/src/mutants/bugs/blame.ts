@@ -149,7 +149,7 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "never asks for its D-instance back",
     source: "dqbft.md 14, no reinstatement; DQBFT 3.2.5",
     file: REINSTATEMENT,
-    find: "port.broadcast(new Rejoin(this.#nonce));",
+    find: "port.broadcast(new Rejoin({ nonce: this.#nonce }));",
     replace: "void Rejoin;",
     test: [VIEW_CHANGES, "a coordinator gets its D-instance back in a cluster where nobody asks anything"],
   },

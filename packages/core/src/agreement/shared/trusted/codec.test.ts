@@ -85,7 +85,7 @@ test("a digest covers the content and nothing else of a ViewChange", () => {
 test("more digests than one answer can serve are refused", () => {
   const ask = (count: number): unknown =>
     decodeFrame(
-      encodeFrame(0, new FetchBodies(Array.from({ length: count }, (_, i) => digest(`${i}`)))),
+      encodeFrame(0, new FetchBodies({ digests: Array.from({ length: count }, (_, i) => digest(`${i}`)) })),
       hash,
     );
   ask(64);

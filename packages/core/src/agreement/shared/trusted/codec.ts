@@ -2,7 +2,7 @@ import { REPLICAS_MAX } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { ANCHOR, type Anchor } from "../../../wire/anchor.ts";
 import { PROPOSAL, readHeader, writeHeader } from "../../../wire/common-codecs.ts";
-import { certificate, codecOf, digest, list, made, u16, u48 } from "../../../wire/fields.ts";
+import { list } from "../../../wire/fields.ts";
 import { LIMITS } from "../../../wire/limits.ts";
 import { containedOf, type MessageCodec, type MessageTable } from "../../../wire/message-table.ts";
 import { Certificate, type Message, MessageKind, type Proposal } from "../../../wire/messages.ts";
@@ -196,9 +196,7 @@ function unpackNewView(from: Unpacker): NewView {
   return NewView.of(fields, from.hash);
 }
 
-const ACK = made({ view: u48, digest, sender: u16, certificate }, (fields) => new NewViewAck(fields));
-
-const ACKS = list(ACK, REPLICAS_MAX, 44);
+const ACKS = list(NewViewAck.field, REPLICAS_MAX, 44);
 
 function packKept({ newView, acks, commit }: KeptNewView, packer: Packer): void {
   packNewView(newView, packer);
@@ -312,10 +310,6 @@ export const TRUSTED_MESSAGES: MessageTable = {
       return containedOf(instance, ...viewChanges, ...prepares, anchor);
     },
   },
-  [MessageKind.NewViewAck]: {
-    name: "NewViewAck",
-    ...codecOf(ACK),
-    roles: ["view-change"],
-  },
+  [MessageKind.NewViewAck]: { ...NewViewAck.entry, roles: ["view-change"] },
   [MessageKind.ViewState]: { name: "ViewState", ...packedCodecOf(packState, unpackState), log: "state" },
 };

@@ -57,7 +57,7 @@ export class Fetcher {
   requestViewNow(view: View, source: ReplicaId): void {
     const known = this.#missingViews.has(view);
     this.view(view, source);
-    if (!known) this.#send(source, new FetchNewView(view));
+    if (!known) this.#send(source, new FetchNewView({ view }));
   }
 
   onViewReceived(view: View): void {
@@ -109,8 +109,8 @@ export class Fetcher {
     for (const [view, want] of this.#missingViews) {
       want.tries += 1;
       if (want.tries > this.#triesMax) this.#missingViews.delete(view);
-      else if (want.tries <= 2) this.#send(want.source, new FetchNewView(view));
-      else this.#port.broadcast(new FetchNewView(view));
+      else if (want.tries <= 2) this.#send(want.source, new FetchNewView({ view }));
+      else this.#port.broadcast(new FetchNewView({ view }));
     }
     this.#requestedDigests.clear();
     for (const want of this.#missingValues.values()) want.tries += 1;
@@ -131,7 +131,7 @@ export class Fetcher {
       this.#requestedDigests.add(digest);
       bySource.set(source, [...(bySource.get(source) ?? []), digest]);
     }
-    for (const [source, digests] of bySource) this.#send(source, new FetchBodies(digests));
+    for (const [source, digests] of bySource) this.#send(source, new FetchBodies({ digests }));
   }
 
   #send(to: ReplicaId, message: Message): void {
@@ -145,7 +145,7 @@ export class Fetcher {
    */
   #requestFromAll(): void {
     const some = [...this.#missingValues].slice(0, UNDER_WAY_MAX);
-    this.#port.broadcast(new FetchBodies(some.map(([digest]) => digest)));
+    this.#port.broadcast(new FetchBodies({ digests: some.map(([digest]) => digest) }));
     for (const [, { headers }] of some) {
       for (const { seq } of headers) this.#port.broadcast(new Pull(seq, seq, true));
     }

@@ -1,7 +1,8 @@
 import type { Digest, ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import { ANCHOR, type Anchor } from "../../../wire/anchor.ts";
 import { writeHeader } from "../../../wire/common-codecs.ts";
-import { certificate, digest, type Field, nullable, record, u48 } from "../../../wire/fields.ts";
+import { certificate, digest, type Field, nullable, record, u16, u48 } from "../../../wire/fields.ts";
+import { type MessageClass, messageClass } from "../../../wire/message-class.ts";
 import { type Certificate, type Message, MessageKind, type Proposal } from "../../../wire/messages.ts";
 import type { CounterValue } from "../../../wire/statement.ts";
 import type { Hash } from "../../../wire/value.ts";
@@ -147,20 +148,18 @@ export class NewView implements Message {
  * A replica has validated a NewView and made that view its base. f + 1 acknowledgements establish the view
  * (hybster.md 6.2, 6.5).
  */
-export class NewViewAck implements Message {
-  readonly kind: MessageKind = MessageKind.NewViewAck;
+export interface NewViewAck extends Message {
   readonly view: View;
   readonly digest: Digest;
   readonly sender: ReplicaId;
   readonly certificate: Uint8Array;
-
-  constructor(fields: Omit<NewViewAck, "kind">) {
-    this.view = fields.view;
-    this.digest = fields.digest;
-    this.sender = fields.sender;
-    this.certificate = fields.certificate;
-  }
 }
+export const NewViewAck: MessageClass<NewViewAck> = messageClass("NewViewAck", MessageKind.NewViewAck, {
+  view: u48,
+  digest,
+  sender: u16,
+  certificate,
+});
 
 /**
  * A NewView that this replica has validated, with the evidence collected so far that its view is established.

@@ -28,6 +28,6 @@ export class SlotRepair<Slot extends TrustedSlot> implements CatchUpRules<Slot> 
     const { self, faults, port } = this.#context;
     const peer = (self + age) % faults.n;
     if (slot.commit !== null && age > 1 && peer !== self)
-      port.send(peer, new FetchBodies([slot.commit.digest]));
+      port.send(peer, new FetchBodies({ digests: [slot.commit.digest] }));
   }
 }

@@ -58,12 +58,7 @@ export const UNTRUSTED_MESSAGES: MessageTable = {
     roles: ["proposal"],
     contains: (message) => (message as Proposal).evidence,
   },
-  [MessageKind.PbftViewChangeAck]: {
-    name: "PbftViewChangeAck",
-    ...messageOf({ view: u48, sender: u16, digest }, (fields) => new PbftViewChangeAck(fields)),
-    fixedSize: true,
-    roles: ["view-change"],
-  },
+  [MessageKind.PbftViewChangeAck]: { ...PbftViewChangeAck.entry, fixedSize: true, roles: ["view-change"] },
   [MessageKind.PbftNewView]: {
     name: "PbftNewView",
     ...codecOf(NEW_VIEW),

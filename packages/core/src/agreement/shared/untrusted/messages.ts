@@ -1,5 +1,7 @@
 import type { Digest, ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import type { Anchor } from "../../../wire/anchor.ts";
+import { digest, u16, u48 } from "../../../wire/fields.ts";
+import { type MessageClass, messageClass } from "../../../wire/message-class.ts";
 import { type Message, MessageKind } from "../../../wire/messages.ts";
 
 /**
@@ -15,19 +17,17 @@ export interface ViewChangeName {
 }
 
 /** Tells the new primary that this replica has also received and authenticated a view change. */
-export class PbftViewChangeAck implements Message {
-  readonly kind: MessageKind = MessageKind.PbftViewChangeAck;
+export interface PbftViewChangeAck extends Message {
   readonly view: View;
   /** The sender of the acknowledged view change. */
   readonly sender: ReplicaId;
   readonly digest: Digest;
-
-  constructor(fields: Omit<PbftViewChangeAck, "kind">) {
-    this.view = fields.view;
-    this.sender = fields.sender;
-    this.digest = fields.digest;
-  }
 }
+export const PbftViewChangeAck: MessageClass<PbftViewChangeAck> = messageClass(
+  "PbftViewChangeAck",
+  MessageKind.PbftViewChangeAck,
+  { view: u48, sender: u16, digest },
+);
 
 /** The digest that a new view proposes for one slot, with the new primary's signature over that header. */
 export interface Selection {

@@ -70,7 +70,9 @@ export class Opening<C extends Change> {
 
   askBodies(): void {
     if (this.#missingDigests.size === 0) return;
-    this.#instance.context.port.broadcast(new FetchBodies([...this.#missingDigests].slice(0, BODIES_MAX)));
+    this.#instance.context.port.broadcast(
+      new FetchBodies({ digests: [...this.#missingDigests].slice(0, BODIES_MAX) }),
+    );
   }
 
   /**

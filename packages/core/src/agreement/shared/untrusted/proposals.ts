@@ -258,7 +258,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     const { prepared, logged } = slot;
     if (prepared === null || prepared.digest === next || logged !== prepared.digest) return;
     const value = slot.body(prepared.digest)?.value ?? null;
-    if (value !== null) this.#instance.context.port.persist(slot.seq, new Body(value));
+    if (value !== null) this.#instance.context.port.persist(slot.seq, new Body({ value }));
   }
 
   /**

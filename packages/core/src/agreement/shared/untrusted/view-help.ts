@@ -75,15 +75,15 @@ export class ViewHelp<C extends Change> {
     const { port } = context;
     const first = ![...this.#viewsOfPeersAhead.values()].some((other) => other >= view);
     this.#viewsOfPeersAhead.set(from, view);
-    if (this.#asksAll && first) port.broadcast(new FetchNewView(view));
-    else port.send(from, new FetchNewView(view));
+    if (this.#asksAll && first) port.broadcast(new FetchNewView({ view }));
+    else port.send(from, new FetchNewView({ view }));
   }
 
   /** Asks the peers in higher views for their NewView again. */
   tick(): void {
     for (const [peer, view] of this.#viewsOfPeersAhead) {
       if (this.#instance.isLate(view)) this.#viewsOfPeersAhead.delete(peer);
-      else this.#instance.context.port.send(peer, new FetchNewView(view));
+      else this.#instance.context.port.send(peer, new FetchNewView({ view }));
     }
   }
 }
