@@ -128,7 +128,7 @@ export class CallContext implements CommandContext {
   }
 
   #refuseOptions(member: string, options: unknown): void {
-    if (options !== undefined && this.#rules.checksOptions)
+    if (options !== undefined && this.#rules.checkedOptions)
       throw new Error(`context.${member} takes no options`);
   }
 
@@ -153,7 +153,7 @@ function encodeEvent(
   events: Declarations["events"],
   type: string,
   data: unknown,
-  { dropsUndefined }: StateRules,
+  { undefinedMembers }: StateRules,
 ): Uint8Array {
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
     throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
@@ -164,11 +164,11 @@ function encodeEvent(
   const subject = `emit ${type}`;
   const schema = events.get(type);
   return withSubjectInError(subject, () => {
-    if (schema === undefined) return encodeData(data ?? null, ["data"], dropsUndefined);
+    if (schema === undefined) return encodeData(data ?? null, ["data"], undefinedMembers);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
     // objects lack the inherited members that a schema may use.
-    const copy = data === undefined ? data : copyData(data, ["data"], dropsUndefined);
-    return encodeData(applySchema(schema, copy, subject) ?? null, ["data"], dropsUndefined);
+    const copy = data === undefined ? data : copyData(data, ["data"], undefinedMembers);
+    return encodeData(applySchema(schema, copy, subject) ?? null, ["data"], undefinedMembers);
   });
 }
 
@@ -196,7 +196,7 @@ function encodeScheduled(
   commands: Declarations["commands"],
   name: string,
   args: unknown,
-  { dropsUndefined }: StateRules,
+  { undefinedMembers }: StateRules,
 ): Uint8Array {
   if (typeof name !== "string")
     throw new Error("schedule: the second argument must be the name of a command");
@@ -204,7 +204,7 @@ function encodeScheduled(
   if (command === undefined) throw new Error(`schedule: the service has no command "${name}"`);
   const subject = `schedule ${name}`;
   const call = withSubjectInError(subject, () =>
-    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"], dropsUndefined),
+    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"], undefinedMembers),
   );
   if (command.schema !== undefined) applySchema(command.schema, (decodeJson(call) as Json[])[1], subject);
   return call;

@@ -1,4 +1,4 @@
-import { rulesOf } from "../kernel/rules.ts";
+import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../kernel/rules.ts";
 import { DecodeError } from "../wire/reader.ts";
 import { decodeJson, encodeJson } from "./canonical-json.ts";
 import type { Invocation } from "./invocation.ts";
@@ -12,15 +12,8 @@ import { Transaction } from "./transaction.ts";
 export interface HeldState<State> {
   /** The state as pages, for checkpoints. */
   readonly pages: PagedState;
-  /**
-   * Whether the cluster has the feature `plainReferences`, under which references into the state behave as on
-   * plain objects. Set before the first command.
-   */
-  plainReferences: boolean;
-  /** Whether the cluster has the feature `checkedOptions`. Only collections take options. */
-  checksOptions?: boolean;
-  /** Whether the cluster has the feature `undefinedMembers`. A state with its own serialization ignores it. */
-  dropsUndefined?: boolean;
+  /** The cluster's rules. Set before the first command. */
+  rules: StateRules;
   /** Throws a `ConfigurationError` if the state's declarations need a higher feature level. */
   setFeatureLevel?(featureLevel: number): void;
   /** Runs a command. If it throws, the state is as it was before. */
@@ -30,17 +23,11 @@ export interface HeldState<State> {
 }
 
 /** The rules of a state that depend on the feature level. */
-export type StateRules = Required<
-  Pick<HeldState<unknown>, "plainReferences" | "checksOptions" | "dropsUndefined">
->;
+export type StateRules = Pick<Rules, "plainReferences" | "checkedOptions" | "undefinedMembers">;
 
 /** The rules for `initial` and for conversions, which have plain references at every feature level. */
 export function setupRulesAt(featureLevel: number | undefined): StateRules {
-  return {
-    plainReferences: true,
-    checksOptions: rulesOf({ featureLevel }).checkedOptions,
-    dropsUndefined: rulesOf({ featureLevel }).undefinedMembers,
-  };
+  return { ...rulesOf({ featureLevel }), plainReferences: true };
 }
 
 /** Serialization and deserialization of a state that is not plain data. */
@@ -57,8 +44,7 @@ export interface Snapshots<State> {
  */
 export class PlainState<State extends object> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
-  plainReferences = true;
-  dropsUndefined = true;
+  rules: StateRules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
   #tree: CopyingTree;
 
   constructor(initial: State) {
@@ -67,8 +53,8 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
 
   change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {
     const tree = this.#tree;
-    const result = this.plainReferences
-      ? new Transaction(this.dropsUndefined, invocation?.reserve).change(tree.root, (state) =>
+    const result = this.rules.plainReferences
+      ? new Transaction(this.rules.undefinedMembers, invocation?.reserve).change(tree.root, (state) =>
           run(state as State),
         )
       : tree.change(() => run(tree.draft as State));
@@ -78,8 +64,8 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
 
   read<Result>(run: (state: State) => Result): Result {
     const tree = this.#tree;
-    if (this.plainReferences)
-      return new Transaction(this.dropsUndefined).read(tree.root, (state) => run(state as State));
+    if (this.rules.plainReferences)
+      return new Transaction(this.rules.undefinedMembers).read(tree.root, (state) => run(state as State));
     return tree.read(() => run(tree.draft as State));
   }
 
@@ -105,7 +91,7 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
 export class CustomState<State> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = new SnapshotPages(this);
   readonly #snapshots: Snapshots<State>;
-  plainReferences = true;
+  rules: StateRules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
   #bytes: Uint8Array = new Uint8Array(0);
   #state!: State;
 
@@ -132,7 +118,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
   }
 
   read<Result>(run: (state: State) => Result): Result {
-    if (this.plainReferences) this.#state = this.#snapshots.restore(copyOf(this.#bytes));
+    if (this.rules.plainReferences) this.#state = this.#snapshots.restore(copyOf(this.#bytes));
     return run(this.#state);
   }
 

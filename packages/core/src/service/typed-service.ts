@@ -52,9 +52,7 @@ export class TypedService<State> implements Service {
   readonly #parts: ServiceParts<State>;
   /** What commands may emit and schedule, at the cluster's feature level. */
   #declarations: Declarations;
-  #refusesPromises = true;
-  #hasApplicationsFeature = true;
-  #rules: StateRules = setupRulesAt(NEWEST_FEATURE_LEVEL);
+  #rules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL });
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
   /** Whether the constructor could not make a state, because `initial` needs the founding data. */
@@ -65,7 +63,7 @@ export class TypedService<State> implements Service {
     this.#parts = parts;
     this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
-    Object.assign(this.#heldState, this.#rules);
+    this.#heldState.rules = this.#rules;
     this.state = this.#heldState.pages;
     this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
   }
@@ -115,13 +113,13 @@ export class TypedService<State> implements Service {
     const context = new CallContext(invocation, declarations, this.#rules);
     // Below feature level 3 a plain `Error` is thrown, as older clients do not know the outcome
     // `InvalidArguments`.
-    const Failure = this.#hasApplicationsFeature ? InvalidArguments : Error;
+    const Failure = this.#rules.applications ? InvalidArguments : Error;
     try {
       const given = convertForward(route, args);
       const checked = schema === undefined ? given : applySchema(schema, given, route.name, Failure);
       // Below feature level 3, a function without a schema gets no context. It may have an optional third
       // parameter of its own, and the cluster's log must replay with the same results as before.
-      const takesContext = this.#hasApplicationsFeature || schema !== undefined;
+      const takesContext = this.#rules.applications || schema !== undefined;
       const result = this.#checkResult(takesContext ? run(state, checked, context) : run(state, checked));
       return encodeResult(convertBack(route, result), this.#rules, isTagged ? route.version : undefined);
     } finally {
@@ -137,7 +135,7 @@ export class TypedService<State> implements Service {
     if (typeof result !== "object" || tagOf(result) !== "Promise") return result;
     // The caller gets an error in any case, so a rejection must not also end the process.
     (result as PromiseLike<unknown>).then(undefined, () => undefined);
-    if (!this.#refusesPromises) return result;
+    if (!this.#rules.guardedCommands) return result;
     throw new PlainDataError("a command or query must not be async or return a promise");
   }
 
@@ -150,7 +148,7 @@ export class TypedService<State> implements Service {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
     try {
       if (schema === undefined)
-        return hold({ plainReferences: false, checksOptions: false, dropsUndefined: true }, undefined);
+        return hold({ plainReferences: false, checkedOptions: false, undefinedMembers: true }, undefined);
     } catch (error) {
       if (parameter === "none") throw error;
     }
@@ -159,17 +157,14 @@ export class TypedService<State> implements Service {
   }
 
   #setFeatureLevel(featureLevel: number, founding?: Json, continues = false): void {
-    this.#refusesPromises = rulesOf({ featureLevel }).guardedCommands;
-    this.#hasApplicationsFeature = rulesOf({ featureLevel }).applications;
-    this.#rules = setupRulesAt(featureLevel);
-    Object.assign(this.#heldState, this.#rules);
-    this.#heldState.plainReferences = rulesOf({ featureLevel }).plainReferences;
-    const taggedVersion = rulesOf({ featureLevel }).serviceVersions ? this.id.version : undefined;
+    this.#rules = rulesOf({ featureLevel });
+    this.#heldState.rules = this.#rules;
+    const taggedVersion = this.#rules.serviceVersions ? this.id.version : undefined;
     this.#declarations = { ...this.#parts, taggedVersion };
     this.#heldState.setFeatureLevel?.(featureLevel);
-    if (this.#refusesPromises) this.#refuseAsyncFunctions();
+    if (this.#rules.guardedCommands) this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
-    else if (this.#awaitsFounding || (this.#heldState.plainReferences && this.#isProvisional))
+    else if (this.#awaitsFounding || (this.#rules.plainReferences && this.#isProvisional))
       this.#makeFirstState(founding);
     this.#isProvisional = false;
   }
@@ -192,7 +187,12 @@ export class TypedService<State> implements Service {
    * and under any guard against clocks and randomness that the caller has set up.
    */
   #makeFirstState(founding: Json | undefined): void {
-    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, this.#rules);
+    const { pages } = foundState(
+      this.id.name,
+      this.#parts.beginning,
+      founding,
+      setupRulesAt(this.#rules.level),
+    );
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;
   }
@@ -223,10 +223,10 @@ function parse(bytes: Uint8Array): unknown {
 
 function encodeResult(
   value: unknown,
-  { dropsUndefined }: StateRules,
+  { undefinedMembers }: StateRules,
   version: string | undefined,
 ): Uint8Array {
-  const result = withVersion(encodeData(value ?? null, ["result"], dropsUndefined), version);
+  const result = withVersion(encodeData(value ?? null, ["result"], undefinedMembers), version);
   // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
   if (result.length >= LIMITS.resultBytesMax) {
     throw new Error(`the result has ${result.length} bytes, and may have ${LIMITS.resultBytesMax - 1}`);

@@ -1,14 +1,14 @@
 import type { Client } from "@destiny/client/calls/client";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { ReadTopic } from "@destiny/core/replica/reads/read-source";
-import { encodeGet, KEY_VALUE } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { KEY_VALUE } from "@destiny/core/service/key-value";
 import type { Service } from "@destiny/core/service/service";
-import { OutcomeCode, sameBytes } from "@destiny/core/wire/reply";
+import { sameBytes } from "@destiny/core/wire/reply";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ServiceFacts } from "../gateway/backend/service-facts.ts";
 import { type DescribedService, descriptionQuestion } from "../host/setup/description-source.ts";
 import { factsOnDemand } from "./facts-on-demand.ts";
+import { guessFacts } from "./released/guess-facts.ts";
 
 /** A service, as far as a gateway must know it. */
 export type KnownService = Pick<Service, "id" | "describe">;
@@ -25,11 +25,7 @@ export async function askFacts(
   const { cluster } = client;
   if (rulesOf(cluster).certifiedDescriptions && cluster.replyScheme.kind !== "plain")
     return factsOnDemand(await readDescription(client, signal), client.id, cluster)();
-  // Only the store understands a get, and only from feature level 3 on is a call for a receipt understood.
-  const get = encodeOperation(OperationKind.Query, encodeGet("key"));
-  const isStore = await isUnderstood(client, get, signal);
-  const hasReceipts = await isUnderstood(client, encodeOperation(OperationKind.Receipt, get), signal);
-  const featureLevel = cluster.featureLevel ?? (hasReceipts ? 3 : 2);
+  const { isStore, featureLevel } = await guessFacts(client, signal);
   return factsOnDemand(isStore ? { id: KEY_VALUE } : (program ?? {}), client.id, { featureLevel })();
 }
 
@@ -39,9 +35,4 @@ async function readDescription({ cluster, reader }: Client, signal: AbortSignal)
   const { answer } = await reader.read(ReadTopic.Description, question, { signal, accepts });
   const { id, description } = JSON.parse(decodeUtf8(answer)) as DescribedService;
   return { ...(id && { id }), ...(description && { describe: () => description }) };
-}
-
-async function isUnderstood(client: Client, operation: Uint8Array, signal: AbortSignal): Promise<boolean> {
-  const [outcome] = (await client.submit(operation, { signal })).outcomes;
-  return outcome?.ok !== false || outcome.code !== OutcomeCode.Malformed || outcome.stamp !== undefined;
 }

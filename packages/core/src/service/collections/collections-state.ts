@@ -36,9 +36,7 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #collections: State;
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
-  plainReferences: boolean;
-  checksOptions: boolean;
-  dropsUndefined: boolean;
+  rules: StateRules;
   /** `initial` runs before the level is set, and must give the state that it gave in version 0.4.0. */
   levelRules: Rules = rulesOf({ featureLevel: 4 });
 
@@ -47,9 +45,7 @@ export class CollectionsState<State> implements HeldState<State> {
     rules: StateRules,
     { initial, entries, upgrade }: CollectionsOptions<State> = {},
   ) {
-    this.plainReferences = rules.plainReferences;
-    this.checksOptions = rules.checksOptions;
-    this.dropsUndefined = rules.dropsUndefined;
+    this.rules = rules;
     this.pages = Object.assign(this.#map, { background: this.#backgroundWork() });
     const changes = new CollectionChanges(entries ?? this.#map);
     this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
@@ -79,7 +75,7 @@ export class CollectionsState<State> implements HeldState<State> {
     try {
       return this.#storage.changes.change(
         () => run(this.#collections),
-        this.plainReferences ? new OpenValues() : null,
+        this.rules.plainReferences ? new OpenValues() : null,
       );
     } catch (error) {
       // The command may have changed the catalog in place.

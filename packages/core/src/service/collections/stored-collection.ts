@@ -5,6 +5,7 @@ import { decodeJson, type Json, PlainDataError } from "../canonical-json.ts";
 import type { CollectionIndex, CollectionPage, IndexedCollection, IndexKey, Range } from "../collection.ts";
 import type { CollectionChanges } from "../collection-changes.ts";
 import { freezeClass } from "../freeze-class.ts";
+import type { StateRules } from "../held-state.ts";
 import { KeyIndex } from "../key-index.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { KEY_BYTES_MAX } from "../key-value.ts";
@@ -16,9 +17,8 @@ import type { Table } from "./table.ts";
 
 /** The rules of a collection that depend on the feature level. */
 export interface LevelRules {
-  /** Whether ranges are checked and take `after` and `limit`. Earlier versions ignore both, and their logs must replay alike. */
-  readonly checksOptions: boolean;
-  readonly dropsUndefined: boolean;
+  /** Without `checkedOptions`, ranges ignore `after` and `limit`, as the logs of earlier versions need. */
+  readonly rules: StateRules;
   readonly levelRules: Rules;
 }
 
@@ -26,12 +26,12 @@ export interface LevelRules {
 export class StoredCollection implements IndexedCollection<Json, Record<string, IndexKey>> {
   readonly #table: Table;
   readonly #values: CollectionChanges;
-  readonly #rules: LevelRules;
+  readonly #state: LevelRules;
 
-  constructor(table: Table, values: CollectionChanges, rules: LevelRules) {
+  constructor(table: Table, values: CollectionChanges, state: LevelRules) {
     this.#table = table;
     this.#values = values;
-    this.#rules = rules;
+    this.#state = state;
     Object.freeze(this);
   }
 
@@ -57,10 +57,10 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   }
 
   set(key: string, value: Json, options?: unknown): void {
-    if (options !== undefined && this.#rules.checksOptions)
+    if (options !== undefined && this.#state.rules.checkedOptions)
       throw new Error(`${this.#table.name}.set takes no options`);
     const entryName = this.#entryNameOf(key);
-    const bytes = encodeValue(this.#table.name, key, value, this.#rules.dropsUndefined);
+    const bytes = encodeValue(this.#table.name, key, value, this.#state.rules.undefinedMembers);
     const isNew = !this.#values.has(entryName);
     if (isNew) this.#checkKey(key);
     this.#table.write(key, bytes, isNew);
@@ -81,7 +81,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   }
 
   keys(range: Range = {}): Generator<string> {
-    if (!this.#rules.checksOptions) {
+    if (!this.#state.rules.checkedOptions) {
       const { prefix, from, to, reverse } = range;
       return keysIn(this.#table.keys, { prefix, from, to, reverse } as Range);
     }
@@ -91,11 +91,11 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   }
 
   page(range: Range = {}): CollectionPage<Json> {
-    if (!this.#rules.levelRules.largeCollections)
+    if (!this.#state.levelRules.largeCollections)
       throw new Error(`${this.#table.name}.page needs a cluster of feature level 4: run destiny upgrade`);
     const errorOf = (message: string): Error => this.#rangeError(message);
     checkRange(range, errorOf);
-    if (this.#rules.levelRules.boundCursors) checkKeyCursor(range, (key) => this.has(key), errorOf);
+    if (this.#state.levelRules.boundCursors) checkKeyCursor(range, (key) => this.has(key), errorOf);
     return pageOf(keysIn(this.#table.keys, range), (key) => [key, this.get(key) as Json], range, errorOf);
   }
 
@@ -104,7 +104,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
     if (rules.indexes.has(name))
       return new StoredIndex(name, this.#table, this.#values, {
         collection: this,
-        rules: this.#rules.levelRules,
+        rules: this.#state.levelRules,
       });
     const declared =
       rules.indexes.size === 0
@@ -121,7 +121,7 @@ export class StoredCollection implements IndexedCollection<Json, Record<string, 
   #saverOf(key: string, value: Json, written: Uint8Array): () => void {
     let before = written;
     return () => {
-      const bytes = encodeValue(this.#table.name, key, value, this.#rules.dropsUndefined);
+      const bytes = encodeValue(this.#table.name, key, value, this.#state.rules.undefinedMembers);
       if (!sameBytes(bytes, before)) this.#table.write(key, bytes, false);
       before = bytes;
     };

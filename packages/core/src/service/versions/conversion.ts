@@ -54,14 +54,14 @@ export function convertSnapshot(
   bytes: Uint8Array,
   [from, to]: readonly [Snapshots<object>, Snapshots<object>],
   convert: Convert | undefined,
-  { dropsUndefined }: StateRules,
+  { undefinedMembers }: StateRules,
 ): Uint8Array {
   if (convert === undefined) return bytes;
   checkSize(bytes.length, "read");
   const state = from.restore(new Uint8Array(bytes));
   const returned = synchronous(convert(state as never, undefined as never), "convert");
   const next = returned === undefined ? state : (returned as object);
-  const converted = to === PLAIN_SNAPSHOTS ? encodeState(next, dropsUndefined) : to.snapshot(next);
+  const converted = to === PLAIN_SNAPSHOTS ? encodeState(next, undefinedMembers) : to.snapshot(next);
   checkSize(converted.length, "write");
   return converted;
 }
