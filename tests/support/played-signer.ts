@@ -3,11 +3,11 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { openBls } from "@destiny/crypto/bls/open";
 import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
-import { inProcessSigner } from "@destiny/crypto/trusted/in-process";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import type { TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { readSignerKey } from "@destiny/signer/folder/signer-directory";
 import { openKeys } from "@destiny/signer/signer";
+import { inProcessSigner } from "@destiny/testkit/driver/in-process-signer";
 import type { TestCluster } from "./test-cluster.ts";
 
 /** A signer that keeps the rules. */

@@ -17,10 +17,10 @@ import { type Message, MessageKind, NOTHING } from "@destiny/core/wire/messages"
 import { ReadAsk, ReadShare, subjectOf } from "@destiny/core/wire/read-messages";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { expect, test } from "vitest";
 import { commandOf, Ledger } from "./cluster.ts";
+import { Simulation, type SimulationOptions } from "./simulation.ts";
 
 const MILLI = 1_000;
 const SECOND = 1_000_000;

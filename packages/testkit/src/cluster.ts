@@ -10,8 +10,8 @@ import { decodeOutcome } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
 import type { SimulatedClient, Submission } from "@destiny/simulator/clients/client";
-import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
 import type { Report } from "@destiny/simulator/cluster/world";
+import { Simulation, type SimulationOptions } from "./simulation.ts";
 
 export type ClusterOptions = Omit<SimulationOptions<Ledger>, "protocol" | "service">;
 

@@ -2,9 +2,9 @@ import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { Simulation } from "@destiny/testkit/simulation";
 import { expect, test } from "vitest";
 import { uniformLatency } from "../network/latency.ts";
-import { Simulation } from "./simulation.ts";
 
 /**
  * The trace hash of seed 42. It changes whenever replicas send other messages or at other times. Find out why

@@ -5,8 +5,8 @@ import { defineService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import type { Service } from "@destiny/core/service/service";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
-import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
 import { expect, test } from "vitest";
+import { Simulation, type SimulationOptions } from "../simulation.ts";
 import { textsOf } from "../time/diary.ts";
 import { request, Stage } from "../time/stage.ts";
 

@@ -13,7 +13,6 @@ import { ModelScheme } from "@destiny/crypto/certificates/model";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
-import { inProcessSigner } from "@destiny/crypto/trusted/in-process";
 import { KeyTables } from "@destiny/node/host/driver/key-tables";
 import { type DriverStore, ReplicaDriver } from "@destiny/node/host/driver/replica-driver";
 import { Verifier } from "@destiny/node/host/driver/verifier";
@@ -21,6 +20,7 @@ import { createMetrics } from "@destiny/node/observability/metrics";
 import { Store } from "@destiny/node/store/store";
 import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { type Departure, type DriverBench, driverSuite } from "./driver-suite.ts";
+import { inProcessSigner } from "./in-process-signer.ts";
 import { marked, markOf, stateIn } from "./scripted-replica.ts";
 
 /** A real store whose disk can be made to take its time: while it does, nothing is said to be durable. */

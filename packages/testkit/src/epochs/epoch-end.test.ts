@@ -9,9 +9,9 @@ import { Request } from "@destiny/core/wire/request";
 import { approvalStatement, requestStatement } from "@destiny/core/wire/statement";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { Simulation } from "@destiny/simulator/cluster/simulation";
 import type { World } from "@destiny/simulator/cluster/world";
 import { expect, test } from "vitest";
+import { Simulation } from "../simulation.ts";
 
 const N = 4;
 const SECOND = 1_000_000;

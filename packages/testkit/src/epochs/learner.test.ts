@@ -12,9 +12,9 @@ import { CheckpointProof, type Message, Status } from "@destiny/core/wire/messag
 import { Milestones } from "@destiny/core/wire/milestones";
 import { FetchNodes, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { Simulation } from "@destiny/simulator/cluster/simulation";
 import { LightDisk } from "@destiny/simulator/disk/light-disk";
 import { expect, test } from "vitest";
+import { Simulation } from "../simulation.ts";
 
 const N = 3;
 const SECOND = 1_000_000;

@@ -4,9 +4,9 @@ import { readingOf } from "@destiny/core/wire/clock-reading";
 import { Forward } from "@destiny/core/wire/forward";
 import { ExecProof } from "@destiny/core/wire/messages";
 import type { Submission } from "@destiny/simulator/clients/client";
-import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { describe, expect, test } from "vitest";
+import { Simulation, type SimulationOptions } from "../simulation.ts";
 import { Diary, diaryCommands, textsOf } from "./diary.ts";
 
 const SECOND = 1_000_000;

@@ -5,8 +5,8 @@ import { encodeRequest, type StoreRequest } from "@destiny/core/service/key-valu
 import { decodeResult } from "@destiny/core/service/key-value/results";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { decodeOutcome } from "@destiny/core/wire/reply";
-import { Simulation, type SimulationOptions } from "@destiny/simulator/cluster/simulation";
 import { describe, expect, test } from "vitest";
+import { Simulation, type SimulationOptions } from "../simulation.ts";
 import { request, Stage } from "./stage.ts";
 
 const SECOND = 1_000_000;

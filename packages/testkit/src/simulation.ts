@@ -11,12 +11,12 @@ import type { Replica } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
 import type { Epoch } from "@destiny/core/wire/handover";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
-import { SimulatedClient } from "../clients/client.ts";
-import type { Delays } from "../machine/fixed-delays.ts";
-import type { LatencyModel } from "../network/latency.ts";
-import { ReplicaCluster } from "./replica-cluster.ts";
-import type { HostTap } from "./replica-host.ts";
-import type { World } from "./world.ts";
+import { SimulatedClient } from "@destiny/simulator/clients/client";
+import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
+import type { HostTap } from "@destiny/simulator/cluster/replica-host";
+import type { World } from "@destiny/simulator/cluster/world";
+import type { Delays } from "@destiny/simulator/machine/fixed-delays";
+import type { LatencyModel } from "@destiny/simulator/network/latency";
 
 export interface SimulationOptions<S extends Service> {
   readonly protocol: Protocol;
