@@ -1,6 +1,6 @@
 // Which way imports may point (ARCHITECTURE.md, "Layers"). Every rule says why, because a violation prints it.
 
-const TESTS = "\\.(test|bench)\\.ts$|^(tests|examples|benchmarks)/";
+const TESTS = "\\.test\\.ts$|^(tests|examples|benchmarks)/";
 const CORE = "^packages/core/src/";
 const NODE = "^packages/node/src/";
 
@@ -227,7 +227,7 @@ export default {
       comment: "A test file is nobody's library: what tests share belongs to testkit.",
       severity: "error",
       from: {},
-      to: { path: "\\.(test|bench)\\.ts$" },
+      to: { path: "\\.test\\.ts$" },
     },
     {
       name: "no-import-of-build-output",

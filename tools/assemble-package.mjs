@@ -32,8 +32,8 @@ function withRelativeImports(text, folder) {
   });
 }
 
-/** Built for this checkout alone: benchmarks, source maps, what the compiler remembers. */
-const leftOut = /\.bench\.(js|d\.ts)$|\.map$|\.tsbuildinfo$/;
+/** Built for this checkout alone: source maps, and what the compiler remembers. */
+const leftOut = /\.map$|\.tsbuildinfo$/;
 /** Bundled in browser.js; only their types are needed. */
 const bundled = /^browser\/.*\.js$/;
 

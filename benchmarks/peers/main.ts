@@ -1,4 +1,4 @@
-// Compares Destiny with etcd, with its own skeleton, and with another build on this machine. Usage: npm run bench:peers -- --help
+// Compares Destiny with etcd and with another build on this machine. Usage: npm run bench:peers -- --help
 import { writeFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { decimal, whole } from "@destiny/cli/commands/options";
@@ -13,7 +13,6 @@ import { startEtcd } from "./etcd-system.ts";
 import { expectH2load } from "./h2load.ts";
 import { LOADS, LONE, type Load } from "./loads.ts";
 import { ARRANGEMENTS, detailsTable, ofOtherBuild, type PeersRecord, ratiosTable } from "./record.ts";
-import { SkeletonSystem } from "./skeleton-system.ts";
 import type { System } from "./turn.ts";
 
 const ABOUT = `
@@ -22,7 +21,6 @@ Servers and clients run on this machine (Linux), with values of 512 bytes. The w
   external  the same with three external signers, over TLS
   dqpbft    four replicas of dqpbft, with proven replies
   etcd      three members with its defaults: a synced log, no TLS, no signatures
-  skeleton  TLS, syncs, signatures, hashes and signer processes, and nothing else
 Each cluster starts once and is warmed up once, half of the time by one client, because V8 optimises the code of a slot
 only after thousands of slots. Under each load the systems take turns, so that all see the same machine.
 The loads gateway-put-64 and gateway-get-64 go through destiny gateway, whose processor time counts among the servers'.
@@ -46,10 +44,10 @@ function namesOption(flags: string, description: string, names: readonly string[
 }
 
 const LOAD_NAMES = LOADS.map(({ name }) => name);
-const SYSTEM_NAMES = [...Object.keys(ARRANGEMENTS), "etcd", "skeleton"];
+const SYSTEM_NAMES = [...Object.keys(ARRANGEMENTS), "etcd"];
 
 const command: Command = new Command("bench:peers")
-  .description("compare three arrangements of Destiny with etcd and with a skeleton, on this machine")
+  .description("compare three arrangements of Destiny with etcd, on this machine")
   .option("--rounds <n>", "turns of each system under each load", whole(1, 100), 3)
   .option("--seconds <n>", "measured time of each turn", decimal(0.1, 3_600), 3)
   .option("--warmup <n>", "seconds of load on each cluster before its first turn", decimal(0.1, 3_600), 72)
@@ -106,7 +104,6 @@ async function startSystems(loads: readonly Load[], options: Options, record: Pe
     for (const load of loads.filter((each) => system.takes(each)))
       await system.turn(load, warmup / 2 / loads.length).catch(() => undefined);
   }
-  if (chosen.includes("skeleton")) systems.set("skeleton", new SkeletonSystem(warmup));
   return systems;
 }
 

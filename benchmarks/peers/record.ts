@@ -113,16 +113,14 @@ export function ratiosTable({ turns }: PeersRecord): Table {
 
 function comparisons(): Comparison[] {
   const mainFigure = (load: Load): Figure => (load.clients === 1 ? "p50" : "throughput");
-  const against = (load: Load, system: string, overTitle: string, figure = mainFigure(load)): Comparison => ({
-    ...{ load, figure, overTitle },
+  const against = (load: Load, system: string, overTitle: string): Comparison => ({
+    load,
+    figure: mainFigure(load),
+    overTitle,
     over: () => system,
   });
   return [
-    ...LOADS.map((load) =>
-      load.bundle === 1
-        ? against(load, "etcd", "etcd's")
-        : against(load, "skeleton", "the skeleton's", "cpuMillis"),
-    ),
+    ...LOADS.filter(({ bundle }) => bundle === 1).map((load) => against(load, "etcd", "etcd's")),
     ...LOADS.filter(({ name }) => name === "64x1").map((load) => against(load, "default", "the default's")),
     ...LOADS.map((load) => ({ ...against(load, "", "the other build's"), over: ofOtherBuild })),
   ];

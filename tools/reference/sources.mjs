@@ -24,7 +24,7 @@ export const textOf = (module) =>
 /** The modules in a package or in one of its folders, without tests and benchmarks. */
 export function modulesIn(folder) {
   return readdirSync(new URL(`${folder}/`.replace("/", "/src/"), PACKAGES), { recursive: true })
-    .filter((file) => /(?<!\.test|\.bench)\.ts$/.test(file))
+    .filter((file) => /(?<!\.test)\.ts$/.test(file))
     .map((file) => `${folder}/${file.slice(0, -".ts".length)}`)
     .sort();
 }

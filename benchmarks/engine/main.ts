@@ -3,10 +3,10 @@
 // each message in the time wheel, and one cursor for each broadcast in the wheel. Messages are not processed,
 // so the result is an upper bound for a simulation's speed. Prints medians of five runs, by processor time.
 //
-// Run: npm run --silent build && npm run bench:engine
+// Run: npm run bench:engine
 import { Random } from "@destiny/core/kernel/random";
-import { Engine, Occurrence } from "./engine.ts";
-import { EventHeap } from "./event-heap.ts";
+import { Engine, Occurrence } from "@destiny/simulator/engine/engine";
+import { EventHeap } from "@destiny/simulator/engine/event-heap";
 
 const RECEIVERS = 300;
 const BROADCASTS = 6_000;

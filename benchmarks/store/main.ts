@@ -1,10 +1,10 @@
 // Compares the store with a minimal baseline, a file that is appended to and synced, under the store's
-// own access pattern. Run: npm run --silent build && npm run bench:store [directory]
+// own access pattern. Run: npm run bench:store [directory]
 import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, writeSync, writev } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { Store } from "./store.ts";
+import { Store } from "@destiny/node/store/store";
 
 /** The operations that the benchmark needs of a log. */
 interface Log {

@@ -3,7 +3,7 @@
 // evenly at all coordinators. Prints, for each virtual second, the protocol messages delivered per second of
 // processor time, which does not depend on the computer's other load.
 //
-// Run: npm run --silent build && npm run bench:sim [protocol] [replicas] [batches per second] [virtual
+// Run: npm run bench:sim [protocol] [replicas] [batches per second] [virtual
 // seconds] [aggregated]
 import { findProtocol } from "@destiny/core/catalogue";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -15,14 +15,14 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import type { Service } from "@destiny/core/service/service";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { Request } from "@destiny/core/wire/request";
-import { Occurrence } from "../engine/engine.ts";
-import { Links } from "../network/links.ts";
-import type { Sizes } from "../network/shipment.ts";
-import { Traffic } from "../network/traffic.ts";
-import { openWan } from "../network/wan.ts";
-import { CrashTrust } from "../trust/crash-trust.ts";
-import { fastDigest } from "../trust/fast-digest.ts";
-import { World } from "./world.ts";
+import { World } from "@destiny/simulator/cluster/world";
+import { Occurrence } from "@destiny/simulator/engine/engine";
+import { Links } from "@destiny/simulator/network/links";
+import type { Sizes } from "@destiny/simulator/network/shipment";
+import { Traffic } from "@destiny/simulator/network/traffic";
+import { openWan } from "@destiny/simulator/network/wan";
+import { CrashTrust } from "@destiny/simulator/trust/crash-trust";
+import { fastDigest } from "@destiny/simulator/trust/fast-digest";
 
 const SECOND = 1_000_000;
 const CLIENTS_PER_REPLICA = 4;

@@ -1,12 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { present } from "@destiny/core/kernel/invariant";
-import type { BlsBackend } from "../bls/backend.ts";
-import { CheckQueue } from "../bls/check-queue.ts";
-import { openBls } from "../bls/open.ts";
-import { type Ed25519, openEd25519, type Signed } from "../signatures/ed25519.ts";
-import { nodePrimitives, sodiumPrimitives } from "../signatures/primitives.ts";
-import { SignatureVerifier } from "../signatures/verifier.ts";
+import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { CheckQueue } from "@destiny/crypto/bls/check-queue";
+import { openBls } from "@destiny/crypto/bls/open";
 import {
   dealThreshold,
   generateListKey,
@@ -14,9 +11,17 @@ import {
   openScheme,
   openShareSigner,
   type SchemeKeys,
-} from "./keys.ts";
-import { LIST_SIGNERS_MAX } from "./list.ts";
-import type { CertificateScheme, CertifiedStatement, Share, ShareSigner } from "./scheme.ts";
+} from "@destiny/crypto/certificates/keys";
+import { LIST_SIGNERS_MAX } from "@destiny/crypto/certificates/list";
+import type {
+  CertificateScheme,
+  CertifiedStatement,
+  Share,
+  ShareSigner,
+} from "@destiny/crypto/certificates/scheme";
+import { type Ed25519, openEd25519, type Signed } from "@destiny/crypto/signatures/ed25519";
+import { nodePrimitives, sodiumPrimitives } from "@destiny/crypto/signatures/primitives";
+import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 
 // `npm run bench:crypto` compares the kinds of certificate for these pairs of n and threshold, and measures
 // Ed25519. Times are 10th percentiles in microseconds, which approximate the cost on an idle core.
