@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { referencesOf } from "./citations.mjs";
 import { brokenLinks } from "./links.mjs";
-import { referencesOf } from "./references.mjs";
 import { dependencyFlaws, scriptFlaws, versionFlaws } from "./shipped-packages.mjs";
 
 const root = execFileSync("git", ["rev-parse", "--show-toplevel"], { encoding: "utf8" }).trim();

@@ -1,4 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { Command, CommanderError } from "commander";
 import { checkArgumentEncoding } from "./output/argument-encoding.ts";
 import { asTyped, COMMAND_GROUPS, type CommandName } from "./output/command-name.ts";
@@ -125,7 +126,7 @@ function statusOf(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
   if (error instanceof OutputClosed) return EXIT.done;
   const usage = error instanceof UsageError || error instanceof ConfigurationError || isConfiguration(error);
-  const message = error instanceof Error ? error.message : String(error);
+  const message = errorText(error);
   note(`destiny: ${message.replaceAll(/\s*\n\s*/g, " ")}`);
   if (process.env["DESTINY_DEBUG"] !== undefined && error instanceof Error) {
     process.stderr.write(`${error.stack}\n`);

@@ -1,6 +1,7 @@
 import type { EpochNews } from "@destiny/core/effects/effects";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { errorStack } from "@destiny/core/kernel/thrown";
 import { holdsState, type LearnerRole } from "@destiny/core/replica/epochs/learner";
 import type { ApprovedChange } from "@destiny/core/wire/change";
 import type { Handover } from "@destiny/core/wire/handover";
@@ -117,7 +118,7 @@ export class Machine implements HostedMachine {
 
   /** A correct machine never stops by itself. */
   onThrow(error: unknown): void {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const text = errorStack(error);
     if (!this.#cluster.faulty.has(this.number))
       throw new Violation("no crash", `machine ${this.number} threw: ${text}`);
     this.isGone = true;

@@ -2,6 +2,7 @@ import type { Protocol } from "@destiny/core/catalogue";
 import type { Effect } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { errorStack } from "@destiny/core/kernel/thrown";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
@@ -333,7 +334,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
   /** A correct replica never stops by itself. One that lost its memory may find out, and must stop then. */
   #onThrow(self: ReplicaId, error: unknown): void {
     if (!this.faulty.has(self)) {
-      const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      const text = errorStack(error);
       throw new Violation("no crash", `replica ${self} threw: ${text}`);
     }
     this.#halted.add(self);

@@ -1,6 +1,7 @@
 import type { Protocol } from "@destiny/core/catalogue";
 import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
+import { errorStack } from "@destiny/core/kernel/thrown";
 import type { Message } from "@destiny/core/wire/messages";
 import type { Probe } from "@destiny/simulator/cluster/probe";
 import type { Parcel } from "@destiny/simulator/network/network";
@@ -118,7 +119,7 @@ export function findingOf(harness: Harness, play: () => void): Pick<RunResult, "
   } catch (error) {
     const at = { at: engine.now, event: engine.happened };
     if (!(error instanceof Violation)) {
-      const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      const text = errorStack(error);
       return { finding: { oracle: "no crash", message: text, ...at }, sighting: null };
     }
     const seen = { oracle: error.oracle, message: error.message, ...at };

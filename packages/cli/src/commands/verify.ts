@@ -9,7 +9,7 @@ import { Command } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../cluster/find-cluster.ts";
 import { verifyExport } from "../export/verify-export.ts";
 import { EXIT, Failure, UsageError } from "../output/failure.ts";
-import { describeProof, describeReceipt, factsOfProof, printable } from "../output/verdict.ts";
+import { describeProof, describeReceipt, factsOfProof, printableJson } from "../output/verdict.ts";
 import { jsonOption } from "./options.ts";
 
 const EXAMPLES = `
@@ -50,7 +50,7 @@ async function verify(file: string | undefined, options: VerifyOptions): Promise
   const verdict = await (looksLikeReceipt(json) ? judgeReceipt(json, cluster) : judgeProof(json, cluster));
   if (options.json) {
     const printed = verdict.valid ? { valid: true, ...verdict.facts } : verdict;
-    process.stdout.write(`${printable(printed, 2)}\n`);
+    process.stdout.write(`${printableJson(printed, 2)}\n`);
     if (!verdict.valid) process.exitCode = EXIT.failed;
   } else if (verdict.valid) {
     // `printLine` is not used, because it would rewrite command names in the receipt's text.

@@ -1,3 +1,4 @@
+import { errorText } from "@destiny/core/kernel/thrown";
 import { Generator } from "./generator.ts";
 import type { FromGenerator, GeneratorPlan, ToGenerator } from "./protocol.ts";
 
@@ -8,7 +9,7 @@ let sampling: NodeJS.Timeout | undefined;
 
 process.on("message", (message: ToGenerator) => {
   void handle(message).catch((error: unknown) => {
-    tell({ type: "failed", message: error instanceof Error ? error.message : String(error) });
+    tell({ type: "failed", message: errorText(error) });
   });
 });
 // The generator ends with its parent. It ignores signals to the process group, because the parent says when

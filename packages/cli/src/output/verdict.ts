@@ -16,7 +16,7 @@ export interface ProofFacts {
 }
 
 /** A value as JSON in which every control character is escaped. */
-export function printable(value: unknown, indent = 0): string {
+export function printableJson(value: unknown, indent = 0): string {
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return JSON.stringify(value, undefined, indent).replaceAll(UNSAFE, (found) =>
     found.split("").map(escaped).join(""),
@@ -26,11 +26,11 @@ export function printable(value: unknown, indent = 0): string {
 /** Describes a valid receipt as text. */
 export function describeReceipt(receipt: VerifiedReceipt, cluster: ClusterDescription): string {
   const { caller, kind, name, args, outcome, time, seq, version } = receipt;
-  const called = `the ${kind} ${printable(name)}${version === undefined ? "" : ` of version ${printable(version)}`}`;
+  const called = `the ${kind} ${printableJson(name)}${version === undefined ? "" : ` of version ${printableJson(version)}`}`;
   const asked = name === "" ? `a ${kind} in the service's own format` : called;
   const rows = formatPairs([
     ["who", `the key ${caller}`],
-    ["what", args === null ? asked : `${asked} with ${printable(args)}`],
+    ["what", args === null ? asked : `${asked} with ${printableJson(args)}`],
     ["when", `${new Date(time).toISOString()} by the replicas' agreed time, in slot ${seq}`],
     ["outcome", describeOutcome(outcome)],
     ["cluster", receipt.cluster],
@@ -54,7 +54,7 @@ export function describeProof({ caller, seq, result }: ProofFacts, cluster: Clus
     ["who", `the key ${caller}`],
     ["what", "not proven: a proof does not say what was asked, or for which key. A receipt does"],
     ["when", `in slot ${seq}`],
-    ["outcome", `the result was ${printable(result)}`],
+    ["outcome", `the result was ${printableJson(result)}`],
     ["cluster", toHex(cluster.cluster)],
   ]);
   return `The proof is valid. ${signers(cluster)}\n${rows}`;
@@ -62,11 +62,13 @@ export function describeProof({ caller, seq, result }: ProofFacts, cluster: Clus
 
 function describeOutcome(outcome: ReceiptOutcome): string {
   if (outcome.ok && outcome.tooLarge) return "executed, and its result was too large to return";
-  if (outcome.ok) return `executed, and returned ${printable(outcome.value)}`;
-  const said = outcome.message === "" ? "" : `: ${printable(outcome.message)}`;
+  if (outcome.ok) return `executed, and returned ${printableJson(outcome.value)}`;
+  const said = outcome.message === "" ? "" : `: ${printableJson(outcome.message)}`;
   const { code, refusal } = outcome;
   const reason =
-    refusal === undefined ? code : `refusal ${printable(refusal.code)} with ${printable(refusal.data)}`;
+    refusal === undefined
+      ? code
+      : `refusal ${printableJson(refusal.code)} with ${printableJson(refusal.data)}`;
   return `refused, and changed nothing (${reason})${said}`;
 }
 

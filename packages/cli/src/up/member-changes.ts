@@ -1,3 +1,4 @@
+import { errorText } from "@destiny/core/kernel/thrown";
 import type { ChangeReport } from "@destiny/node/gateway/live/live-report";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { ChangeOptions } from "@destiny/node/operator/changes/change-cluster";
@@ -45,8 +46,7 @@ export class MemberChanges {
       change.type === "add" ? this.#cluster.add(options) : this.#cluster[change.type](change.member, options);
     made.then(
       () => update({ state: "done" }),
-      (error: unknown) =>
-        update({ state: "failed", progress: [error instanceof Error ? error.message : String(error)] }),
+      (error: unknown) => update({ state: "failed", progress: [errorText(error)] }),
     );
     return true;
   }

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
 import type { Placement } from "@destiny/experiments/calibrate/placement";
 import { refuseConditions } from "@destiny/node/gateway/http/conditions";
@@ -201,7 +202,7 @@ export class PageServer {
     try {
       return await this.#switches.act(replica, action);
     } catch (error) {
-      throw new HttpError(500, "failed", messageOf(error));
+      throw new HttpError(500, "failed", errorText(error));
     }
   }
 
@@ -242,7 +243,7 @@ export class PageServer {
       return await this.#clients;
     } catch (error) {
       this.#clients = null;
-      throw new HttpError(503, "down", messageOf(error));
+      throw new HttpError(503, "down", errorText(error));
     }
   }
 }
@@ -273,10 +274,6 @@ function json(value: unknown): Answer {
 }
 
 function failure(error: unknown): Answer {
-  const { status, code, message } = httpErrorOf(error) ?? new HttpError(500, "internal", messageOf(error));
+  const { status, code, message } = httpErrorOf(error) ?? new HttpError(500, "internal", errorText(error));
   return { ...json({ error: { code, message } }), status };
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

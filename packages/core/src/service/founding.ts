@@ -1,4 +1,5 @@
 import { ConfigurationError } from "../kernel/configuration-error.ts";
+import { errorText } from "../kernel/thrown.ts";
 import type { Json } from "./canonical-json.ts";
 import type { HeldState, StateRules } from "./held-state.ts";
 import { copyData } from "./plain-data.ts";
@@ -50,17 +51,13 @@ export function foundState<State>(
   try {
     if (schema !== undefined) data = applySchema(schema, data, `the founding data of the service "${name}"`);
   } catch (error) {
-    throw new ConfigurationError(`${messageOf(error)}${advice}`);
+    throw new ConfigurationError(`${errorText(error)}${advice}`);
   }
   try {
     return hold(rules, data);
   } catch (error) {
     throw new ConfigurationError(
-      `the function initial of the service "${name}" failed: ${messageOf(error)}${advice}`,
+      `the function initial of the service "${name}" failed: ${errorText(error)}${advice}`,
     );
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,5 +1,6 @@
 import { gatewayHeaders } from "@destiny/client/epochs/gateway-pages";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { asError } from "@destiny/core/kernel/thrown";
 import { REPLY_BYTES_MAX } from "@destiny/core/wire/client-protocol";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import {
@@ -164,6 +165,6 @@ export class GatewayRelay {
   #end(error: unknown): void {
     if (this.#abort.signal.aborted) return;
     this.close();
-    this.#events.ended(error instanceof Error ? error : new Error(String(error)));
+    this.#events.ended(asError(error));
   }
 }

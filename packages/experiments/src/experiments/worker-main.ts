@@ -1,3 +1,4 @@
+import { errorStack } from "@destiny/core/kernel/thrown";
 import { simulate } from "../run/simulate.ts";
 import type { FromWorker, ToWorker } from "./processes.ts";
 
@@ -20,7 +21,7 @@ function run(scenario: ToWorker["scenario"]): FromWorker {
   } catch (error) {
     return {
       type: "failed",
-      message: error instanceof Error ? (error.stack ?? error.message) : String(error),
+      message: errorStack(error),
     };
   }
 }

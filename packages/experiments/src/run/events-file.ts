@@ -1,5 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Micros } from "@destiny/core/kernel/ids";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { readJson } from "@destiny/system/files/read-json";
 import type { ScenarioEvent } from "./scenario.ts";
 
@@ -20,7 +21,7 @@ export function readEvents(path: string, replicas: number): readonly ScenarioEve
     try {
       return eventOf(item as Fields, replicas);
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       throw new ConfigurationError(`${path}, event ${index + 1}: ${reason}`);
     }
   });

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-messages";
 import type { EpochNews } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
+import { asError } from "@destiny/core/kernel/thrown";
 import { holdsState } from "@destiny/core/replica/epochs/learner";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
@@ -198,7 +199,7 @@ export class RunningNode implements RunningReplica {
 
   readonly #onFailure = (error: unknown): void => {
     this.#hasFailed = true;
-    this.#resolveFailed(error instanceof Error ? error : new Error(String(error)));
+    this.#resolveFailed(asError(error));
   };
 
   /** Queues a step. It is dropped if another run has started meanwhile. */

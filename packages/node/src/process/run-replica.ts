@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { InvariantViolation } from "@destiny/core/kernel/invariant";
+import { errorStack, errorText } from "@destiny/core/kernel/thrown";
 import type { ServiceId } from "@destiny/core/service/service";
 import { SignerUnavailable } from "@destiny/signer/connection/subsystem";
 import { readEpochs } from "../configuration/chain-files.ts";
@@ -222,7 +223,7 @@ function parseConfigFolder(args: readonly string[]): string {
     const { values } = parseArgs({ args: [...args], options: OPTIONS });
     if (values.config !== undefined && values.config !== "") return values.config;
   } catch (error) {
-    throw new ConfigurationError(`${error instanceof Error ? error.message : String(error)}. ${USAGE}`);
+    throw new ConfigurationError(`${errorText(error)}. ${USAGE}`);
   }
   throw new ConfigurationError(USAGE);
 }
@@ -239,8 +240,8 @@ function reportStartFailure(error: unknown, surroundings: Surroundings, log: Log
     return isDiskFailure(error) ? ExitCode.Failed : ExitCode.Misconfigured;
   }
   if (log === undefined) {
-    reason?.(messageOf(error));
-    stderr(`destiny: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
+    reason?.(errorText(error));
+    stderr(`destiny: ${errorStack(error)}`);
   } else logFailure(error, surroundings, log);
   return ExitCode.Failed;
 }
@@ -252,13 +253,9 @@ function reportStartFailure(error: unknown, surroundings: Surroundings, log: Log
 function logFailure(error: unknown, { reason }: Surroundings, { logger }: Log): void {
   const what =
     error instanceof InvariantViolation ? "broken invariant, please report it" : "the replica failed";
-  reason?.(`${what}: ${messageOf(error)}`);
+  reason?.(`${what}: ${errorText(error)}`);
   // A lost signer is no bug, so its stack would mislead, and its message already includes the cause.
   logger.fatal(error instanceof SignerUnavailable ? { reason: error.message } : { err: error }, what);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Returns the function by which a member dials through the WAN relay that the arguments name; undefined if they name none. */

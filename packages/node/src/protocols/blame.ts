@@ -1,4 +1,5 @@
 import { pathToFileURL } from "node:url";
+import { asError } from "@destiny/core/kernel/thrown";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
 import { ORDERER_METHODS } from "@destiny/core/own/check-definition";
 import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
@@ -42,7 +43,7 @@ export function blaming(ordering: OrderingProtocol, files: readonly string[]): O
 
 /** Adds the place in the user's files to an error, once. The error keeps its class. */
 export function blame(thrown: unknown, files: readonly string[]): Error {
-  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const error = asError(thrown);
   if (annotatedErrors.has(error)) return error;
   annotatedErrors.add(error);
   const { message, stack = "" } = error;

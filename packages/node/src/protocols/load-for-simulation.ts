@@ -1,5 +1,6 @@
 import type { Protocol } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { errorText } from "@destiny/core/kernel/thrown";
 import type { Composition, ProtocolSource } from "@destiny/core/own/definition";
 import { guardSimulation } from "./guard-simulation.ts";
 import { loadProtocol, protocolFilesOf } from "./load-protocol.ts";
@@ -29,7 +30,7 @@ export async function loadLikeParent({ file, compose, digest }: ProtocolSource):
     if (source?.digest !== digest)
       throw new ConfigurationError(`${file} was changed during the run: start again`);
   } catch (error) {
-    process.stderr.write(`destiny: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stderr.write(`destiny: ${errorText(error)}\n`);
     process.exit(2);
   }
 }

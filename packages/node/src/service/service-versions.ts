@@ -1,6 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/service/key-value";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/service";
 import { Convertible } from "@destiny/core/service/versions/convertible";
@@ -219,7 +220,7 @@ export class ServiceVersions {
         ? this.#runningEpoch.uses.flawAt(rulesOf({ featureLevel }))
         : null;
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return errorText(error);
     } finally {
       if (level !== undefined) this.#sharedState?.setFeatureLevel?.(level, next.founding, true);
     }

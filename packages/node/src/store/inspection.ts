@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { DamagedRecordError, type LogKey } from "@destiny/core/log/log-format";
 import { isMessage } from "@destiny/core/log/log-index";
 import { compareKeys } from "@destiny/core/log/log-reader";
@@ -13,7 +14,6 @@ import { finishCompaction } from "./compaction-files.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { DiskHealth } from "./file/disk-health.ts";
 import { logRange, METADATA_KEYS, parseLogKey, RANGES } from "./file/layout.ts";
-import { messageOf } from "./file/opening-errors.ts";
 import type { SealedDatabase } from "./file/sealed-database.ts";
 import type { StoredAccount } from "./file/unit.ts";
 import { recoverOwnLog } from "./open-log.ts";
@@ -138,7 +138,7 @@ function recordsInLog(
   const { index, reader } = recoverOwnLog(options, account, health).log;
   const entries = index.segments.flatMap(({ name }) => {
     // The recovery has read the tables of all segments with live records.
-    const table = reader.tableOf(name, (_, cause) => historyDamage.push(messageOf(cause)));
+    const table = reader.tableOf(name, (_, cause) => historyDamage.push(errorText(cause)));
     return table.filter(({ offset }) => name + offset >= index.epochStart);
   });
   // The sort is stable, so the newest of equal keys comes last.

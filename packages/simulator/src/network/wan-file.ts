@@ -1,4 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { parseJson } from "@destiny/system/files/read-json";
 import { readTimeTable, type TimeTable } from "./wan-table.ts";
 
@@ -80,7 +81,7 @@ function tableIn(text: string, path: string): TimeTable {
   try {
     return readTimeTable(text);
   } catch (error) {
-    throw wrong(path, error instanceof Error ? error.message : String(error));
+    throw wrong(path, errorText(error));
   }
 }
 

@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { PLANTED_BUGS } from "./catalogue.ts";
 import { detect } from "./detect.ts";
 import { describeFinding, FindingsPage } from "./findings-page.ts";
@@ -81,7 +82,7 @@ async function lookFor(bug: PlantedBug, bugs: readonly PlantedBug[], runner: Tes
   } catch (error) {
     process.exitCode = 2;
     page?.forget(id);
-    process.stdout.write(`? ${id}: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stdout.write(`? ${id}: ${errorText(error)}\n`);
     return false;
   }
 }

@@ -13,6 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { Store } from "@destiny/node/store/store";
 
@@ -103,7 +104,7 @@ export class DamageSubject {
     } catch (error) {
       const isSaid = error instanceof ConfigurationError && / is damaged: /.test(error.message);
       if (isSaid || error instanceof DamagedRecordError) return "refused";
-      throw new Error(`${what}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+      throw new Error(`${what}: ${errorText(error)}`, { cause: error });
     }
   }
 

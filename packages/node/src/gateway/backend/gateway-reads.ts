@@ -1,5 +1,6 @@
 import { DeadlineError } from "@destiny/client/client-errors";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { asError } from "@destiny/core/kernel/thrown";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
 import { type OrderPosition, START } from "@destiny/core/replica/reads/order-position";
 import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
@@ -120,7 +121,7 @@ export class GatewayReads implements Reads {
 }
 
 function report(reply: Promise<OrderPosition>, done: OnOrdered): void {
-  reply.then(done, (error: unknown) => done(error instanceof Error ? error : new Error(String(error))));
+  reply.then(done, (error: unknown) => done(asError(error)));
 }
 
 /** The expiry follows the input of its turn, so that an answer that has arrived does not count as late. */

@@ -1,5 +1,6 @@
 import type { Effect, Job, JobResult } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
+import { asError } from "@destiny/core/kernel/thrown";
 import {
   type Claim,
   type HostClaim,
@@ -211,7 +212,7 @@ export class JobRunner {
 
   #failOnRejection(work: Promise<void>): void {
     work.catch((error: unknown) => {
-      this.#options.failed(error instanceof Error ? error : new Error(String(error)));
+      this.#options.failed(asError(error));
     });
   }
 }

@@ -11,6 +11,7 @@ import type { Outbox } from "@destiny/core/effects/port";
 import { encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { asError } from "@destiny/core/kernel/thrown";
 import { EffectGate } from "@destiny/core/log/effect-gate";
 import { type Driven, drivenQueries } from "@destiny/core/replica/driven";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
@@ -269,7 +270,7 @@ export class ReplicaDriver<R extends Driven> {
         this.#effects.length = 0;
       }
     } catch (error) {
-      this.#fail(error instanceof Error ? error : new Error(String(error)));
+      this.#fail(asError(error));
     } finally {
       this.#events.length = 0;
     }

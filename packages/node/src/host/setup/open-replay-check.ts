@@ -1,4 +1,5 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { asError } from "@destiny/core/kernel/thrown";
 import type { Service } from "@destiny/core/service/service";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";
@@ -96,7 +97,7 @@ class StateRecorder {
     try {
       this.#check.recordState();
     } catch (error) {
-      this.#lifetime.fail(error instanceof Error ? error : new Error(String(error)));
+      this.#lifetime.fail(asError(error));
     }
     this.#delayMillis = Math.max(DELAY_MILLIS_MIN, DELAY_PER_COST * (performance.now() - start));
   }

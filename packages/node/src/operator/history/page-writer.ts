@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { syncDirectory, writeAll } from "@destiny/system/files/writing";
 import { comparePositions, type Position, START } from "../../host/history/questions.ts";
 import { tryLockFile } from "../../store/file/directory-lock.ts";
@@ -95,7 +96,7 @@ export class PageWriter {
       // The head file needs no sync: after a crash, an older head still names pages that are durable.
       this.#writeHead();
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorText(error);
       throw new Error(`${this.#dir} cannot be written (${reason}): mend that, and follow again to continue`, {
         cause: error,
       });
@@ -181,7 +182,7 @@ function openHead(dir: string): number {
     if (names.length === 0 || names.includes(HEAD_FILE) || fileNumbersIn(dir).length > 0)
       return openSync(join(dir, HEAD_FILE), constants.O_RDWR | constants.O_CREAT, 0o600);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorText(error);
     throw new ConfigurationError(`${dir} cannot be written (${reason}): choose another folder`);
   }
   throw new ConfigurationError(`${dir} has other files than a history: choose a new or empty folder`);

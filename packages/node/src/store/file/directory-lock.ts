@@ -3,6 +3,7 @@ import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { errorText } from "@destiny/core/kernel/thrown";
 
 /** Tries to lock an open file. Returns false if the lock is already held. */
 type TryLock = (fd: number) => boolean;
@@ -79,7 +80,7 @@ function openLockFile(dir: string): number {
   try {
     return openSync(join(dir, "lock"), "a", 0o600);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorText(error);
     throw new ConfigurationError(
       `The store's directory ${dir} cannot be written: ${reason}. Make it writable.`,
       {

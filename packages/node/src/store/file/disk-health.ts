@@ -1,5 +1,5 @@
+import { errorText } from "@destiny/core/kernel/thrown";
 import { DiskWait, diskWaits } from "@destiny/system/files/writing";
-import { messageOf } from "./opening-errors.ts";
 
 /**
  * The disk counts as failed when a write is still under way after this many checks. Counting checks instead of
@@ -89,13 +89,13 @@ export class DiskHealth {
   reportDamage(file: string, cause: unknown): void {
     if (this.#damagedFiles.has(file)) return;
     this.#damagedFiles.add(file);
-    this.#damaged?.(file, messageOf(cause));
+    this.#damaged?.(file, errorText(cause));
   }
 
   fail(reason: unknown): void {
     if (this.#failure !== null) return;
     const failure = new StoreFailure(
-      `The store's disk failed: ${messageOf(reason)}. The replica must stop. Free or replace the disk, then start it again.`,
+      `The store's disk failed: ${errorText(reason)}. The replica must stop. Free or replace the disk, then start it again.`,
       { cause: reason },
     );
     this.#failure = failure;

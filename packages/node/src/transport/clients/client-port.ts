@@ -5,6 +5,7 @@ import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
 import { CLIENT_PROTOCOLS } from "@destiny/client/links/client-protocols";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Countdown } from "@destiny/system/time/running-time";
 import { Listener } from "../mesh/listener.ts";
@@ -163,7 +164,7 @@ function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOption
 function openListener(options: Parameters<typeof Listener.open>[0]): Promise<Listener> {
   return Listener.open(options).catch((error: unknown) => {
     if (error instanceof ConfigurationError) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorText(error);
     throw new ConfigurationError(
       `the key does not fit the certificate (${reason}): restore both from the same \`destiny init\``,
     );

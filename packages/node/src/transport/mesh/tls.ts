@@ -6,6 +6,7 @@ import {
   type TlsOptions,
 } from "node:tls";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { errorText } from "@destiny/core/kernel/thrown";
 import type { MeshOptions } from "./options.ts";
 
 /** The ALPN name of the mesh protocol. Prevents mistaking another protocol's endpoint for a replica. */
@@ -47,7 +48,7 @@ export function clientOptions(options: MeshOptions): ConnectionOptions {
     const secureContext = createSecureContext(contextOptions(options));
     return { secureContext, rejectUnauthorized: false, ALPNProtocols: [...PROTOCOLS] };
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = errorText(error);
     throw new ConfigurationError(
       `the key does not fit the certificate (${reason}): restore both from the same \`destiny init\``,
     );
