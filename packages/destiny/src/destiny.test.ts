@@ -75,7 +75,7 @@ test("a service is called by its own names, and its types reach the caller", asy
   expect(ledger.name).toBe("ledger");
 });
 
-test("what cannot be sent is told by the call, not thrown beside it", async () => {
+test("a call with an invalid argument returns a rejected promise instead of throwing", async () => {
   const db = new Connection(local(new KeyValue()));
   const accounts = ledger(db);
   const wrong = { to: "a", amount: Number.NaN };

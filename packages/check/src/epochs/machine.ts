@@ -112,7 +112,7 @@ export class Machine implements HostedMachine {
   onNews(news: EpochNews): void {
     const run = this.#run;
     if (news.type === "change") this.pending = news.pending;
-    // The driver acts after the event in which it was told.
+    // Like the node's driver, the machine handles the news only after the current event has ended.
     else this.#cluster.engine.after(0, () => run !== null && run === this.#run && this.#act(news, run));
   }
 

@@ -218,7 +218,7 @@ export interface IntruderDecision extends Mishap<"intruder"> {
   readonly seed: number;
 }
 
-/** What makes a replica one of the f. */
+/** A fault after which a replica counts among the f faulty replicas that the protocol tolerates. */
 export type FaultyDecision =
   /** It stops for good. */
   | Mishap<"dead">

@@ -62,7 +62,7 @@ export interface DrawOptions {
   readonly behaviours: readonly string[];
   /** Behaviours to choose from for Byzantine clients; none if empty. */
   readonly clientBehaviours: readonly string[];
-  /** Whether replicas may die for good, or lose their disk: the protocol has what it takes to go on. */
+  /** Whether replicas may stop permanently or lose their disks. Only for protocols that survive both. */
   readonly permanent: boolean;
 }
 

@@ -58,7 +58,7 @@ test.each([
   expect(timestamps.next()).toBeLessThan(2 ** 48 - 2 ** 43);
 });
 
-test("what has passed is passed over, and a key may come to its end", () => {
+test("timestamps continue above the highest one passed, and are exhausted at 2^48 - 1", () => {
   const timestamps = new Timestamps(() => 1000);
   timestamps.pass(2 ** 47);
   expect([timestamps.upcoming, timestamps.next()]).toEqual([2 ** 47 + 1, 2 ** 47 + 1]);

@@ -20,7 +20,7 @@ test.each([true, false])("a verdict of %s is for exactly that request and that s
   expect(verdicts.get(request, Uint8Array.of(...signature, 0))).toBeNull();
 });
 
-test("an entry that was never written is no verdict about zeroes", () => {
+test("an empty cache has no verdict for a digest and a signature of zeroes", () => {
   expect(new RequestVerdicts().get("\0".repeat(32), new Uint8Array(64))).toBeNull();
 });
 
