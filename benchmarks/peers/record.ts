@@ -50,7 +50,6 @@ interface Comparison {
 const FIGURE_TITLES: Partial<Record<Figure, string>> = {
   p50: "latency",
   throughput: "throughput",
-  cpuMillis: "processor time",
 };
 
 /** The name of an arrangement that the checkout of `--build` runs. */
