@@ -145,7 +145,12 @@ function megabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(0)} MB`;
 }
 
-function run(name: string, n: number, rate: number, seconds: number, aggregated: boolean): void {
+function run(
+  name: string,
+  n: number,
+  { rate, seconds }: { rate: number; seconds: number },
+  aggregated: boolean,
+): void {
   const faults = present(findProtocol(name), `a protocol of the name ${name}`).faults(n);
   const traffic = new Traffic(n);
   const replicas: Replica[] = [];
@@ -181,4 +186,4 @@ function print(text: string): void {
 
 const [name = "destiny", replicas = "301", rate = "1000", seconds = "2", mode = "exact"] =
   process.argv.slice(2);
-run(name, Number(replicas), Number(rate), Number(seconds), mode === "aggregated");
+run(name, Number(replicas), { rate: Number(rate), seconds: Number(seconds) }, mode === "aggregated");

@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { toHex } from "@destiny/core/wire/hex";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { blockOnDisk, syncDirectory } from "@destiny/system/files/writing";
@@ -16,7 +17,7 @@ import {
   nodesPath,
   RANGES,
 } from "./file/layout.ts";
-import { messageOf, openingError, withAdvice } from "./file/opening-errors.ts";
+import { openingError, withAdvice } from "./file/opening-errors.ts";
 import { SealedDatabase } from "./file/sealed-database.ts";
 import { accountAfter, type Change, type LogMark, type StoredAccount, unitOf } from "./file/unit.ts";
 import { NodeFile } from "./state/node-file.ts";
@@ -63,7 +64,7 @@ export function prepareDirectory(dir: string): void {
     syncDirectory(dirname(resolve(dir)));
   } catch (error) {
     throw new ConfigurationError(
-      `The store's directory ${dir} cannot be made (${messageOf(error)}). ` +
+      `The store's directory ${dir} cannot be made (${errorText(error)}). ` +
         "Choose a directory that can be written to.",
       { cause: error },
     );

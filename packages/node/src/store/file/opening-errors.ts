@@ -1,5 +1,6 @@
 import { getSystemErrorName } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { errorText } from "@destiny/core/kernel/thrown";
 import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { damaged } from "./data-file.ts";
 
@@ -23,7 +24,7 @@ const DAMAGE_CODES: readonly number[] = [-30_797, -30_796, -30_795, -30_794, -30
 /** Explains why a store's file could not be opened or read, and distinguishes damage from system errors. */
 export function openingError(path: string, error: unknown): ConfigurationError {
   if (error instanceof ConfigurationError) return error;
-  const message = messageOf(error);
+  const message = errorText(error);
   const code = codeOf(error);
   if (code === null || DAMAGE_CODES.includes(Number(code)))
     return damaged(path, message.replace(/^The log is damaged: |\.$/g, ""));
@@ -50,9 +51,4 @@ function codeOf(error: unknown): string | null {
   if (typeof code === "string") return code.startsWith("ERR_") ? null : code;
   if (typeof code !== "number") return null;
   return code > 0 ? getSystemErrorName(-code) : String(code);
-}
-
-/** The text of anything that was thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
