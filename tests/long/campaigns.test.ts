@@ -38,6 +38,16 @@ test.concurrent.each(TESTED_PROTOCOLS)(
   HANG_MILLIS,
 );
 
+// Other runs have the small campaign of packages/check/src/campaign/connections.test.ts.
+test.runIf(IS_FULL_RUN).concurrent.each(TESTED_PROTOCOLS)(
+  "$name: simulations with reconnections, shared keys and lies to clients show no violation",
+  async ({ name }) => {
+    await expectNoViolation(name, isAlwaysTested(name) ? 100 : 10, "--connections");
+    if (isAlwaysTested(name)) await expectNoViolation(name, 20, "--connections", "--changes");
+  },
+  HANG_MILLIS,
+);
+
 test.concurrent.each(["single-sbft", "dqsbft"].filter(isTested))(
   "%s: simulations in which one of six replicas is slow show no violation",
   (name) => expectNoViolation(name, LARGER_SEEDS, "--replicas", "6", "--slow", "1"),

@@ -25,6 +25,7 @@ interface Liar {
 export class LyingServers {
   readonly #tally: Tally;
   readonly #replies: (ProvenReply | PlainReply)[] = [];
+  readonly #lies = new WeakSet<Reply>();
   /** Requests and assignments, each with the number of the client that sent it. */
   readonly #messages: { readonly sender: number; readonly content: ClientMessage }[] = [];
 
@@ -41,17 +42,30 @@ export class LyingServers {
       liars.set(liar.self, liar);
       harness.falseGreetings.set(liar.self, (greeting) => this.#greet(liar, greeting));
     }
-    if (liars.size > 0)
-      harness.world.network.watch((parcel) => this.#overhear(harness, parcel, liars.get(parcel.to)));
+    if (liars.size === 0) return;
+    const { world, clients, faults } = harness;
+    world.network.watch((parcel) => {
+      if (clients[parcel.from - faults.n] !== undefined)
+        this.#onMessage(harness, parcel, liars.get(parcel.to));
+      else if (clients[parcel.to - faults.n] !== undefined) this.#onReply(harness, parcel, [...liars.keys()]);
+    });
   }
 
-  #overhear({ faults, faulty, clients, world }: Harness, { from, to, content }: Parcel, liar?: Liar): void {
-    if (clients[to - faults.n] !== undefined) {
-      const reply = content as Reply;
-      const isTrue = reply.type === "proven" || !faulty.has(from);
-      if (reply.type !== "refusal" && isTrue) this.#replies.push(reply);
-    }
-    if (clients[from - faults.n] === undefined) return;
+  /** Remembers a reply. If its receiver waits for another request with that timestamp, the liars pass the reply off as the answer. */
+  #onReply({ clients, faults, world }: Harness, { to, content }: Parcel, liars: readonly ReplicaId[]): void {
+    const reply = content as Reply;
+    if (reply.type === "refusal" || this.#lies.has(reply)) return;
+    this.#replies.push(reply);
+    const { client, timestamp, digest } = reply;
+    const requests = clients[to - faults.n]?.calls.flatMap((call) => call.requests) ?? [];
+    const waiting = requests.findLast((each) => each.client === client && each.timestamp === timestamp);
+    if (digest === undefined || waiting === undefined || waiting.digest === digest) return;
+    const lie = this.#count("swapped reply", relabelled(reply, waiting));
+    for (const from of liars)
+      world.engine.after(0, () => world.network.send({ from, to, instance: CLIENT_INSTANCE, content: lie }));
+  }
+
+  #onMessage({ faults, world }: Harness, { from, to, content }: Parcel, liar?: Liar): void {
     const message = content as ClientMessage;
     this.#messages.push({ sender: from - faults.n, content: message });
     if (liar === undefined || message.type !== "submit") return;
@@ -102,11 +116,15 @@ export class LyingServers {
 
   #count(kind: string, lie: Reply): Reply {
     this.#tally.fault(kind);
+    this.#lies.add(lie);
     return lie;
   }
 }
 
 /** The reply with the fields that say which request it answers. */
-function relabelled(reply: ProvenReply | PlainReply, { client, timestamp, digest }: Request): Reply {
+function relabelled(
+  reply: ProvenReply | PlainReply,
+  { client, timestamp, digest }: Pick<Request, "client" | "timestamp" | "digest">,
+): Reply {
   return { ...reply, client, timestamp, digest };
 }

@@ -20,7 +20,7 @@ const FAULTS = [
   "stall",
   "skew",
 ];
-/** Plans with changes have few Byzantine clients. */
+/** Plans with changes or connections have few Byzantine clients. */
 const CLIENT_FAULTS = CLIENT_BEHAVIOUR_NAMES.map((behaviour) => `client: ${behaviour}`);
 
 /** The same for plans with applications. */
@@ -101,6 +101,7 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
   const { counts, faults } = tally;
   const hasIntruder = (faults["intruder: no approvals"] ?? 0) > 0;
+  const isLightened = tally.get("runs with changes") + tally.get("runs with connections") > 0;
   // Plans with an intruder evict no clients.
   const wanted = COUNTS.filter((name) => !hasIntruder || name !== "evicted clients");
   if (counts["runs without primaries"] !== seeds) wanted.push("view changes");
@@ -110,8 +111,7 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
     ...FAULTS.filter((kind) => (faults[kind] ?? 0) === 0),
     ...(tally.get("runs with applications") === seeds ? missingInApplications(tally) : []),
     ...(tally.get("runs with connections") > 0 ? missingInConnections(tally) : []),
-    ...(tally.get("runs with changes") > 0
-      ? missingInChanges(tally)
-      : CLIENT_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0)),
+    ...(tally.get("runs with changes") > 0 ? missingInChanges(tally) : []),
+    ...(isLightened ? [] : CLIENT_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0)),
   ];
 }

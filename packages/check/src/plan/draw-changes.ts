@@ -52,7 +52,7 @@ function withSetup(random: Random, plan: Plan, maxFaulty: number): Plan {
 }
 
 /** Leaves out many commands, gluttons, and most other Byzantine clients. They would take most of a run's time. */
-function lightened(random: Random, decisions: readonly Decision[]): Decision[] {
+export function lightened(random: Random, decisions: readonly Decision[]): Decision[] {
   const share = Math.min(1, COMMANDS / decisions.filter(({ kind }) => kind === "command").length);
   return decisions.filter((each) => {
     if (each.kind === "rogue") return each.behaviour !== "glutton" && random.chance(0.3);

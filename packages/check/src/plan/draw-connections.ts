@@ -1,7 +1,7 @@
 import { Random } from "@destiny/core/kernel/random";
 import { type ConnectDecision, type Decision, faultyIn } from "./decisions.ts";
 import { drawOperation } from "./draw.ts";
-import { suspectsIn } from "./draw-changes.ts";
+import { lightened, suspectsIn } from "./draw-changes.ts";
 import { oneOf, type Plan, shuffled } from "./plan.ts";
 
 /** Keeps this random stream apart from those of the rest of the plan. */
@@ -26,11 +26,15 @@ export function withConnections(plan: Plan, maxFaulty: number): Plan {
     random.chance(0.3) && { clientsMax: FEW_SESSIONS };
   const parameters = { ...level, ...table, ...plan.parameters };
   const mayClone = parameters.featureLevel === undefined && plan.applications !== true;
+  const liars = drawLiars(random.fork(3), plan, maxFaulty);
+  const [home = random.below(plan.n)] = faultyIn(liars);
   const decisions = [
-    ...withClientChanges(random.fork(1), plan),
+    ...(plan.changes === true
+      ? withClientChanges(random.fork(1), plan)
+      : lightened(random.fork(1), plan.decisions)),
     ...drawConnects(random.fork(2), plan),
-    ...drawTwins(random.fork(4), plan, mayClone && random.chance(0.5)),
-    ...drawLiars(random.fork(3), plan, maxFaulty),
+    ...drawTwins(random.fork(4), plan, { home, isClone: mayClone && random.chance(0.5) }),
+    ...liars,
   ];
   return { ...plan, connections: true, parameters, decisions };
 }
@@ -67,8 +71,12 @@ function drawConnects(random: Random, { homes, n, troubleMicros }: Plan): Connec
  * Two processes that start together with one key and right clocks, and make their calls at the same moments, as two gateways may. Clones
  * also draw the same session. Only the digest tells their requests apart, so clones put different values, and then connect anew.
  */
-function drawTwins(random: Random, { homes, n, troubleMicros }: Plan, isClone: boolean): Decision[] {
-  if (homes.length < 2 || random.chance(0.4)) return [];
+function drawTwins(
+  random: Random,
+  { homes, troubleMicros }: Plan,
+  { home, isClone }: { home: number; isClone: boolean },
+): Decision[] {
+  if (homes.length < 2 || random.chance(0.25)) return [];
   const start = random.below(troubleMicros - TWIN_CALLS * TWIN_PAUSE_MICROS);
   const connect = (client: number, at: number): ConnectDecision => {
     return {
@@ -76,17 +84,17 @@ function drawTwins(random: Random, { homes, n, troubleMicros }: Plan, isClone: b
       at,
       client,
       keyOf: 0,
-      home: random.below(n),
+      home,
       clockOffsetMillis: 0,
       seed: random.next(),
     };
   };
+  const common = drawOperation(random, 2);
   const original = connect(0, start);
   return [0, 1].flatMap((client): Decision[] => {
     const calls = Array.from({ length: TWIN_CALLS }, (_, index): Decision => {
-      const operation = isClone
-        ? ({ type: "put", key: 0, value: random.next() } as const)
-        : drawOperation(random, 2);
+      const own = { type: "put", key: 0, value: random.next() } as const;
+      const operation = isClone || index % 2 === 1 ? own : common;
       return { kind: "command", at: start + index * TWIN_PAUSE_MICROS, client, operations: [operation] };
     });
     if (!isClone) return [connect(client, start), ...calls];

@@ -1,7 +1,7 @@
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { readClient } from "../../wire/client-id.ts";
 import { type Message, Proposal } from "../../wire/messages.ts";
-import { fromDigest, Reader } from "../../wire/reader.ts";
+import { fromDigest, Reader, unlessMalformed } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { type Expected, ListedRules } from "../listed-rules.ts";
@@ -19,7 +19,6 @@ interface SlotValue {
 
 const FILLER_TAG = 0xffff_ffff;
 const HEADER_BYTES = 12;
-const MOVE_BYTES = 104;
 
 /**
  * The rulebook of RCC: each round executes the decided values of all instances, shuffled by their digests
@@ -79,17 +78,19 @@ function parseSlotValue(bytes: Uint8Array): SlotValue {
   if (bytes.length < 4 || input.u32() !== FILLER_TAG) return { ...nothing, isBatch: true };
   if (bytes.length < HEADER_BYTES) return nothing;
   const [rounds, count] = [input.u32(), input.u32()];
-  if (rounds < 1 || rounds > 1024 || count > 64 || bytes.length !== HEADER_BYTES + count * MOVE_BYTES) {
-    return nothing;
-  }
-  const moves = Array.from({ length: count }, () => {
+  if (rounds < 1 || rounds > 1024 || count > 64) return nothing;
+  const moves = unlessMalformed(() => readMoves(input, count));
+  return moves === null || input.remaining > 0 ? nothing : { rounds, isBatch: false, moves };
+}
+
+function readMoves(input: Reader, count: number): SlotValue["moves"] {
+  return Array.from({ length: count }, () => {
     const client = readClient(input);
     input.u16();
     const nonce = input.u48();
     input.raw(64);
     return { type: "assign", client, nonce } as const;
   });
-  return { rounds, isBatch: false, moves };
 }
 
 /**
