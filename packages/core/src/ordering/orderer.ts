@@ -3,6 +3,7 @@ import type { Job, JobResult, LogRecord, Watermark } from "../effects/effects.ts
 import type { Outbox } from "../effects/port.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "../kernel/ids.ts";
+import type { PeerLinks } from "../kernel/peer-links.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Anchor } from "../wire/anchor.ts";
 import type { Check } from "../wire/check.ts";
@@ -80,6 +81,8 @@ export interface OrdererSuperior {
    * the batch's commands again (dqbft.md 4.1).
    */
   dropped(value: Value): void;
+  /** May be called when a quorum has a batch of this replica. Otherwise the batch counts as under way until it executes. */
+  disseminated?(value: Value): void;
   /** Called when a view was entered, which may have changed the coordinators of clients. */
   moved(): void;
 }
@@ -120,6 +123,8 @@ export interface OrdererContext {
    * Replicas that have sent no status message for two whole periods, and are probably down or unreachable.
    */
   readonly unheard: ReadonlySet<ReplicaId>;
+  /** The driver's measurements of its links; absent if it makes none. */
+  readonly links?: PeerLinks | undefined;
   readonly observer?: BatchObserver | undefined;
 }
 

@@ -1,5 +1,6 @@
 import type { Outbox } from "../effects/port.ts";
 import type { Digest } from "../kernel/ids.ts";
+import type { PeerLinks } from "../kernel/peer-links.ts";
 import type { BatchObserver, OrderingProtocol } from "../ordering/orderer.ts";
 import type { ExecutionStateOptions, StateHooks } from "./execution-state.ts";
 import type { HistoryObserver } from "./history-observer.ts";
@@ -25,6 +26,8 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
    */
   readonly leavers?: number | undefined;
   readonly outbox: Outbox;
+  /** The driver's measurements of its links; absent if it makes none. */
+  readonly links?: PeerLinks | undefined;
   readonly observer?: BatchObserver | undefined;
   /**
    * Enables the check for a start from an old copy of the data. Absent if the driver cannot start from such a

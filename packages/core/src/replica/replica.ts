@@ -11,11 +11,10 @@ import {
   type TimerId,
 } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
-import type { Delivery, Orderer, OrdererSuperior } from "../ordering/orderer.ts";
+import type { Orderer } from "../ordering/orderer.ts";
 import { repliesOf } from "../parameters.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
-import { requestsOf } from "../wire/batch.ts";
 import type { Check } from "../wire/check.ts";
 import { HandoverShare } from "../wire/handover.ts";
 import { type AssignRequest, type Message, Status } from "../wire/messages.ts";
@@ -29,7 +28,7 @@ import { createProofs } from "./create-proofs.ts";
 import { EffectFilter } from "./effect-filter.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
 import { Epochs } from "./epochs/epochs.ts";
-import { fromGenesis, historyInEpoch, observerInEpoch } from "./epochs/slot-offset.ts";
+import { historyInEpoch, observerInEpoch } from "./epochs/slot-offset.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import { createExecutionState, type ExecutionState, type StateHooks } from "./execution-state.ts";
 import { lastOrdered } from "./executor.ts";
@@ -53,6 +52,7 @@ import {
 } from "./root-timers.ts";
 import { Silence } from "./silence.ts";
 import { StatusExchange } from "./status-exchange.ts";
+import { createSuperior, type SuperiorParts } from "./superior.ts";
 import { ClockReader } from "./time/clock-reader.ts";
 
 export { type ReplicaOptions, type ReplicaStatus, STATUS_TIMER };
@@ -112,7 +112,7 @@ export class Replica {
     this.#epoch = epoch;
     this.#history = historyInEpoch(given.history, epoch);
     const silence = new Silence(peersOf(self, faults.n));
-    const context = { members, superior: this.#superior(), ...silence, ...options };
+    const context = { members, superior: createSuperior(() => parts), ...silence, ...options };
     const orderer = options.ordering.create({ ...context, observer: observerInEpoch(given.observer, epoch) });
     this.#orderer = orderer;
     const common = { self, faults, hash, port: this.#port, jobs: this.#jobs, window: parameters.orderWindow };
@@ -133,13 +133,8 @@ export class Replica {
     const isBehind = (): boolean => checkpointer.behind;
     this.#clock = new ClockReader({ ...options, ...common, time, quota, orderer, handler, isBehind });
     this.#batches = new BatchSource({ ...options, handler, port: this.#port, checkpointer, epoch });
-    this.#status = new StatusExchange({
-      orderer,
-      anchors: checkpointer.anchors,
-      silence,
-      messages: options.ordering.messages,
-      ...common,
-    });
+    const [{ anchors }, { messages }] = [checkpointer, options.ordering];
+    this.#status = new StatusExchange({ orderer, anchors, silence, messages, ...common });
     this.#epochs = new Epochs({
       ...{ ...common, epoch, checkpointer, handler, hostKeys: given.hostKeys, leavers: given.leavers },
       awaitsProofs: () => proofs.waiting,
@@ -149,6 +144,7 @@ export class Replica {
     this.queries = new StateQueries({ ...options, port: this.#port, state, orderer, checkpointer });
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls: this.queries.polls };
     this.#pump = this.#createPump();
+    const parts: SuperiorParts = this.#superiorParts();
   }
 
   /** Whether a peer's message should be verified at all. Drivers must treat this call as an event. */
@@ -318,6 +314,14 @@ export class Replica {
     });
   }
 
+  #superiorParts(): SuperiorParts {
+    return {
+      ...{ options: this.#options, state: this.#state, orderer: this.#orderer, history: this.#history },
+      ...{ handler: this.#handler, window: this.#batches.window, proofs: this.#proofs, pump: this.#pump },
+      ...{ checkpointer: this.#checkpointer, work: this.#work, reads: this.reads, queries: this.queries },
+    };
+  }
+
   #stateHooks(): StateHooks {
     return {
       isPartitioned: () => this.#orderer.routing.partitioned,
@@ -325,54 +329,6 @@ export class Replica {
       evicted: (moved) => this.#handler.onEvicted(moved),
       taken: (client, timestamp) => this.#handler.onTaken(client, timestamp),
     };
-  }
-
-  #superior(): OrdererSuperior {
-    const isBehind = (): boolean => this.#checkpointer.behind;
-    return {
-      execute: (delivery) => this.#execute(delivery),
-      assign: (request) => {
-        if (this.#epoch.hasEnded) return;
-        this.#history?.onAssigned(this.#orderer.executed + 1, request);
-        if (this.#state.executor.assign(request)) this.#handler.onAssigned(request.client);
-      },
-      wants: (request) => this.#state.executor.wants(request),
-      outrun: (anchor) => this.#checkpointer.onOutrun(anchor),
-      checkpoint: (seq, part) => {
-        this.#epoch.onCheckpoint();
-        this.#work.reset();
-        this.#checkpointer.take(seq, part);
-      },
-      isCheckpointDue: () => this.#epoch.isCheckpointDue || this.#work.isCheckpointDue,
-      get behind() {
-        return isBehind();
-      },
-      forward: (client) => this.#handler.forward(client),
-      dropped: (value) => this.#handler.onDropped(requestsOf(value, this.#options.hash)),
-      moved: () => this.#handler.onMoved(),
-    };
-  }
-
-  // Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
-  #execute(ordered: Delivery): void {
-    const { self, hash, needsPlainReplies } = this.#options;
-    if (this.#epoch.hasEnded) return;
-    this.#pump.onExecuted();
-    const delivery = fromGenesis(ordered, this.#epoch);
-    const { executor } = this.#state;
-    const { commands, steps } = executor;
-    const execution = executor.execute(delivery);
-    this.#work.add(delivery.value.bytes.length, executor.commands - commands, executor.steps - steps);
-    this.#history?.onExecuted(ordered, execution?.root ?? null);
-    if (execution !== null) {
-      const waiting = this.#handler.onExecuted(execution.answered);
-      if (this.#options.replies === "plain") this.#handler.onAnswered(execution.answered);
-      else this.#proofs.onExecuted(delivery, execution, waiting);
-      if (needsPlainReplies !== undefined) this.#handler.answerPlainly(execution.answered, needsPlainReplies);
-    }
-    this.reads.onExecuted();
-    this.queries.onExecuted(delivery);
-    if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));
   }
 
   /** Called after a state transfer up to slot `seq`. Clients that retry are answered from the new table. */
@@ -389,6 +345,7 @@ export class Replica {
     if (timer === STATUS_TIMER) {
       this.#status.renew();
       this.#handler.renew();
+      this.#batches.window?.forget();
       this.#checkpointer.renew();
       this.#readmission.tick();
       this.#epochs.renew();

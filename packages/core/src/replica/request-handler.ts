@@ -196,9 +196,9 @@ export class RequestHandler {
   }
 
   /** Removes and returns the requests for the next batch. */
-  takeBatch(): readonly Request[] {
+  takeBatch(batchBytes?: number): readonly Request[] {
     this.#readings = 0;
-    return this.#queue.take((request) => this.#isNew(request) && this.#mayPropose(request));
+    return this.#queue.take((request) => this.#isNew(request) && this.#mayPropose(request), batchBytes);
   }
 
   /**

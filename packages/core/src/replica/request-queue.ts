@@ -81,8 +81,7 @@ export class RequestQueue {
    * Removes and returns queued requests, up to a full batch. If more are queued, the identities take turns. Requests that `may`
    * rejects are parked.
    */
-  take(may: (request: Request) => boolean): readonly Request[] {
-    const { batchBytes } = this.#limits;
+  take(may: (request: Request) => boolean, batchBytes: number = this.#limits.batchBytes): readonly Request[] {
     const batch: Request[] = [];
     const later: Request[] = [];
     let bytes = 0;

@@ -4,6 +4,7 @@ import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { UNMEASURED_LINKS } from "@destiny/core/kernel/peer-links";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
@@ -295,6 +296,7 @@ export class EpochRun {
         localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
+      links: { ...UNMEASURED_LINKS, now: () => performance.now() * 1000 },
       diskRoom: () => this.diskSpace?.roomBytes ?? null,
       ...withDescription(
         withHistory(checked, configuration, { store, identity: known.identity }),

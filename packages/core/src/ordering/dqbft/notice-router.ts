@@ -162,6 +162,7 @@ export class NoticeRouter {
     this.#failures.relays.onSlot();
     this.#sequencer.onDisseminated(instance, seq, value);
     if (instance === this.#context.self) {
+      this.#context.superior.disseminated?.(value);
       const overwritten = this.#state.submissions.decided(seq, value);
       if (overwritten !== null) this.#context.superior.dropped(overwritten);
     }

@@ -294,6 +294,7 @@ class Rcc implements Orderer {
     const { self, superior, observer } = this.#context;
     observer?.onStage("ordered", instance, seq);
     this.#rounds.decide(instance, seq, value);
+    if (instance === self) superior.disseminated?.(value);
     const overwritten = instance === self ? this.#proposing.submissions.decided(seq, value) : null;
     if (overwritten !== null) superior.dropped(overwritten);
   }

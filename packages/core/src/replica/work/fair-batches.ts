@@ -1,12 +1,16 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/request.ts";
 
-/** Orders requests so that identities get equal numbers of bytes in turn. The requests of one identity keep their order. */
+/** Orders requests so that identities get equal numbers of bytes in turn, and so do the sessions of an identity. A session keeps its order. */
 export function inTurns(requests: readonly Request[]): Request[] {
+  return inTurnsOf(inTurnsOf(requests, "client"), "identity");
+}
+
+function inTurnsOf(requests: readonly Request[], owner: "client" | "identity"): Request[] {
   const bytesBefore = new Map<Digest, number>();
   const ranked = requests.map((request) => {
-    const rank = bytesBefore.get(request.identity) ?? 0;
-    bytesBefore.set(request.identity, rank + request.bytes.length);
+    const rank = bytesBefore.get(request[owner]) ?? 0;
+    bytesBefore.set(request[owner], rank + request.bytes.length);
     return { request, rank };
   });
   return ranked.sort((a, b) => a.rank - b.rank).map(({ request }) => request);

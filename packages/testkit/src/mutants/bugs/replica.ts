@@ -6,7 +6,7 @@ const REPLIES = "packages/core/src/replica/replies.ts";
 const CHECKPOINTS = "packages/core/src/replica/checkpoints.ts";
 const ANCHORS = "packages/core/src/replica/anchors.ts";
 const PROOFS = "packages/core/src/replica/execution-proofs.ts";
-const REPLICA = "packages/core/src/replica/replica.ts";
+const SUPERIOR = "packages/core/src/replica/superior.ts";
 const PROOFS_TEST = "packages/core/src/replica/execution-proofs.test.ts";
 const FIRST_VIEW = "packages/testkit/src/attacks/first-view.test.ts";
 
@@ -115,8 +115,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "given-back-batch-lost": {
     title: "does not propose again what a batch of its own did not execute",
     source: "dqbft.md 14, no re-queue at home",
-    file: REPLICA,
-    find: "if (delivery.coordinator === self) this.#handler.onDelivered(requestsOf(delivery.value, hash));",
+    file: SUPERIOR,
+    find: "if (delivery.coordinator === options.self) handler.onDelivered(requestsOf(delivery.value, options.hash));",
     test: ["packages/testkit/src/attacks/first-view.test.ts", "H10: what clients left behind"],
   },
   "other-request-same-timestamp": {

@@ -1,0 +1,89 @@
+import type { Delivery, Orderer, OrdererSuperior } from "../ordering/orderer.ts";
+import { requestsOf } from "../wire/batch.ts";
+import type { CheckpointWork } from "./checkpoint-work.ts";
+import type { Checkpointer } from "./checkpointer.ts";
+import { fromGenesis } from "./epochs/slot-offset.ts";
+import type { ExecutionProofs } from "./execution-proofs.ts";
+import type { ExecutionState } from "./execution-state.ts";
+import type { HistoryObserver } from "./history-observer.ts";
+import type { ProposalWindow } from "./proposal-window.ts";
+import type { Pump } from "./pump.ts";
+import type { CertifiedReads } from "./reads/certified-reads.ts";
+import type { StateQueries } from "./reads/state-queries.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
+import type { RequestHandler } from "./request-handler.ts";
+
+/** The parts of a replica that act on what its orderer reports. */
+export interface SuperiorParts {
+  readonly options: ReplicaOptions;
+  readonly state: ExecutionState;
+  readonly orderer: Orderer;
+  readonly history: HistoryObserver | undefined;
+  readonly handler: RequestHandler;
+  readonly window: ProposalWindow | undefined;
+  readonly proofs: ExecutionProofs;
+  readonly pump: Pump;
+  readonly checkpointer: Checkpointer;
+  readonly work: CheckpointWork;
+  readonly reads: CertifiedReads;
+  readonly queries: StateQueries;
+}
+
+/** Connects an orderer with the rest of its replica. The parts are created after the orderer, and before its first call. */
+export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
+  return {
+    execute: (delivery) => execute(delivery, partsOf()),
+    assign: (request) => {
+      const { state, history, orderer, handler } = partsOf();
+      if (state.members.hasEnded) return;
+      history?.onAssigned(orderer.executed + 1, request);
+      if (state.executor.assign(request)) handler.onAssigned(request.client);
+    },
+    wants: (request) => partsOf().state.executor.wants(request),
+    outrun: (anchor) => partsOf().checkpointer.onOutrun(anchor),
+    checkpoint: (seq, part) => {
+      const { state, work, checkpointer } = partsOf();
+      state.members.onCheckpoint();
+      work.reset();
+      checkpointer.take(seq, part);
+    },
+    isCheckpointDue: () => {
+      const { state, work } = partsOf();
+      return state.members.isCheckpointDue || work.isCheckpointDue;
+    },
+    get behind() {
+      return partsOf().checkpointer.behind;
+    },
+    forward: (client) => partsOf().handler.forward(client),
+    disseminated: (value) => partsOf().window?.onTaken(value),
+    dropped: (value) => {
+      const { window, handler, options } = partsOf();
+      window?.remove(value);
+      handler.onDropped(requestsOf(value, options.hash));
+    },
+    moved: () => partsOf().handler.onMoved(),
+  };
+}
+
+// Executes an entry and starts answering its clients (DQBFT 3.2.2; linear-hybster.md 5).
+function execute(ordered: Delivery, parts: SuperiorParts): void {
+  const { options, state, handler } = parts;
+  const { executor, members: epoch } = state;
+  if (epoch.hasEnded) return;
+  parts.pump.onExecuted();
+  parts.window?.onTaken(ordered.value);
+  const delivery = fromGenesis(ordered, epoch);
+  const { commands, steps } = executor;
+  const execution = executor.execute(delivery);
+  parts.work.add(delivery.value.bytes.length, executor.commands - commands, executor.steps - steps);
+  parts.history?.onExecuted(ordered, execution?.root ?? null);
+  if (execution !== null) {
+    const waiting = handler.onExecuted(execution.answered);
+    if (options.replies === "plain") handler.onAnswered(execution.answered);
+    else parts.proofs.onExecuted(delivery, execution, waiting);
+    if (options.needsPlainReplies) handler.answerPlainly(execution.answered, options.needsPlainReplies);
+  }
+  parts.reads.onExecuted();
+  parts.queries.onExecuted(delivery);
+  if (delivery.coordinator === options.self) handler.onDelivered(requestsOf(delivery.value, options.hash));
+}
