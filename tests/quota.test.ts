@@ -70,7 +70,8 @@ test.each(IS_FULL_RUN ? ["destiny", "single-hybster"] : ["destiny"])(
   { timeout: 240_000 },
   async (protocol) => {
     const runtimeOptions = ["--import", new URL("./support/full-disk.mjs", import.meta.url).href];
-    const cluster = await TestCluster.start({ replicas: 3, protocol, runtimeOptions });
+    const parameters = { orderWindow: 512, checkpointPeriod: 256, checkpointBytes: 33_554_432 };
+    const cluster = await TestCluster.start({ replicas: 3, protocol, runtimeOptions, parameters });
     onTestFinished(() => cluster.close());
     const { directory } = cluster.local;
     const db = await connect(directory);
@@ -81,6 +82,13 @@ test.each(IS_FULL_RUN ? ["destiny", "single-hybster"] : ["destiny"])(
     for (const replica of [1, 2]) writeFileSync(join(directory, `replica-${replica}`, "full"), "");
     await until("puts are refused", async () => (await put()).includes("disks are nearly full"));
     expect(await db.delete("a")).toBe(true);
+    // Refusals bring forward the checkpoint that frees the deleted value.
+    for (let refused = 0; refused < 8; refused += 1) await put();
+    const { host, port } = cluster.local.genesis.replicas[0]?.http ?? {};
+    const metrics = async (): Promise<string> => (await fetch(`http://${host}:${port}/metrics`)).text();
+    await until("a checkpoint is taken", async () =>
+      /^destiny_taken_checkpoint\S* [1-9]/m.test(await metrics()),
+    );
     expect((await destiny("status", "--dir", directory)).stdout).toContain(
       "Disk space is low at replicas 1 and 2",
     );

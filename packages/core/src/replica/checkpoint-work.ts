@@ -10,10 +10,12 @@ const STEP_BYTES = 4_194_304;
  */
 export class CheckpointWork {
   readonly #bytesMax: number;
+  readonly #quota: { hasDiskRefusal: boolean } | undefined;
   #bytes = 0;
 
   /** Without `bytesMax`, no amount of work makes a checkpoint due. */
-  constructor(bytesMax: number = Number.POSITIVE_INFINITY) {
+  constructor(bytesMax: number = Number.POSITIVE_INFINITY, quota?: { hasDiskRefusal: boolean }) {
+    this.#quota = quota;
     this.#bytesMax = bytesMax;
   }
 
@@ -24,6 +26,10 @@ export class CheckpointWork {
   /** Counts an executed entry: the size of its batch, and the numbers of commands and background steps that it ran. */
   add(batchBytes: number, commands: number, steps: number): void {
     this.#bytes += Math.max(batchBytes, commands * COMMAND_BYTES_MIN) + steps * STEP_BYTES;
+    if (this.#quota?.hasDiskRefusal !== true) return;
+    // Only checkpoints free deleted state, so an entry with a write that full disks have refused counts like a step.
+    this.#quota.hasDiskRefusal = false;
+    this.#bytes += STEP_BYTES;
   }
 
   /** Called when this replica takes a checkpoint, or installs the state of one. */

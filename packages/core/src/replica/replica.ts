@@ -124,7 +124,7 @@ export class Replica {
     this.#proofs = proofs;
     const checkpointer = this.#createCheckpointer({ ...common, unheard: silence.unheard }, given.outbox);
     this.#checkpointer = checkpointer;
-    this.#work = new CheckpointWork(parameters.checkpointBytes);
+    this.#work = new CheckpointWork(parameters.checkpointBytes, quota);
     const handler: RequestHandler = new RequestHandler({
       ...{ self, orderer, parameters, clients, executor, time, epoch, port: this.#port, proofs },
       reply: (reply) => outbox.push({ type: "reply", reply }),

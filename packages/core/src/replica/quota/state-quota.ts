@@ -30,6 +30,7 @@ export const QUOTA_LIMITS = {
 
 const RECORD_KEY = Uint8Array.of(0);
 const NO_RECORD = Uint8Array.of(0);
+const DISKS_FULL = "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
 /** The size of the state and its limits, for operators. */
@@ -68,6 +69,8 @@ export class StateQuota implements DirectPart {
   readonly disks: DiskReports;
   /** Whether commands must run between {@link begin} and {@link commit} or {@link abort}. */
   isActive = false;
+  /** Whether full disks have refused a command of the running entry. `CheckpointWork` resets it after each entry. */
+  hasDiskRefusal = false;
   /** Whether the service keeps its state in pages of its own, and not in the tree. */
   readonly isPaged: boolean;
   readonly #options: StateQuotaOptions;
@@ -277,8 +280,7 @@ export class StateQuota implements DirectPart {
   #lackOfRoom(growth: number, eventBytes: number, unwritten: number): string | null {
     if (growth > 0 && this.#countedBytes + unwritten > this.#quotaBytes)
       return `the state would exceed its quota of ${this.#quotaBytes} bytes: delete data, or raise the quota with destiny quota`;
-    if (growth + eventBytes > 0 && this.#diskRoom < unwritten + eventBytes)
-      return "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
+    if (growth + eventBytes > 0 && this.#diskRoom < unwritten + eventBytes) return DISKS_FULL;
     return null;
   }
 
@@ -292,6 +294,7 @@ export class StateQuota implements DirectPart {
 
   #refuse(text: string): Outcome {
     this.#refusedCount += 1;
+    if (text === DISKS_FULL) this.hasDiskRefusal = true;
     return { ok: false, code: OutcomeCode.QuotaExceeded, text };
   }
 }
