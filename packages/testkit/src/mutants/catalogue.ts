@@ -28,7 +28,7 @@ import { VIEW_CHANGE_SAFETY_BUGS } from "./bugs/view-change.ts";
 import { VIEW_CHANGE_LIVENESS_BUGS } from "./bugs/view-change-liveness.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
-/** Every planted bug, in the order of findings.md. */
+/** Every planted bug. */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TRUST_BUGS,
   ...LOG_BUGS,

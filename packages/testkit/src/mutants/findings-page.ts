@@ -7,7 +7,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 
 const TITLE = `# Planted bugs: how each was last noticed
 
-Written by \`npm run mutants -- --write packages/testkit/src/mutants/findings.md\`, not by hand. [How it works](../../../../docs/maintainers/reliability.md#planted-bugs).
+Written by \`npm run mutants -- --write FILE\`.
 
 | Bug | What the product then does | Source | Run | Caught by | Seed | Seconds | How it showed |
 | --- | --- | --- | --- | --- | ---: | ---: | --- |`;
@@ -26,12 +26,6 @@ export class FindingsPage {
 
   isNoticed(id: string): boolean {
     return this.#rows.get(id)?.includes(MISSED) === false;
-  }
-
-  /** The seed that noticed the bug, if a simulation did. */
-  seedOf(id: string): number | undefined {
-    const seed = this.#rows.get(id)?.match(/ \| simulation \| (\d+) \| /)?.[1];
-    return seed !== undefined && this.isNoticed(id) ? Number(seed) : undefined;
   }
 
   /** Writes the page at once, so that an interrupted run keeps what it has found. */

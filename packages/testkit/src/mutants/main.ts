@@ -1,9 +1,11 @@
+import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { errorText } from "@destiny/core/kernel/thrown";
+import { replaceFile } from "@destiny/system/files/replace-file";
 import { PLANTED_BUGS } from "./catalogue.ts";
-import { detect } from "./detect.ts";
+import { detect, type Finding } from "./detect.ts";
 import { describeFinding, FindingsPage } from "./findings-page.ts";
 import { misfitOf } from "./fit.ts";
 import { ROOT } from "./patch.ts";
@@ -19,7 +21,7 @@ Checks that the bugs fit the sources. Then plants one after the other, each in a
   --seeds     random simulations at most, 2000 if absent
   --jobs      bugs looked for at the same time
   --simulate  by the random simulation, also those bugs that a test is for
-  --write     a page with the table, as Markdown, written after each bug; bugs that are not looked for keep their rows
+  --write     a page with the table, as Markdown, written after each bug; bugs that are not looked for keep their rows. Also updates seeds.json
   --new       only bugs that the page does not list as noticed: this continues an interrupted run
 `;
 
@@ -37,7 +39,9 @@ const { values } = parseArgs({
   },
 });
 
-const recorded = new FindingsPage(`${ROOT}packages/testkit/src/mutants/findings.md`);
+const SEEDS_FILE = `${ROOT}packages/testkit/src/mutants/seeds.json`;
+/** The seed with which a simulation last noticed each bug. That seed is tried first. */
+const recordedSeeds: Record<string, number> = JSON.parse(readFileSync(SEEDS_FILE, "utf8"));
 const page = values.write === undefined ? null : new FindingsPage(resolve(ROOT, values.write));
 
 function chosen(): PlantedBug[] {
@@ -62,6 +66,12 @@ function checkFit(bugs: readonly PlantedBug[]): boolean {
   return misfits.length === 0;
 }
 
+function recordSeed({ bug, noticed, seed }: Finding): void {
+  if (noticed === null || typeof seed !== "number") return;
+  recordedSeeds[bug.id] = seed;
+  replaceFile(SEEDS_FILE, `${JSON.stringify(recordedSeeds, null, 2)}\n`);
+}
+
 /** Looks for one bug, and says whether it was noticed. A bug whose run is inconclusive has no finding. */
 async function lookFor(bug: PlantedBug, bugs: readonly PlantedBug[], runner: TestRunner): Promise<boolean> {
   const { id, protocol, replicas } = bug;
@@ -73,9 +83,10 @@ async function lookFor(bug: PlantedBug, bugs: readonly PlantedBug[], runner: Tes
     process.stderr.write(`  ${protocol}, n = ${replicas}, seed ${seed}: fails without the bug too\n`);
   };
   try {
-    const seeds = { seedsMax: Number(values.seeds), recordedSeed: page?.seedOf(id) ?? recorded.seedOf(id) };
+    const seeds = { seedsMax: Number(values.seeds), recordedSeed: recordedSeeds[id] };
     const finding = await detect(bug, { runner, bugs, ...seeds, played, sick });
     page?.record(finding);
+    if (page !== null) recordSeed(finding);
     process.stdout.write(`${describeFinding(finding)}\n`);
     if (finding.noticed === null) process.exitCode ??= 1;
     return finding.noticed !== null;
