@@ -6,8 +6,11 @@ import { planOf, playSeed, subjectOf } from "./subject.ts";
 import { missingInConnections } from "./vacuity.ts";
 
 const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, connections: true });
-/** Seed 1 fails if proofs omit the digest, 3 if sessions are not random, and 7 without reservations. Seed 6 evicts sessions. */
-const SEEDS = [1, 3, 6, 7];
+/**
+ * Seed 1 fails if proofs omit the digest, 3 if sessions are not random, and 7 without reservations. Seed 6 evicts sessions.
+ * In seed 108, a connection gets the refusals of its clone, and must not sign its call again.
+ */
+const SEEDS = [1, 3, 6, 7, 108];
 
 test("a small campaign with connections, at levels 4 and 5, shows no violation and has seen each kind of lie", () => {
   const tally = new Tally();

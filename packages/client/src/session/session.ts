@@ -1,5 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { hasSession } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import {
@@ -270,11 +271,11 @@ export class Session {
    * Whether a correct replica's refusal proves that a request has not executed and never will, so that
    * signing the same operations with a new timestamp executes them at most once. `TimestampUsed` proves this
    * only for the last request that we signed: if that request had executed, it would be the client's latest,
-   * for which replicas send the reply or `Expired`. With a shared key, later requests may have displaced the reply.
+   * for which replicas send the reply or `Expired`. With a shared key or a cloned session, the refusal may concern another request.
    */
   #neverExecutes(submission: Submission, code: RefusalCode): boolean {
     if (code === RefusalCode.Superseded) return true;
-    const isSoleSender = this.#signer.reservation === undefined;
+    const isSoleSender = this.#signer.reservation === undefined && !hasSession(this.#signer.client);
     return code === RefusalCode.TimestampUsed && isSoleSender && this.#submissions.isYoungest(submission);
   }
 
