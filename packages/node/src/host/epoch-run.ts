@@ -25,7 +25,8 @@ import { faultsOfGenesis, protocolOfGenesis, provesReplies } from "../genesis/ch
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
-import { type DiskSpace, DiskWatch } from "../observability/disk-space.ts";
+import type { DiskSpace } from "../observability/disk-space.ts";
+import { DiskWatch } from "../observability/disk-watch.ts";
 import type { ClientPort } from "../transport/clients/client-port.ts";
 import type { ClientServer } from "../transport/clients/client-server.ts";
 import type { Mesh } from "../transport/mesh/mesh.ts";

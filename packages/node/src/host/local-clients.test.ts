@@ -29,7 +29,6 @@ async function bed(isTrusted: boolean) {
   const dialled = new Set<number>();
   const options: ConnectOptions = {
     cluster: CLUSTER,
-    seed: new Uint8Array(32),
     coordinator: 0,
     awaitReplicas: false,
     pool: {
