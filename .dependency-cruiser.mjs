@@ -40,6 +40,7 @@ const corePartMayImport = {
   "state-tree": ["kernel", "wire"],
   effects: ["kernel", "wire", "state-tree"],
   log: ["kernel", "wire", "effects"],
+  link: ["kernel", "wire", "frames"],
   service: ["kernel", "wire", "state-tree"],
   agreement: ["kernel", "wire", "effects"],
   ordering: ["kernel", "parameters", "wire", "effects", "agreement"],

@@ -26,6 +26,8 @@ export interface PeerLinks {
   /** The driver's monotonic time. */
   now(): Micros;
   of(peer: ReplicaId): LinkState;
+  /** Whether this replica's new values have recently waited for most links, and not for processors. */
+  readonly areSaturated: boolean;
 }
 
 const UNMEASURED_LINK: LinkState = {
@@ -34,4 +36,4 @@ const UNMEASURED_LINK: LinkState = {
 };
 
 /** The links of a driver that measures nothing. They seem to take no time. */
-export const UNMEASURED_LINKS: PeerLinks = { now: () => 0, of: () => UNMEASURED_LINK };
+export const UNMEASURED_LINKS: PeerLinks = { now: () => 0, of: () => UNMEASURED_LINK, areSaturated: false };

@@ -1,0 +1,62 @@
+import type { InstanceId, Micros } from "../kernel/ids.ts";
+import type { Traffic } from "./traffic.ts";
+
+/** Messages that have waited for this long are dropped, as long as their lane holds more than {@link KEPT_BYTES}. */
+const STALE_MILLIS = 10_000;
+/** On a slow link a few large values take long although the peer keeps up. */
+const KEPT_BYTES = 4_194_304;
+
+/** A message in a lane. */
+export interface QueuedMessage<Item> {
+  readonly item: Item;
+  readonly bytes: number;
+  readonly traffic: Traffic;
+  readonly queuedAt: Micros;
+}
+
+/** Adds `change` to the count of `key`. Counts of zero are not stored. */
+export function count<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const sum = (counts.get(key) ?? 0) + change;
+  if (sum === 0) counts.delete(key);
+  else counts.set(key, sum);
+}
+
+/** The messages of one lane that are not wholly sent, oldest first. */
+export class LaneQueue<Item> {
+  readonly messages: QueuedMessage<Item>[] = [];
+  /** The number of messages of each instance. */
+  readonly instances: Map<InstanceId, number> = new Map();
+  /** The bytes of the first message that are sent. */
+  offset = 0;
+  /** The bytes that are not sent. */
+  bytes = 0;
+
+  push(message: QueuedMessage<Item>): void {
+    this.messages.push(message);
+    this.bytes += message.bytes;
+    count(this.instances, message.traffic.instance, 1);
+  }
+
+  /** Marks further bytes of the first message as sent. */
+  advance(bytes: number): void {
+    this.bytes -= bytes;
+    this.offset += bytes;
+    const first = this.messages[0];
+    if (first === undefined || this.offset < first.bytes) return;
+    this.messages.shift();
+    this.offset = 0;
+    count(this.instances, first.traffic.instance, -1);
+  }
+
+  /** Removes and returns the oldest message of which nothing is sent, if it is stale. */
+  takeStale(now: Micros): QueuedMessage<Item> | null {
+    const index = this.offset === 0 ? 0 : 1;
+    const oldest = this.messages[index];
+    if (oldest === undefined || this.bytes <= KEPT_BYTES) return null;
+    if (now - oldest.queuedAt < STALE_MILLIS * 1_000) return null;
+    this.messages.splice(index, 1);
+    this.bytes -= oldest.bytes;
+    count(this.instances, oldest.traffic.instance, -1);
+    return oldest;
+  }
+}

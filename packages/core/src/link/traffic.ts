@@ -1,0 +1,77 @@
+import { MESSAGES } from "../frames.ts";
+import type { InstanceId, SequenceNumber } from "../kernel/ids.ts";
+import { Forward } from "../wire/forward.ts";
+import type { MessageRole } from "../wire/message-table.ts";
+import { type Message, type MessageKind, Proposal } from "../wire/messages.ts";
+import { Value } from "../wire/value.ts";
+
+/** A shorter message or value delays a vote too little to be worth an acknowledgement. */
+const BULK_BYTES_MIN = 4_096;
+const URGENT_ROLES: readonly MessageRole[] = ["vote", "proof", "view-change", "new-view"];
+
+/** The two queues of a link: `Bulk` for new values, and `Background` for the values and state that a peer has asked for. */
+export const Lane = { Bulk: 0, Background: 1 } as const;
+export type Lane = (typeof Lane)[keyof typeof Lane];
+
+/** How a link treats a message that is not urgent. */
+export interface Traffic {
+  readonly lane: Lane;
+  readonly instance: InstanceId;
+  /** A small message is queued only behind messages of its instance in its lane. Otherwise it is sent like an urgent one. */
+  readonly isSmall: boolean;
+  /** The names of what the message carries. */
+  readonly names: readonly string[];
+  /** The message is dropped while one with this name is queued or unacknowledged; null if it is always sent. */
+  readonly duplicateOf: string | null;
+}
+
+const NO_NAMES: readonly string[] = [];
+
+/** Classifies a message whose frame has `bytes` bytes. Returns null if the message is urgent. */
+export function trafficOf(
+  instance: InstanceId,
+  message: Message,
+  bytes: number,
+  isBroadcast: boolean,
+): Traffic | null {
+  // A proposal's evidence does not count, so that references to batches never wait for batches.
+  const carried = message instanceof Proposal ? (message.value?.bytes.length ?? 0) : bytes;
+  const log = MESSAGES[message.kind]?.log;
+  // An answer may have many short values.
+  const isAskedFor = !isBroadcast && log === "value" && carried > 0;
+  if (carried >= BULK_BYTES_MIN || isAskedFor) return queuedTrafficOf(instance, message, isBroadcast);
+  // A replica that sees a later slot, or the proof in an answer, before the value would ask for the value again.
+  const isForward = message instanceof Forward;
+  if (!(isForward || log === "value" || (log === "proof" && !isBroadcast))) return null;
+  const lane = isBroadcast || isForward ? Lane.Bulk : Lane.Background;
+  return { lane, instance, isSmall: true, names: NO_NAMES, duplicateOf: null };
+}
+
+/** Classifies a record of the log that is served to a peer. */
+export function trafficOfHistory(instance: InstanceId, kind: MessageKind, seq: SequenceNumber): Traffic {
+  const name = slotName(instance, kind, seq);
+  return { lane: Lane.Background, instance, isSmall: false, names: [name], duplicateOf: name };
+}
+
+function queuedTrafficOf(instance: InstanceId, message: Message, isBroadcast: boolean): Traffic | null {
+  const roles = MESSAGES[message.kind]?.roles ?? [];
+  const isProposal = roles.includes("proposal");
+  if (!isProposal && roles.some((role) => URGENT_ROLES.includes(role))) return null;
+  const isAnswer = !isBroadcast && (isProposal || roles.includes("answer"));
+  const names = namesOf(instance, message);
+  const duplicateOf = isAnswer || message instanceof Forward ? (names[0] ?? null) : null;
+  return { lane: isAnswer ? Lane.Background : Lane.Bulk, instance, isSmall: false, names, duplicateOf };
+}
+
+/** The most exact name comes first. */
+function namesOf(instance: InstanceId, message: Message): readonly string[] {
+  if (message instanceof Forward) return [message.request.digest];
+  if (!(message instanceof Proposal))
+    return "value" in message && message.value instanceof Value ? [message.value.digest] : NO_NAMES;
+  const slot = slotName(instance, message.kind, message.seq);
+  return [`${slot}/${message.view}`, slot, message.digest];
+}
+
+function slotName(instance: InstanceId, kind: MessageKind, seq: SequenceNumber): string {
+  return `${instance}/${kind}/${seq}`;
+}
