@@ -35,7 +35,7 @@ export class GenuineRequests implements Observer {
     const { n, clientAt, isSigned } = this.#options;
     if (from < n || to >= n) return;
     const message = content as ClientMessage;
-    if (message.type === "hello") return;
+    if (message.type === "hello" || message.type === "inquire") return;
     const said = message.type === "submit" ? message.request : message.assign;
     // Others may say it after the client; it is the client who begins.
     if (identityOf(said.client) !== clientAt(from) || !isSigned(said)) return;

@@ -67,6 +67,7 @@ interface ClientParts {
 export class Client {
   /** The client's public key: its identity for the service, for access rules and in the cluster's list. */
   readonly id: Digest;
+  readonly window: Session["window"];
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
   readonly #proofs: EpochVerifiers;
@@ -114,6 +115,7 @@ export class Client {
     this.#clientId = signer.client;
     const session = sessionOptionsOf(this.#cluster, options, first);
     this.#session = new Session(session, signer, this.#createSessionPort());
+    this.window = this.#session.window;
     this.#stopFollowing = pool.epochs?.listen({
       leave: () => this.#leaveEpoch(),
       enter: (next) => this.#enterEpoch(next),

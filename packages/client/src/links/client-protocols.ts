@@ -9,8 +9,12 @@ export const CLIENT_PROTOCOL = "destiny-client/1";
 const NOTICE_PROTOCOL = "destiny-client/2";
 /** The client protocol that also has certified reads (`core/wire/client-reads`). */
 const READ_PROTOCOL = "destiny-client/3";
+/** The client protocol that also has inquiries, and reports of the queue in its notices. */
+export const INQUIRY_PROTOCOL = "destiny-client/5";
+/** The protocols that have notices of the epoch, in order of preference. */
+export const FOLLOWING_PROTOCOLS: readonly string[] = [INQUIRY_PROTOCOL, FOLLOWING_PROTOCOL];
 /** The protocols that have certified reads. */
-export const READ_PROTOCOLS: readonly unknown[] = [FOLLOWING_PROTOCOL, READ_PROTOCOL];
+export const READ_PROTOCOLS: readonly unknown[] = [...FOLLOWING_PROTOCOLS, READ_PROTOCOL];
 /** The protocols that have heartbeats and notices. */
 export const NOTICE_PROTOCOLS: readonly unknown[] = [...READ_PROTOCOLS, NOTICE_PROTOCOL];
 /** The ALPN protocols without epochs that clients and replicas offer, in order of preference. */

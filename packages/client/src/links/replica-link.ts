@@ -19,9 +19,14 @@ import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
 import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { Countdown } from "@destiny/system/time/running-time";
 import type { ReplicaAddress } from "../cluster-description.ts";
-import { decodeEpochNotice, FOLLOWING_PROTOCOL } from "../epochs/epoch-notice.ts";
+import { decodeEpochNotice } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
-import { CLIENT_PROTOCOLS, NOTICE_PROTOCOLS, READ_PROTOCOLS } from "./client-protocols.ts";
+import {
+  CLIENT_PROTOCOLS,
+  FOLLOWING_PROTOCOLS,
+  NOTICE_PROTOCOLS,
+  READ_PROTOCOLS,
+} from "./client-protocols.ts";
 import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
 import type { OpenSocket } from "./open-socket.ts";
@@ -187,7 +192,7 @@ export class ReplicaLink {
     const { address, context, openSocket } = this.#options;
     const options: ConnectionOptions = {
       secureContext: context,
-      ALPNProtocols: [FOLLOWING_PROTOCOL, ...CLIENT_PROTOCOLS],
+      ALPNProtocols: [...FOLLOWING_PROTOCOLS, ...CLIENT_PROTOCOLS],
       // The certificate is self-signed. `#beginProtocol` authenticates the replica by the certificate's fingerprint.
       rejectUnauthorized: false,
     };
@@ -297,6 +302,7 @@ export class ReplicaLink {
     if (isHeartbeat(frame) || !this.#isOfEpoch(frame)) return;
     const { address } = this.#options;
     const notice = decodeNotice(frame);
+    if (notice?.lacks?.length || notice?.passed?.length) this.#writer?.allowRepeats();
     if (notice !== null) return this.#users.get(notice.client)?.user.events.notice(address.id, notice);
     const read = decodeReadReply(frame);
     if (read !== null) return this.#onRead(read);

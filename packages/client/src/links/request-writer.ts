@@ -41,7 +41,7 @@ export class RequestWriter {
     this.write(message);
   }
 
-  /** Called when the replica has refused a request as busy. Lets every large message be repeated at once. */
+  /** Called when the replica lacks a request, or has refused one as busy. Lets every large message be repeated at once. */
   allowRepeats(): void {
     this.#largeSentAt = new WeakMap();
   }

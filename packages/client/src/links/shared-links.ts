@@ -79,7 +79,8 @@ export class SharedLinks {
       },
       notice: (from, notice) => {
         notify((each) => each.notice(from, notice));
-        latest.notice = (each) => each.notice(from, { ...notice, crowded: false });
+        const { moveTo: _advice, ...lasting } = notice;
+        latest.notice = (each) => each.notice(from, { ...lasting, crowded: false });
       },
       message: (from, reply) => {
         for (const each of users) each.message(from, reply);

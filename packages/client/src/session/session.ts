@@ -24,6 +24,7 @@ import { errorOfRefusal } from "./refusal-error.ts";
 import { RequestSender } from "./request-sender.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
+import type { SendWindow } from "./send-window.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 import { Submissions } from "./submissions.ts";
@@ -39,6 +40,8 @@ const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another k
  * from f + 1 replicas that agree, or from a replica that the port trusts.
  */
 export class Session {
+  /** The limits on the bytes in flight and on a bundle. The sessions of later epochs have the same object. */
+  readonly window: SendWindow;
   readonly #options: SessionOptions;
   readonly #port: SessionPort;
   readonly #signer: RequestSigner;
@@ -61,6 +64,7 @@ export class Session {
     this.#signer = signer;
     this.#links = new Links(options.faults.n, port);
     this.#submissions = carried?.enter(options) ?? new Submissions(options, port);
+    this.window = this.#submissions.window;
     this.#coordination = new Coordination(options.faults);
     this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
     this.#retrySchedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);

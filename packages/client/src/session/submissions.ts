@@ -5,6 +5,7 @@ import { REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request
 import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import type { Reservation } from "./reservation.ts";
+import { SendWindow } from "./send-window.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
 import { Submission } from "./submission.ts";
 
@@ -20,6 +21,7 @@ type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPr
  * later ones (docs/adr/call-order.md).
  */
 export class Submissions {
+  readonly window: SendWindow;
   #options: Options;
   readonly #port: Pick<SessionPort, "settle">;
   /** The submissions in flight by timestamp, in ascending order. */
@@ -38,6 +40,7 @@ export class Submissions {
   constructor(options: Options, port: Pick<SessionPort, "settle">) {
     this.#options = options;
     this.#port = port;
+    this.window = new SendWindow(options.pipeline);
   }
 
   /** Enters a later epoch. The signed requests stay as they are, so that each executes at most once. */

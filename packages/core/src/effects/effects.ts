@@ -3,6 +3,7 @@ import type { Misbehaviour } from "../kernel/misbehaviour.ts";
 import type { SavedNodes } from "../state-tree/node-store.ts";
 import type { ApprovedChange } from "../wire/change.ts";
 import type { Claim } from "../wire/claim.ts";
+import type { Notice } from "../wire/client-link.ts";
 import type { Handover } from "../wire/handover.ts";
 import type { Message } from "../wire/messages.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -35,6 +36,8 @@ export type Effect =
   | { readonly type: "certify"; readonly job: Job; readonly claim: Claim }
   | { readonly type: "combine"; readonly job: Job; readonly claim: Claim; readonly shares: readonly Share[] }
   | { readonly type: "reply"; readonly reply: Reply }
+  /** Sends a notice to its client, over the links that carry a notice's optional members. */
+  | { readonly type: "notice"; readonly notice: Notice }
   /** Hands over the answer to a query of this replica's state. Like a reply, it waits until earlier records are durable. */
   | { readonly type: "answer"; readonly deliver: () => void }
   | { readonly type: "serve-history"; readonly request: HistoryRequest }

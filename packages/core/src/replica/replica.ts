@@ -16,6 +16,7 @@ import { repliesOf } from "../parameters.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
 import type { Check } from "../wire/check.ts";
+import type { Inquiry } from "../wire/client-protocol.ts";
 import { HandoverShare } from "../wire/handover.ts";
 import { type AssignRequest, type Message, Status } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
@@ -24,6 +25,7 @@ import { Roster } from "../wire/roster.ts";
 import { BatchSource } from "./batch-source.ts";
 import { CheckpointWork } from "./checkpoint-work.ts";
 import { Checkpointer, type CheckpointerOptions, type RestoredCheckpoint } from "./checkpointer.ts";
+import { ClientNotices } from "./client-notices.ts";
 import { createProofs } from "./create-proofs.ts";
 import { EffectFilter } from "./effect-filter.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
@@ -31,7 +33,6 @@ import { Epochs } from "./epochs/epochs.ts";
 import { historyInEpoch, observerInEpoch } from "./epochs/slot-offset.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import { createExecutionState, type ExecutionState, type StateHooks } from "./execution-state.ts";
-import { lastOrdered } from "./executor.ts";
 import type { HistoryObserver } from "./history-observer.ts";
 import { MemoryCheck } from "./memory-check.ts";
 import { Pump } from "./pump.ts";
@@ -69,6 +70,8 @@ export class Replica {
   readonly reads: CertifiedReads;
   /** Answers the queries of this machine's gateway from the state. */
   readonly queries: StateQueries;
+  /** Makes and sends the notices for clients. */
+  readonly notices: ClientNotices;
   readonly #options: ReplicaOptions;
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
@@ -133,6 +136,8 @@ export class Replica {
     const isBehind = (): boolean => checkpointer.behind;
     this.#clock = new ClockReader({ ...options, ...common, time, quota, orderer, handler, isBehind });
     this.#batches = new BatchSource({ ...options, handler, port: this.#port, checkpointer, epoch });
+    const { window } = this.#batches;
+    this.notices = new ClientNotices({ options, state, orderer, handler, proofs, window });
     const [{ anchors }, { messages }] = [checkpointer, options.ordering];
     this.#status = new StatusExchange({ orderer, anchors, silence, messages, ...common });
     this.#epochs = new Epochs({
@@ -194,6 +199,12 @@ export class Replica {
     if (request.valid === true && this.#state.executor.wants(request))
       this.#orderer.routing.reassign(request);
     this.#pump.run();
+  }
+
+  /** Answers a client's inquiry. The driver first passes on the requests that the client has sent before it. */
+  inquire(inquiry: Inquiry): void {
+    this.notices.answer(inquiry);
+    this.#pump.afterOrdering();
   }
 
   /** Submits this machine's signed `Ready` request for the pending change of epoch. */
@@ -265,8 +276,7 @@ export class Replica {
 
   /** The timestamp above which the client should sign: at least its latest executed timestamp or nonce. */
   latestOf(client: Digest): number {
-    const { clients, time } = this.#state;
-    return Math.max(clients.latest(client), lastOrdered(client, clients, time));
+    return this.notices.of(client).latest;
   }
 
   /** Whether clients can be reassigned to other coordinators. False if one replica proposes all commands. */
@@ -319,6 +329,7 @@ export class Replica {
       ...{ options: this.#options, state: this.#state, orderer: this.#orderer, history: this.#history },
       ...{ handler: this.#handler, window: this.#batches.window, proofs: this.#proofs, pump: this.#pump },
       ...{ checkpointer: this.#checkpointer, work: this.#work, reads: this.reads, queries: this.queries },
+      notices: this.notices,
     };
   }
 
@@ -345,6 +356,7 @@ export class Replica {
     if (timer === STATUS_TIMER) {
       this.#status.renew();
       this.#handler.renew();
+      this.notices.renew();
       this.#batches.window?.forget();
       this.#checkpointer.renew();
       this.#readmission.tick();

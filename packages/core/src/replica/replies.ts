@@ -9,6 +9,8 @@ import type { ExecutionProofs } from "./execution-proofs.ts";
 import type { KeptReply } from "./kept-replies.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
 
+type RequestName = Pick<Request, "client" | "timestamp" | "digest">;
+
 /** The parts of a replica from which a repeated request is answered. */
 interface ReplySources {
   readonly clients: ClientTable;
@@ -22,7 +24,7 @@ interface ReplySources {
  * Answers a repeated request from the client table: with a proven reply if the proof is known, and with a plain one. Returns the code
  * with which the request must be refused instead, or null.
  */
-export function answerAgain(request: Request, parts: ReplySources): RefusalCode | null {
+export function answerAgain(request: RequestName, parts: ReplySources): RefusalCode | null {
   const { clients, proofs, reply, time, epoch } = parts;
   const deferred = time?.deferred
     .of(request.client)
@@ -50,7 +52,7 @@ export function answerAgain(request: Request, parts: ReplySources): RefusalCode 
  * The refusal code for an old request without a kept reply. `Superseded` is used only if the request certainly never executed, because
  * the client then submits the commands again as a new request.
  */
-function refusalCodeOf({ client, timestamp }: Request, clients: ClientTable): RefusalCode {
+function refusalCodeOf({ client, timestamp }: RequestName, clients: ClientTable): RefusalCode {
   if (clients.hasExpired(client, timestamp)) return RefusalCode.Expired;
   return clients.hasForgotten(client, timestamp) ? RefusalCode.TimestampUsed : RefusalCode.Superseded;
 }

@@ -107,7 +107,7 @@ export class RequestHandler {
     const { client } = request;
     const coordinator = this.coordinatorOf(client);
     const ours = coordinator === this.#options.self;
-    // After `Busy`, a client sends all its requests again, oldest first.
+    // After `Busy`, a client sends the refused requests again, oldest first.
     const { time } = this.#options;
     const isCrowded = time?.turns?.waiting.has(request.identity) && time.deferred.isCrowded(request.identity);
     const outcome =
@@ -116,8 +116,19 @@ export class RequestHandler {
     // A request for another coordinator is kept too: that coordinator must propose it in time, and this
     // replica may become the coordinator (dqbft.md 4.1, 8).
     if (!ours || outcome === "known") this.#options.orderer.routing.expect(request, coordinator);
+    if (!ours || this.#options.orderer.routing.away.length > 0) this.redirect(request);
+  }
+
+  /** Tells the client if its coordinator is away, or is another replica. */
+  redirect(request: Pick<Request, "client" | "timestamp">): void {
+    const coordinator = this.coordinatorOf(request.client);
     if (this.#options.orderer.routing.away.includes(coordinator)) this.#refuse(request, RefusalCode.NoHome);
-    else if (!ours) this.#refuse(request, RefusalCode.NotCoordinator);
+    else if (coordinator !== this.#options.self) this.#refuse(request, RefusalCode.NotCoordinator);
+  }
+
+  /** The queued, parked or proposed request with this timestamp. */
+  held(client: Digest, timestamp: number): Request | undefined {
+    return this.#queue.get(client, timestamp);
   }
 
   /**
@@ -416,8 +427,7 @@ export class RequestHandler {
     if (refusal !== null) this.#refuse(request, refusal);
   }
 
-  #refuse(request: Request, code: RefusalCode): void {
-    const { client, timestamp } = request;
+  #refuse({ client, timestamp }: Pick<Request, "client" | "timestamp">, code: RefusalCode): void {
     const refusal: Refusal = {
       type: "refusal",
       client,

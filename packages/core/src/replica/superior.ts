@@ -2,6 +2,7 @@ import type { Delivery, Orderer, OrdererSuperior } from "../ordering/orderer.ts"
 import { requestsOf } from "../wire/batch.ts";
 import type { CheckpointWork } from "./checkpoint-work.ts";
 import type { Checkpointer } from "./checkpointer.ts";
+import type { ClientNotices } from "./client-notices.ts";
 import { fromGenesis } from "./epochs/slot-offset.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 import type { ExecutionState } from "./execution-state.ts";
@@ -22,6 +23,7 @@ export interface SuperiorParts {
   readonly handler: RequestHandler;
   readonly window: ProposalWindow | undefined;
   readonly proofs: ExecutionProofs;
+  readonly notices: ClientNotices;
   readonly pump: Pump;
   readonly checkpointer: Checkpointer;
   readonly work: CheckpointWork;
@@ -85,5 +87,8 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   }
   parts.reads.onExecuted();
   parts.queries.onExecuted(delivery);
-  if (delivery.coordinator === options.self) handler.onDelivered(requestsOf(delivery.value, options.hash));
+  if (delivery.coordinator !== options.self) return;
+  const requests = requestsOf(delivery.value, options.hash);
+  handler.onDelivered(requests);
+  parts.notices.onDelivered(requests);
 }

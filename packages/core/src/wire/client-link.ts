@@ -1,4 +1,6 @@
+import type { Digest, Micros, ReplicaId } from "../kernel/ids.ts";
 import { type ClientId, readClient, writeClient } from "./client-id.ts";
+import { INQUIRED_MAX } from "./client-protocol.ts";
 import { DecodeError, Reader } from "./reader.ts";
 import { PROTOCOL_VERSION } from "./statement.ts";
 import { Writer } from "./writer.ts";
@@ -13,7 +15,23 @@ const Kind = { Heartbeat: 8, Notice: 9 } as const;
 /** An idle client sends this frame, and the replica echoes it. */
 export const HEARTBEAT: Uint8Array = Uint8Array.of(PROTOCOL_VERSION, Kind.Heartbeat);
 
-/** A replica sends a notice before its welcome, and whenever the client uses an outdated timestamp. */
+/** What a replica says about the requests that it has yet to propose. Nothing proves these figures. */
+export interface QueueReport {
+  /** The time until all of them are proposed, at the present rate. */
+  readonly wait: Micros;
+  /** The size of a full batch while batches wait in the links' queues; otherwise 0. */
+  readonly batchBytes: number;
+  /** Whether the replica's batches execute, or its links carry values. */
+  readonly isProgressing: boolean;
+}
+
+const NO_REPLICA = 0xffff;
+const U32_MAX = 0xffff_ffff;
+
+/**
+ * A replica sends a notice before its welcome, and whenever the client uses an outdated timestamp. From `destiny-client/5`, a notice has
+ * the optional members too, and also answers an inquiry or reports a long queue.
+ */
 export interface Notice {
   readonly client: ClientId;
   /** The latest timestamp of the client that has executed, nonces of its assignments included; 0 if there is none. */
@@ -27,19 +45,29 @@ export interface Notice {
    * Whether the replica is close to overload, so that another nearby replica would serve the client better.
    */
   readonly crowded: boolean;
+  /** Present exactly if the link also carries inquiries. */
+  readonly queue?: QueueReport;
+  /** The coordinator to which the replica advises the client to move. */
+  readonly moveTo?: ReplicaId;
+  /** The requests of an inquiry that the replica does not hold, and that can still be ordered. */
+  readonly lacks?: readonly Digest[];
+  /** The requests of an inquiry whose timestamps have passed, and which the replica answers or refuses only if it gets them whole. */
+  readonly passed?: readonly Digest[];
 }
 
 export function isHeartbeat(frame: Uint8Array): boolean {
   return frame.length === HEARTBEAT.length && HEARTBEAT.every((byte, i) => byte === frame[i]);
 }
 
-export function encodeNotice({ client, latest, assigns, crowded }: Notice): Uint8Array {
-  const out = new Writer(64).u8(PROTOCOL_VERSION).u8(Kind.Notice);
-  return writeClient(out, client)
-    .u48(latest)
-    .u8(assigns ? 1 : 0)
-    .u8(crowded ? 1 : 0)
-    .finish();
+/** Encodes a notice. The optional members are left out unless the receiver `takesReports`. */
+export function encodeNotice(notice: Notice, takesReports = false): Uint8Array {
+  const { client, latest, assigns, crowded, queue, moveTo = NO_REPLICA, lacks = [], passed = [] } = notice;
+  const out = new Writer(128).u8(PROTOCOL_VERSION).u8(Kind.Notice);
+  writeClient(out, client).u48(latest).u8(Number(assigns)).u8(Number(crowded));
+  if (!takesReports || queue === undefined) return out.finish();
+  out.u32(Math.min(Math.ceil(queue.wait), U32_MAX)).u32(Math.ceil(queue.batchBytes));
+  out.u8(Number(queue.isProgressing)).u16(moveTo);
+  return out.u32(lacks.length).digests(lacks).u32(passed.length).digests(passed).finish();
 }
 
 /** Decodes a notice. Returns null for any other message, and throws DecodeError for a malformed notice. */
@@ -48,8 +76,17 @@ export function decodeNotice(frame: Uint8Array): Notice | null {
   const input = new Reader(frame.subarray(2));
   const [client, latest] = [readClient(input), input.u48()];
   const [assigns, crowded] = [readFlag(input), readFlag(input)];
+  const report = input.remaining > 0 && readReport(input);
   input.end();
-  return { client, latest, assigns, crowded };
+  return { client, latest, assigns, crowded, ...report };
+}
+
+function readReport(input: Reader): Pick<Notice, "queue" | "moveTo" | "lacks" | "passed"> {
+  const queue = { wait: input.u32(), batchBytes: input.u32(), isProgressing: readFlag(input) };
+  const moveTo = input.u16();
+  const readDigests = (): Digest[] =>
+    Array.from({ length: input.count(INQUIRED_MAX, 32) }, () => input.digest());
+  return { queue, lacks: readDigests(), passed: readDigests(), ...(moveTo !== NO_REPLICA && { moveTo }) };
 }
 
 function readFlag(input: Reader): boolean {

@@ -15,10 +15,31 @@ import { Writer } from "./writer.ts";
  * The kinds of frames between a client and a replica. A frame has a byte for the version, one for the kind,
  * and a body.
  */
-const Kind = { Hello: 1, Welcome: 2, Submit: 3, Assign: 4, Proven: 5, Plain: 6, Refusal: 7 } as const;
+const Kind = {
+  Hello: 1,
+  Welcome: 2,
+  Submit: 3,
+  Assign: 4,
+  Proven: 5,
+  Plain: 6,
+  Refusal: 7,
+  Inquire: 15,
+} as const;
 
 /** Maximum size of a frame between a client and a replica: 4 MiB. */
 export const REPLY_BYTES_MAX = 4_194_304;
+
+/** The maximum number of requests in one inquiry. */
+export const INQUIRED_MAX = 64;
+
+/** Asks about requests without sending them again, from `destiny-client/5`. The replica answers with the replies that it has, and a notice. */
+export interface Inquiry {
+  readonly client: ClientId;
+  /** Whether the client has given up waiting for its coordinator alone. A replica then treats the requests that it holds as repeated. */
+  readonly isOverdue: boolean;
+  /** In ascending order of their timestamps. */
+  readonly requests: readonly Pick<Request, "timestamp" | "digest">[];
+}
 
 /** A message from a client to a replica. */
 export type ClientMessage =
@@ -28,6 +49,7 @@ export type ClientMessage =
    */
   | { readonly type: "hello"; readonly cluster: Digest; readonly client: ClientId }
   | { readonly type: "submit"; readonly request: Request }
+  | { readonly type: "inquire"; readonly inquiry: Inquiry }
   | { readonly type: "assign"; readonly assign: AssignRequest };
 
 /** A message from a replica to a client. */
@@ -44,6 +66,8 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
       return writeClient(out.u8(Kind.Hello).digest(message.cluster), message.client).finish();
     case "submit":
       return out.u8(Kind.Submit).bytes(message.request.bytes).finish();
+    case "inquire":
+      return writeInquiry(message.inquiry, out.u8(Kind.Inquire)).finish();
     case "assign":
       ASSIGNMENT.write(message.assign, out.u8(Kind.Assign));
       return out.finish();
@@ -64,11 +88,29 @@ function readClientMessage(input: Reader, hash: Hash): ClientMessage {
       return { type: "hello", cluster: input.digest(), client: readClient(input) };
     case Kind.Submit:
       return { type: "submit", request: Request.read(input, hash) };
+    case Kind.Inquire:
+      return { type: "inquire", inquiry: readInquiry(input) };
     case Kind.Assign:
       return { type: "assign", assign: ASSIGNMENT.read(input) };
     default:
       throw new DecodeError("an unknown kind of message from a client");
   }
+}
+
+function writeInquiry({ client, isOverdue, requests }: Inquiry, out: Writer): Writer {
+  writeClient(out, client).u8(Number(isOverdue)).u32(requests.length);
+  for (const { timestamp, digest } of requests) out.u48(timestamp).digest(digest);
+  return out;
+}
+
+function readInquiry(input: Reader): Inquiry {
+  const [client, flag, length] = [readClient(input), input.u8(), input.count(INQUIRED_MAX, 6 + 32)];
+  if (flag > 1) throw new DecodeError("neither yes nor no");
+  const requests = Array.from({ length }, () => ({ timestamp: input.u48(), digest: input.digest() }));
+  // A repeated timestamp would let a short inquiry ask for many copies of a long reply.
+  if (requests.some(({ timestamp }, i) => timestamp <= (requests[i - 1]?.timestamp ?? -1)))
+    throw new DecodeError("an inquiry whose timestamps do not ascend");
+  return { client, isOverdue: flag === 1, requests };
 }
 
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {

@@ -345,6 +345,7 @@ export class EpochRun {
       reply: (reply) => {
         if (!localClients.send(reply)) this.#clients?.send(reply.client, reply);
       },
+      notify: (notice) => localClients.notify(notice) || this.#clients?.notify(notice),
       onEpoch: this.#options.onNews,
       report: (peer, reason) => {
         refusals.report(peer, reason);

@@ -43,8 +43,13 @@ async function bed(isTrusted: boolean) {
   );
   onTestFinished(() => client.close());
   const requests: Request[] = [];
-  const replica = { assigns: true, coordinatorOf: () => 0, latestOf: () => 0 };
-  const driver = { submit: (request: Request) => requests.push(request), reassign: () => undefined };
+  const notices = { of: (id: string) => ({ client: id, latest: 0, assigns: true, crowded: false }) };
+  const replica = { notices, coordinatorOf: () => 0 };
+  const driver = {
+    submit: (request: Request) => requests.push(request),
+    reassign: () => undefined,
+    inquire: () => undefined,
+  };
   const next = (): Promise<Request> =>
     vi.waitFor(() => present(requests.shift(), "a request"), { interval: 1 });
   const execute = ({ client, timestamp }: Request): boolean => {

@@ -1,7 +1,8 @@
 import type { LocalLink } from "@destiny/client/links/local-links";
 import type { LinkEvents, LinkUser } from "@destiny/client/links/replica-link";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { decodeClientMessage } from "@destiny/core/wire/client-protocol";
+import type { Notice } from "@destiny/core/wire/client-link";
+import { decodeClientMessage, type Inquiry } from "@destiny/core/wire/client-protocol";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
@@ -17,12 +18,12 @@ export interface Seat {
 /** The replica of one epoch, as the clients in its process use it. */
 export interface LocalServer extends Seat {
   readonly replica: {
-    readonly assigns: boolean;
+    readonly notices: { of(client: Digest): Notice };
     coordinatorOf(client: Digest): ReplicaId;
-    latestOf(client: Digest): number;
   };
   readonly driver: {
     submit(request: Request): unknown;
+    inquire(inquiry: Inquiry): unknown;
     reassign(request: AssignRequest): unknown;
   };
 }
@@ -87,6 +88,14 @@ export class LocalClients {
     return true;
   }
 
+  /** Like {@link send}, for a notice. */
+  notify(notice: Notice): boolean {
+    const attachment = this.#attachments.get(notice.client);
+    if (attachment === undefined || this.#serverOf(attachment) === undefined) return false;
+    this.#tell(attachment, (events) => events.notice(attachment.id, notice));
+    return true;
+  }
+
   #submit(attachment: Attachment, bytes: Uint8Array): void {
     const server = this.#serverOf(attachment);
     if (server === undefined) return;
@@ -96,10 +105,10 @@ export class LocalClients {
       server.driver.submit(message.request);
     } else if (message.type === "assign") {
       // The replica ignores a stale nonce without a reply.
-      if (message.assign.nonce <= server.replica.latestOf(message.assign.client))
+      if (message.assign.nonce <= server.replica.notices.of(message.assign.client).latest)
         this.#sendNotice(attachment, server);
       server.driver.reassign(message.assign);
-    }
+    } else if (message.type === "inquire") server.driver.inquire(message.inquiry);
   }
 
   #welcome(attachment: Attachment): void {
@@ -112,8 +121,7 @@ export class LocalClients {
 
   /** The notice never says that the replica is crowded, because a local client costs the replica more at another coordinator. */
   #sendNotice(attachment: Attachment, { id, replica }: LocalServer): void {
-    const { client } = attachment.user;
-    const notice = { client, latest: replica.latestOf(client), assigns: replica.assigns, crowded: false };
+    const notice = replica.notices.of(attachment.user.client);
     this.#tell(attachment, (events) => events.notice(id, notice));
   }
 

@@ -108,8 +108,9 @@ export class Performer {
         return this.#serveHistory(effect.request);
       case "serve-state":
         return this.#serveState(effect.request);
+      case "notice":
       case "epoch":
-        return; // Only the host's tap reads this effect.
+        return; // Only the host's tap reads these effects.
       default:
         invariant(false, `an effect that never waits: ${effect.type}`);
     }

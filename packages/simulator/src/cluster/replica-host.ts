@@ -256,7 +256,8 @@ export class ReplicaHost {
           if (message.type === "submit") {
             this.#verify(requestChecks(message.request));
             driven.submit(message.request);
-          } else {
+          } else if (message.type === "inquire") driven.inquire?.(message.inquiry);
+          else {
             this.#verify([assignCheck(message.assign)]);
             driven.reassign(message.assign);
           }

@@ -16,6 +16,8 @@ import { EffectGate } from "@destiny/core/log/effect-gate";
 import { type Driven, drivenQueries } from "@destiny/core/replica/driven";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { assignCheck } from "@destiny/core/wire/client-checks";
+import type { Notice } from "@destiny/core/wire/client-link";
+import type { Inquiry } from "@destiny/core/wire/client-protocol";
 import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
@@ -86,6 +88,7 @@ export interface ReplicaDriverOptions<R extends Driven> {
   readonly jobs: Omit<JobRunnerOptions, "complete" | "failed" | "recorder">;
   readonly recorder: HostRecorder;
   readonly reply: (reply: Reply) => void;
+  readonly notify?: (notice: Notice) => void;
   readonly onEpoch?: ((news: EpochNews) => void) | undefined;
   /** A peer's misbehaviour, to be counted. */
   readonly report: (peer: ReplicaId, reason: Misbehaviour) => void;
@@ -216,6 +219,12 @@ export class ReplicaDriver<R extends Driven> {
     return request.valid === true;
   }
 
+  /** Passes a client's inquiry to the replica, after the requests that were submitted before it. */
+  async inquire(inquiry: Inquiry): Promise<void> {
+    await this.#intake.drained();
+    this.#step(() => this.replica.inquire?.(inquiry));
+  }
+
   /** Submits this machine's signed `Ready` request for the pending change, so that the cluster orders it. */
   sayReady(request: Request): void {
     this.#step(() => this.replica.sayReady?.(request));
@@ -320,6 +329,8 @@ export class ReplicaDriver<R extends Driven> {
       case "reply":
         if (effect.reply.type === "refusal") this.#options.recorder.refused(effect.reply.code);
         return reply(effect.reply);
+      case "notice":
+        return this.#options.notify?.(effect.notice);
       case "answer":
         return effect.deliver();
       case "serve-history":

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { approvalChecks, changeOf } from "@destiny/core/wire/change";
 import { requestCheck } from "@destiny/core/wire/client-checks";
 import type { Request } from "@destiny/core/wire/request";
@@ -14,6 +15,7 @@ export class RequestIntake {
   readonly #verifier: Verifier;
   readonly #delivery: TurnTask;
   readonly #verified: Request[] = [];
+  #lastVerdict: MaybePromise<boolean> = true;
 
   constructor(verifier: Verifier, deliver: (requests: readonly Request[]) => void) {
     this.#verifier = verifier;
@@ -23,7 +25,7 @@ export class RequestIntake {
   /** Returns whether the request's signature is valid. A forged request is delivered too, so that the replica refuses it. */
   submit(request: Request): MaybePromise<boolean> {
     const check = requestCheck(request);
-    return andThen(this.#verifier.verifyRequest(check), (isSigned) => {
+    this.#lastVerdict = andThen(this.#verifier.verifyRequest(check), (isSigned) => {
       applyVerdicts([check], [isSigned]);
       // A coordinator does not verify its own batch again.
       const change = isSigned && request.mayBeControl ? changeOf(request) : null;
@@ -34,6 +36,14 @@ export class RequestIntake {
         return this.#enqueue(request);
       });
     });
+    return this.#lastVerdict;
+  }
+
+  /** Resolves when the request that was submitted last has been delivered. */
+  async drained(): Promise<void> {
+    await this.#lastVerdict;
+    const last = this.#verified.at(-1);
+    while (last !== undefined && this.#verified.includes(last)) await setImmediate();
   }
 
   #enqueue(request: Request): boolean {

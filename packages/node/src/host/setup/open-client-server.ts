@@ -45,10 +45,11 @@ export function openClientServer(
       replica: configuration.id,
       cluster: configuration.preamble.cluster,
       coordinatorOf: (client) => replica.coordinatorOf(client),
-      noticeFor: (client) => {
-        const { assigns } = replica;
-        return { client, latest: replica.latestOf(client), assigns, crowded: assigns && overload.crowded };
-      },
+      noticeFor: (client) => ({
+        ...replica.notices.of(client),
+        crowded: replica.assigns && overload.crowded,
+      }),
+      onInquire: (inquiry) => driver.inquire(inquiry),
       admits: (client) => isAdmitted(clientPolicy, client),
       onSubmit: (request, from) =>
         andThen(driver.submit(request), (isSigned) => {

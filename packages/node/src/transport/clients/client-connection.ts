@@ -1,6 +1,10 @@
 import type { TLSSocket } from "node:tls";
-import { FOLLOWING_PROTOCOL } from "@destiny/client/epochs/epoch-notice";
-import { NOTICE_PROTOCOLS, READ_PROTOCOLS } from "@destiny/client/links/client-protocols";
+import {
+  FOLLOWING_PROTOCOLS,
+  INQUIRY_PROTOCOL,
+  NOTICE_PROTOCOLS,
+  READ_PROTOCOLS,
+} from "@destiny/client/links/client-protocols";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
@@ -60,6 +64,8 @@ export class ClientConnection {
   readonly takesReads: boolean;
   /** Whether the client knows notices of the epoch. */
   readonly followsEpochs: boolean;
+  /** Whether the client knows inquiries, and the optional members of a notice. */
+  readonly takesReports: boolean;
   /** Bytes of this connection's requests that are still being verified. */
   underWayBytes = 0;
   readonly #socket: TLSSocket;
@@ -79,7 +85,8 @@ export class ClientConnection {
   constructor(socket: TLSSocket, owner: ConnectionOwner) {
     this.#socket = socket;
     this.#owner = owner;
-    this.followsEpochs = socket.alpnProtocol === FOLLOWING_PROTOCOL;
+    this.followsEpochs = FOLLOWING_PROTOCOLS.includes(socket.alpnProtocol || "");
+    this.takesReports = socket.alpnProtocol === INQUIRY_PROTOCOL;
     this.takesNotices = NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
     this.takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
     this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));

@@ -1,8 +1,8 @@
 import { constants } from "node:crypto";
 import type { TLSSocket, TlsOptions } from "node:tls";
-import { encodeEpochNotice, FOLLOWING_PROTOCOL } from "@destiny/client/epochs/epoch-notice";
+import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
-import { CLIENT_PROTOCOLS } from "@destiny/client/links/client-protocols";
+import { CLIENT_PROTOCOLS, FOLLOWING_PROTOCOLS } from "@destiny/client/links/client-protocols";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { errorText } from "@destiny/core/kernel/thrown";
@@ -123,7 +123,8 @@ export class ClientPort {
       forget();
       if (!socket.destroyed) receiver(socket, admitted);
     });
-    if (socket.alpnProtocol === FOLLOWING_PROTOCOL) socket.write(encodeFrame(encodeEpochNotice(this.epoch)));
+    if (FOLLOWING_PROTOCOLS.includes(socket.alpnProtocol || ""))
+      socket.write(encodeFrame(encodeEpochNotice(this.epoch)));
   }
 
   #report(fault: ClientFault): void {
@@ -133,11 +134,11 @@ export class ClientPort {
 
 /**
  * The ALPN protocols in the order of preference. A port without a source of epochs does not offer the first
- * two.
+ * three.
  */
 const ALL_PROTOCOLS = [
   EPOCH_PROTOCOL,
-  FOLLOWING_PROTOCOL,
+  ...FOLLOWING_PROTOCOLS,
   EXPORT_PROTOCOL,
   BACKFILL_PROTOCOL,
   ...CLIENT_PROTOCOLS,
@@ -157,7 +158,7 @@ function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOption
     honorCipherOrder: true,
     secureOptions: constants.SSL_OP_NO_TICKET,
     handshakeTimeout: limits.handshakeTimeoutMillis,
-    ALPNProtocols: options.epochs === undefined ? ALL_PROTOCOLS.slice(2) : ALL_PROTOCOLS,
+    ALPNProtocols: options.epochs === undefined ? ALL_PROTOCOLS.slice(3) : ALL_PROTOCOLS,
   };
 }
 

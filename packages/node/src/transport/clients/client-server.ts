@@ -7,11 +7,12 @@ import {
   refusalAtLimit,
 } from "@destiny/client/links/connection-limits";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { encodeNotice, HEARTBEAT, isHeartbeat } from "@destiny/core/wire/client-link";
+import { encodeNotice, HEARTBEAT, isHeartbeat, type Notice } from "@destiny/core/wire/client-link";
 import {
   type ClientMessage,
   decodeClientMessage,
   encodeReplicaMessage,
+  type Inquiry,
   type ReplicaMessage,
 } from "@destiny/core/wire/client-protocol";
 import { decodeReadMessage, isReadMessage } from "@destiny/core/wire/client-reads";
@@ -135,6 +136,12 @@ export class ClientServer {
     }
   }
 
+  /** Sends a notice to those connections of its client that know the optional members. */
+  notify(notice: Notice): void {
+    for (const connection of [...this.#registry.of(notice.client)])
+      if (connection.takesReports) connection.send(encodeNotice(notice, true));
+  }
+
   /**
    * Whether a client is connected through an older client library that does not follow epochs, and so keeps
    * the keys of its first `client.json`.
@@ -193,9 +200,7 @@ export class ClientServer {
     if (message?.type === "hello") return this.#onHello(connection, message);
     if (first === undefined) return connection.refuse(createRefusal(NO_CLIENT), "hello");
     if (message === null) return connection.refuse(createRefusal(first), "malformed");
-    const named = message.type === "submit" ? message.request.client : message.assign.client;
-    if (!connection.clients.has(named)) return connection.refuse(createRefusal(first), "impostor");
-    this.#deliver(connection, message, frame.length);
+    this.#deliver(connection, message, frame.length, first);
   }
 
   #onReadMessage(connection: ClientConnection, frame: Uint8Array, first: Digest): void {
@@ -268,14 +273,19 @@ export class ClientServer {
   }
 
   #sendNotice(connection: ClientConnection, client: Digest): void {
-    if (connection.takesNotices) connection.send(encodeNotice(this.#options.noticeFor(client)));
+    if (connection.takesNotices)
+      connection.send(encodeNotice(this.#options.noticeFor(client), connection.takesReports));
   }
 
   #deliver(
     connection: ClientConnection,
     message: Exclude<ClientMessage, { type: "hello" }>,
     bytes: number,
+    first: Digest,
   ): void {
+    if (message.type === "inquire") return this.#onInquiry(connection, message.inquiry, bytes, first);
+    const named = message.type === "submit" ? message.request.client : message.assign.client;
+    if (!connection.clients.has(named)) return connection.refuse(createRefusal(first), "impostor");
     const { onSubmit, onAssign, noticeFor } = this.#options;
     // An assignment request with a stale nonce is ignored without a reply, so send the client a notice with
     // its latest timestamp.
@@ -283,6 +293,13 @@ export class ClientServer {
       this.#sendNotice(connection, message.assign.client);
     const link: ClientLink = { prove: () => this.#markProven(connection) };
     const done = message.type === "submit" ? onSubmit(message.request, link) : onAssign(message.assign, link);
+    if (done !== undefined) this.#charge(connection, bytes, done);
+  }
+
+  #onInquiry(connection: ClientConnection, inquiry: Inquiry, bytes: number, first: Digest): void {
+    if (!connection.takesReports) return connection.refuse(createRefusal(first), "malformed");
+    if (!connection.clients.has(inquiry.client)) return connection.refuse(createRefusal(first), "impostor");
+    const done = this.#options.onInquire?.(inquiry);
     if (done !== undefined) this.#charge(connection, bytes, done);
   }
 

@@ -3,6 +3,7 @@ import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { ClientRead } from "@destiny/core/replica/reads/waiting-reads";
 import type { Notice } from "@destiny/core/wire/client-link";
+import type { Inquiry } from "@destiny/core/wire/client-protocol";
 import type { ReadRequest } from "@destiny/core/wire/client-reads";
 import type { AssignRequest } from "@destiny/core/wire/messages";
 import type { Request } from "@destiny/core/wire/request";
@@ -175,6 +176,8 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly onSubmit: (request: Request, from: ClientLink) => void | Promise<void>;
   /** Handles a client's request for another coordinator. The signature is not verified yet. */
   readonly onAssign: (assign: AssignRequest, from: ClientLink) => void | Promise<void>;
+  /** Handles an inquiry after the requests that came before it. If absent, inquiries get no answer. */
+  readonly onInquire?: (inquiry: Inquiry) => Promise<void>;
   /** Serves certified reads. If absent, such reads are refused. */
   readonly reads?: ReadHandler;
   /** Serves exports, and is closed with the server. If absent, exports are refused. */

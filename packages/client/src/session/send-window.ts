@@ -1,0 +1,78 @@
+import type { Micros } from "@destiny/core/kernel/ids";
+import type { QueueReport } from "@destiny/core/wire/client-link";
+
+/** The time for which requests may wait in the cluster's queues. It is above a coordinator's own limit, so that the coordinator has full batches. */
+const QUEUE_MICROS: Micros = 700_000;
+/** Smaller bundles would spend too much on signatures and proofs. */
+const BUNDLE_BYTES_MIN = 32_768;
+/** The window falls below this size only while the coordinator reports a long queue. */
+const WINDOW_BYTES_MIN = 4 * BUNDLE_BYTES_MIN;
+/** The window grows to at most this multiple of the bytes that the cluster has just served. */
+const GROWTH_MAX = 8;
+/** A coordinator repeats its report every second while that report matters. */
+const REPORT_MICROS: Micros = 3_000_000;
+
+/** What the window needs to know of an answered request. */
+interface Answered {
+  readonly bytes: number;
+  readonly sentAt: Micros;
+  /** The window's `servedBytes` when the request was sent. */
+  readonly servedBefore: number;
+}
+
+/**
+ * Measures a connection's replies, and limits its bytes in flight to what the cluster serves during twice the least latency and
+ * {@link QUEUE_MICROS}. The rest waits in the client, where it can still be refused as not executed (docs/adr/waiting-clients.md).
+ */
+export class SendWindow {
+  /** No further request is sent while this many bytes are in flight. */
+  bytes: number = 2 * WINDOW_BYTES_MIN;
+  /** The size at which a bundle is full. */
+  bundleBytes: number = BUNDLE_BYTES_MIN;
+  servedBytes = 0;
+  /** The time within which nearly every reply has recently come, computed as in RFC 6298; 0 before the first reply. */
+  replyMicros: Micros = 0;
+  readonly #pipeline: number;
+  #latency: Micros = 0;
+  #deviation: Micros = 0;
+  #leastLatency: Micros = Number.POSITIVE_INFINITY;
+  #report: QueueReport | undefined;
+  #reportedAt: Micros = 0;
+
+  constructor(pipeline: number) {
+    this.#pipeline = pipeline;
+  }
+
+  /** Takes the coordinator's report of its queue. */
+  onReport(report: QueueReport, now: Micros): void {
+    this.#report = report;
+    this.#reportedAt = now;
+  }
+
+  /** How long a long request would wait at the coordinator now. The coordinator is believed only as far as its replies were slow. */
+  coordinatorWait(now: Micros): Micros {
+    return Math.max(0, Math.min(this.#report?.wait ?? 0, this.#latency) - (now - this.#reportedAt));
+  }
+
+  /** Called for each reply, unless its request has waited for a failover. */
+  onAnswered({ bytes, sentAt, servedBefore }: Answered, now: Micros): void {
+    this.servedBytes += bytes;
+    const served = this.servedBytes - servedBefore;
+    const latency = Math.max(1, now - sentAt);
+    if (this.#latency === 0) this.#latency = latency;
+    this.#deviation += (Math.abs(latency - this.#latency) - this.#deviation) / 4;
+    this.#latency += (latency - this.#latency) / 8;
+    this.replyMicros = Math.ceil(this.#latency + Math.max(4 * this.#deviation, this.#latency / 2));
+    // A connection that begins under load never sees the latency of idle links.
+    this.#leastLatency = Math.min(this.#leastLatency, latency, QUEUE_MICROS);
+
+    const report = now - this.#reportedAt < REPORT_MICROS ? this.#report : undefined;
+    const least = (report?.wait ?? 0) > QUEUE_MICROS ? BUNDLE_BYTES_MIN : WINDOW_BYTES_MIN;
+    const factor = (2 * this.#leastLatency + QUEUE_MICROS) / latency;
+    // One slow reply may be due to a pause of a process, so the window shrinks in steps.
+    const kept = factor >= 1 ? this.bytes : 0.75 * this.bytes;
+    this.bytes = Math.max(served * Math.min(factor, GROWTH_MAX), kept, least);
+    const batchBytes = report?.batchBytes || Number.POSITIVE_INFINITY;
+    this.bundleBytes = Math.max(BUNDLE_BYTES_MIN, Math.min(this.bytes / this.#pipeline, batchBytes));
+  }
+}

@@ -1,0 +1,99 @@
+import type { Digest, Micros } from "../kernel/ids.ts";
+import type { Orderer } from "../ordering/orderer.ts";
+import { hasSession } from "../wire/client-id.ts";
+import type { Notice, QueueReport } from "../wire/client-link.ts";
+import type { Inquiry } from "../wire/client-protocol.ts";
+import type { Reply } from "../wire/reply.ts";
+import type { Request } from "../wire/request.ts";
+import type { ExecutionProofs } from "./execution-proofs.ts";
+import type { ExecutionState } from "./execution-state.ts";
+import { lastOrdered } from "./executor.ts";
+import type { ProposalWindow } from "./proposal-window.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
+import { answerAgain } from "./replies.ts";
+import type { RequestHandler } from "./request-handler.ts";
+
+interface NoticeParts {
+  readonly options: Pick<ReplicaOptions, "outbox" | "links" | "parameters">;
+  readonly state: Pick<ExecutionState, "clients" | "time" | "members">;
+  readonly orderer: Pick<Orderer, "routing">;
+  readonly handler: RequestHandler;
+  readonly proofs: ExecutionProofs;
+  readonly window: ProposalWindow | undefined;
+}
+
+/** Tells clients about this replica's queue, and answers their inquiries (docs/adr/waiting-clients.md). */
+export class ClientNotices {
+  readonly #parts: NoticeParts;
+  /** The clients that were told of a long queue in this status period. */
+  readonly #told = new Set<Digest>();
+  #deliveredAt: Micros = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: NoticeParts) {
+    this.#parts = parts;
+  }
+
+  /** The present notice for a client. Only the driver knows whether the replica is crowded. */
+  of(client: Digest): Notice {
+    const { clients, time } = this.#parts.state;
+    const latest = Math.max(clients.latest(client), lastOrdered(client, clients, time));
+    const assigns = this.#parts.orderer.routing.partitioned;
+    return { client, latest, assigns, crowded: false, queue: this.#report() };
+  }
+
+  /** Sends a client its present notice, with these members added. */
+  send(client: Digest, members: Pick<Notice, "moveTo" | "lacks" | "passed"> = {}): void {
+    this.#parts.options.outbox.push({ type: "notice", notice: { ...this.of(client), ...members } });
+  }
+
+  /** Called when a batch of this replica has executed. While batches wait for the links, its clients get a notice in each status period. */
+  onDelivered(requests: readonly Request[]): void {
+    const { options, window } = this.#parts;
+    if (options.links !== undefined) this.#deliveredAt = options.links.now();
+    if (window?.isCongested !== true) return;
+    for (const { client } of requests) {
+      if (!this.#told.has(client)) this.send(client);
+      this.#told.add(client);
+    }
+  }
+
+  /** Begins a status period. */
+  renew(): void {
+    this.#told.clear();
+  }
+
+  /** Answers an inquiry. An inquiry has no signature, so it adds no request to the queue. */
+  answer({ client, isOverdue, requests }: Inquiry): void {
+    const { handler, state } = this.#parts;
+    const ordered = lastOrdered(client, state.clients, state.time);
+    const passed = requests.filter((each) => each.timestamp <= ordered && !this.#replyAgain(client, each));
+    const open = requests.filter(({ timestamp }) => timestamp > ordered);
+    const lacks: Digest[] = [];
+    for (const { timestamp, digest } of open) {
+      const held = handler.held(client, timestamp);
+      if (held?.digest !== digest) lacks.push(digest);
+      else if (isOverdue) handler.submit(held);
+    }
+    if (open[0] !== undefined) handler.redirect({ client, timestamp: open[0].timestamp });
+    this.send(client, { lacks, passed: passed.map(({ digest }) => digest) });
+  }
+
+  /** Returns false if there is no reply to send. Without a session, anybody could guess a query's digest and so ask for its result. */
+  #replyAgain(client: Digest, { timestamp, digest }: Inquiry["requests"][number]): boolean {
+    const { options, state, proofs } = this.#parts;
+    const reply = (kept: Reply): void => options.outbox.push({ type: "reply", reply: kept });
+    const sources = { clients: state.clients, time: state.time, epoch: state.members, proofs, reply };
+    return hasSession(client) && answerAgain({ client, timestamp, digest }, sources) === null;
+  }
+
+  #report(): QueueReport {
+    const { options, handler, window } = this.#parts;
+    const { links, parameters } = options;
+    if (links === undefined || window === undefined) return { wait: 0, batchBytes: 0, isProgressing: false };
+    return {
+      wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
+      batchBytes: window.isCongested ? window.batchBytes : 0,
+      isProgressing: links.now() - this.#deliveredAt < parameters.statusPeriod,
+    };
+  }
+}
