@@ -68,8 +68,9 @@ test("a message in another client's name ends the connection", async () => {
 });
 
 test("a used timestamp with another command is refused, and the first command stays", async () => {
-  const { key, name } = keyOf(seed);
+  const { key } = keyOf(seed);
   const { reply } = await honest.put("reused", "first");
+  const name = reply.client + reply.request?.session;
   for (const replica of [0, 1, 2]) {
     raw = await RawClient.greet(cluster, replica, name);
     const fields = { client: name, timestamp: reply.timestamp, operations: [put("reused")] };
