@@ -1,4 +1,4 @@
-import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { RefusalCode } from "@destiny/core/wire/reply";
 
@@ -42,9 +42,16 @@ export class SupersededError extends Error {
   override readonly name = "SupersededError";
 }
 
-/** The queue of waiting requests is full, or the wait was too long. The operation had no effect. */
+/** The queue of waiting requests is full, or the wait is too long. The operation had no effect. */
 export class OverloadedError extends Error {
   override readonly name = "OverloadedError";
+  /** The time after which the calls that wait now will have been served; a second if it is unknown. */
+  readonly retryAfterMillis: number;
+
+  constructor(message?: string, wait: Micros = 0) {
+    super(message);
+    this.retryAfterMillis = Math.ceil(wait / 1000) || 1000;
+  }
 }
 
 /** The client was closed. Requests that were already sent may have executed, or may still execute. */

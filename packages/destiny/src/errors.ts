@@ -43,7 +43,7 @@ export type ErrorCode =
   | "BAD_ARGUMENT"
   /** Another process uses the same key, in a cluster below feature level 5. */
   | "KEY_IN_USE"
-  /** Too many calls are waiting. */
+  /** Too many calls are waiting for this one to be served in time. It has not executed: repeat it after `retryAfterMillis`. */
   | "OVERLOADED"
   /** The connection was closed. */
   | "CLOSED"
@@ -79,7 +79,7 @@ export type ErrorCode =
   | "NO_PROOF";
 
 /** The further members of a {@link DestinyError}. */
-interface ErrorDetails extends Pick<DestinyError, "refusal" | "versions" | "cursor"> {
+interface ErrorDetails extends Pick<DestinyError, "refusal" | "versions" | "cursor" | "retryAfterMillis"> {
   readonly cause?: unknown;
   readonly mayHaveExecuted?: boolean;
 }
@@ -96,6 +96,8 @@ export class DestinyError extends Error {
   declare readonly versions?: VersionMismatch;
   /** The cursor of the event that a reader cannot read. */
   declare readonly cursor?: string;
+  /** After this time the calls that wait now will have been served. Set if the client has refused the call as `OVERLOADED`. */
+  declare readonly retryAfterMillis?: number;
 
   constructor(
     code: ErrorCode,
@@ -121,7 +123,8 @@ export function toDestinyError(error: unknown): unknown {
   const described = describe(error);
   if (described === undefined || !(error instanceof Error)) return error;
   const [code, advice, mayHaveExecuted = false] = described;
-  return new DestinyError(code, `${error.message}${advice}`, { cause: error, mayHaveExecuted });
+  const retry = error instanceof OverloadedError && { retryAfterMillis: error.retryAfterMillis };
+  return new DestinyError(code, `${error.message}${advice}`, { cause: error, mayHaveExecuted, ...retry });
 }
 
 /** The error for a failure whose text has a code or details; undefined for any other failure. */

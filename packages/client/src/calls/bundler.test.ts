@@ -1,7 +1,7 @@
 import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DeadlineError, SupersededError } from "../client-errors.ts";
+import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { HOLD_MILLIS } from "./bundle-pacer.ts";
 import { Bundler } from "./bundler.ts";
@@ -336,4 +336,17 @@ test("later operations wait until all attempts of a barrier's call have ended", 
   end();
   await turn();
   expect(client.calls.map(({ operations }) => operations.map(([byte]) => byte))).toEqual([[7], [7], [8]]);
+});
+
+test("the client's window limits bundles and bytes in flight, and a waiting call that would be late is refused unsent", async () => {
+  const client = { ...fakeClient(), window: { bytes: 4_000, bundleBytes: 2_000, replyMicros: 20_000_000 } };
+  const bundler = new Bundler(client);
+  const put = (deadlineMillis: number) =>
+    bundler.execute(new Uint8Array(1_000), { deadlineMillis, resultBytesMax: 1 });
+  for (let i = 0; i < 4; i += 1) void put(60_000);
+  const late = put(10_000);
+  await oneTurn();
+  client.calls[0]?.answer();
+  await expect(late).rejects.toThrow(OverloadedError);
+  expect(client.calls.map(({ operations }) => operations.length)).toEqual([2, 2]);
 });

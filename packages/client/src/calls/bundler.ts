@@ -6,6 +6,7 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { Executed } from "../proofs/verified-reply.ts";
+import { Backlog } from "../session/backlog.ts";
 import { BundlePacer } from "./bundle-pacer.ts";
 import type { Client } from "./client.ts";
 import { Deadlines } from "./deadlines.ts";
@@ -20,6 +21,12 @@ const RESULT_OVERHEAD_BYTES = 64;
 /** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
 const BUNDLES_MAX = 8;
 const REPLY_LOST_MESSAGE = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
+const NO_LIMITS = { bytes: Number.POSITIVE_INFINITY, bundleBytes: Number.POSITIVE_INFINITY, replyMicros: 0 };
+
+/** The client of a bundler. Without a window, only the limits of a request apply. */
+interface Submitter extends Pick<Client, "submit"> {
+  readonly window?: Readonly<typeof NO_LIMITS>;
+}
 
 /** Options of one operation. */
 export interface ExecuteOptions {
@@ -39,7 +46,7 @@ export interface ExecuteOptions {
 /** Options of a {@link Bundler}. */
 export interface BundlerOptions {
   /**
-   * Maximum time in the queue. When a reply arrives, operations that have been queued for longer are rejected
+   * Maximum time in the queue. Operations that would be or have been queued for longer are rejected
    * with {@link OverloadedError}. If absent, operations wait until their deadline.
    */
   readonly waitMillisMax?: number;
@@ -55,6 +62,7 @@ interface SentTotals {
 interface PendingOperation extends SizedOperation {
   readonly receipt: ReceiptOption | undefined;
   readonly sequencing: Sequencing | undefined;
+  readonly bytes: number;
   readonly since: number;
   readonly deadline: number;
   readonly resolve: (executed: Executed) => void;
@@ -67,10 +75,10 @@ interface PendingOperation extends SizedOperation {
  * Packs many operations into few signed requests. Operations that are submitted together, or while a request
  * is in flight, are sent together; an idle bundler adds no delay ({@link BundlePacer}). Operations keep their
  * order of submission, except as their {@link Sequencing} says. When results are large, fewer requests are in
- * flight: see {@link ResultWindow}.
+ * flight: see {@link ResultWindow}. What exceeds the client's window waits here, unless the {@link Backlog} refuses it.
  */
 export class Bundler {
-  readonly #client: Pick<Client, "submit">;
+  readonly #client: Submitter;
   readonly #waitMillisMax: number;
   #queue = new Set<PendingOperation>();
   /** The queued operations that are sent before all others. They are also in `#queue`. */
@@ -78,23 +86,34 @@ export class Bundler {
   /** The barrier of a call that was sent and has not ended. Until then, only urgent operations are sent. */
   #barrier: Sequencing | undefined;
   readonly #bundlesInFlight = new Set<readonly PendingOperation[]>();
+  #bytesInFlight = 0;
+  /** Whether operations were left in the queue when bundles were last sent. */
+  #isBacklogged = false;
+  readonly #backlog: Backlog<PendingOperation>;
   readonly #window = new ResultWindow();
   #sentTotals: SentTotals = { commands: 0, resultBytes: 0 };
-  readonly #pacer = new BundlePacer(() => this.#sendBundles());
+  readonly #pacer = new BundlePacer(() => {
+    this.#sendBundles();
+    if (this.#isBacklogged && this.#queue.size === 0) this.#backlog.restart();
+    this.#isBacklogged = this.#queue.size > 0;
+  });
   /** All operations that have not settled. */
   readonly #unsettled = new Deadlines<PendingOperation>((each) =>
     this.#reject(each, this.#deadlineError(each)),
   );
 
-  constructor(
-    client: Pick<Client, "submit">,
-    { waitMillisMax = Number.POSITIVE_INFINITY }: BundlerOptions = {},
-  ) {
+  constructor(client: Submitter, { waitMillisMax = Number.POSITIVE_INFINITY }: BundlerOptions = {}) {
     this.#client = client;
     this.#waitMillisMax = waitMillisMax;
+    this.#backlog = new Backlog<PendingOperation>({
+      items: () => this.#waitingInOrder(),
+      replyMicros: () => (client.window ?? NO_LIMITS).replyMicros,
+      deadlineOf: ({ deadline }) => deadline * 1000,
+      refuse: (each, error) => this.#reject(each, error),
+    });
   }
 
-  /** Number of queued operations. The caller must bound this number. */
+  /** Number of queued operations. */
   get waiting(): number {
     return this.#queue.size;
   }
@@ -104,9 +123,14 @@ export class Bundler {
     const { deadlineMillis, resultBytesMax = LIMITS.resultBytesMax, signal, receipt, sequencing } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
+      // The next attempt of the call that holds the barrier keeps the place of the first attempt.
+      const isUrgent =
+        sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier);
+      if (this.#isBacklogged && !isUrgent) this.#checkRoom(deadlineMillis);
       const since = runningMillis();
       const pending: PendingOperation = {
         operation,
+        bytes: operation.length,
         // An operation with a short result can still fail with a long text.
         resultBytes: Math.max(resultBytesMax, FAILURE_TEXT_BYTES_MAX) + RESULT_OVERHEAD_BYTES,
         since,
@@ -120,12 +144,25 @@ export class Bundler {
       if (signal !== undefined) this.#rejectOnAbort(pending, signal);
       this.#unsettled.add(pending);
       this.#queue.add(pending);
-      // The next attempt of the call that holds the barrier keeps the place of the first attempt.
-      const isUrgent =
-        sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier);
+      this.#backlog.bytes += pending.bytes;
       if (isUrgent) this.#urgent.add(pending);
       this.#pacer.onQueued(!isUrgent && this.#bundlesInFlight.size > 0);
     });
+  }
+
+  /** Throws {@link OverloadedError} if a new operation would wait too long. */
+  #checkRoom(deadlineMillis: number): void {
+    if (this.#queue.size === 0) return this.#backlog.restart();
+    const refusal = this.#backlog.refusalOf(
+      this.#queue.size,
+      deadlineMillis * 1000,
+      this.#waitMillisMax * 1000,
+    );
+    if (refusal !== null) throw refusal;
+  }
+
+  *#waitingInOrder(): Iterable<PendingOperation> {
+    for (const each of this.#queue) if (!this.#urgent.has(each)) yield each;
   }
 
   #rejectOnAbort(pending: PendingOperation, signal: AbortSignal): void {
@@ -156,7 +193,7 @@ export class Bundler {
   }
 
   #dequeue(operation: PendingOperation): void {
-    this.#queue.delete(operation);
+    if (this.#queue.delete(operation)) this.#backlog.bytes -= operation.bytes;
     this.#urgent.delete(operation);
   }
 
@@ -177,8 +214,14 @@ export class Bundler {
       : new DeadlineError("no reply that could be verified came in time", true);
   }
 
+  #hasRoom(): boolean {
+    const isInWindow =
+      this.#bytesInFlight < (this.#client.window ?? NO_LIMITS).bytes || this.#urgent.size > 0;
+    return isInWindow && this.#bundlesInFlight.size < BUNDLES_MAX;
+  }
+
   #sendBundles(): void {
-    while (this.#bundlesInFlight.size < BUNDLES_MAX && this.#queue.size > 0) {
+    while (this.#queue.size > 0 && this.#hasRoom()) {
       const bundle = this.#nextBundle();
       const [first] = bundle;
       if (first === undefined) return;
@@ -196,10 +239,12 @@ export class Bundler {
 
   /**
    * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum
-   * size, fit in one reply. A call for a receipt is a bundle of its own, and a barrier ends its bundle.
+   * size, fit in one reply. A call for a receipt is a bundle of its own, and a barrier ends its bundle,
+   * as does the operation with which the bundle reaches the window's size for bundles.
    * Urgent operations have bundles of their own, which go first.
    */
   #nextBundle(): readonly PendingOperation[] {
+    const { bundleBytes } = this.#client.window ?? NO_LIMITS;
     let bytes = REQUEST_OVERHEAD_BYTES;
     let resultBytes = 0;
     const bundle: PendingOperation[] = [];
@@ -213,7 +258,7 @@ export class Bundler {
         resultBytes > LIMITS.requestResultsBytesMax;
       if ((full || isAlone) && bundle.length > 0) break;
       bundle.push(each);
-      if (isAlone || each.sequencing?.barrier?.isNeeded() === true) break;
+      if (isAlone || bytes >= bundleBytes || each.sequencing?.barrier?.isNeeded() === true) break;
     }
     return bundle;
   }
@@ -226,6 +271,9 @@ export class Bundler {
       resultBytes: bundle.reduce((sum, each) => sum + each.resultBytes, before.resultBytes),
     };
     this.#sentTotals = after;
+    let bytes = 0;
+    for (const each of bundle) bytes += each.bytes;
+    this.#bytesInFlight += bytes;
     try {
       const left = bundle.reduce((last, { deadline }) => Math.max(last, deadline), 0) - runningMillis();
       const operations = bundle.map(bytesToSend);
@@ -236,10 +284,11 @@ export class Bundler {
       );
       present(reply.outcomes[bundle.length - 1], "one outcome per operation");
       for (const [position, each] of bundle.entries()) this.#resolve(each, { reply, position });
-      this.#refuseOverdue();
+      if (this.#queue.size > 0) this.#refuseOverdue(bytes, bundle.length);
     } catch (error) {
       this.#onFailure(bundle, error, before, after);
     } finally {
+      this.#bytesInFlight -= bytes;
       this.#bundlesInFlight.delete(bundle);
       if (bundle.length > 1 || this.#queue.size > 0) this.#pacer.gather();
     }
@@ -260,17 +309,21 @@ export class Bundler {
   }
 
   /**
-   * Rejects operations that have been queued for too long. Called only after a reply, which shows that the
+   * Rejects operations that have been queued for too long, or will be late. Called only after a reply, which shows that the
    * cluster works and that the wait is caused by overload.
    */
-  #refuseOverdue(): void {
+  #refuseOverdue(bytes: number, count: number): void {
     const limit = this.#waitMillisMax;
     const now = runningMillis();
+    if (this.#isBacklogged) this.#backlog.onServed({ bytes, count }, this.#queue.size, now * 1000);
     for (const each of this.#queue) {
       if (now - each.since <= limit) return;
       this.#reject(
         each,
-        new OverloadedError(`the command has waited for its turn longer than the limit of ${limit} ms`),
+        new OverloadedError(
+          `the command has waited for its turn longer than the limit of ${limit} ms`,
+          this.#backlog.waitOf(this.#queue.size),
+        ),
       );
     }
   }
@@ -279,6 +332,7 @@ export class Bundler {
   #repeat(bundle: readonly PendingOperation[]): void {
     const unsettled = bundle.filter((each) => this.#unsettled.has(each));
     this.#queue = new Set([...unsettled, ...this.#queue]);
+    for (const each of unsettled) this.#backlog.bytes += each.bytes;
     // The call that holds a barrier cannot end while its operation waits behind that barrier.
     for (const each of unsettled)
       if (this.#barrier !== undefined || each.sequencing?.isUrgent === true) this.#urgent.add(each);

@@ -5,10 +5,10 @@ import { Random } from "@destiny/core/kernel/random";
 export const RetryStep = {
   /** The request was sent to the coordinator once. */
   Wait: 0,
-  /** The request was sent to the coordinator a second time. */
+  /** The coordinator was asked about the request. */
   Resend: 1,
   /**
-   * The request was sent to every replica. A replica that has the reply sends that reply; the others check
+   * The request or its digest was sent to every replica. A replica that has the reply sends that reply; one that holds the request checks
    * that the request gets ordered.
    */
   Broadcast: 2,
@@ -19,14 +19,18 @@ export const RetryStep = {
 const DOUBLINGS_MAX = 32;
 
 /**
- * Times the retry steps. The first two steps last `retryMicros` each; then the delay doubles, up to
+ * Times the retry steps. The first two steps last `retryMicros` each, the first longer if replies take longer; then the delay doubles, up to
  * `retryMaxMicros`. The timer runs only while a request is in flight, and only a reply resets the steps, so
  * the waiting times of submissions with short deadlines add up.
  */
 export class RetrySchedule {
   readonly #retryMicros: Micros;
   readonly #retryMaxMicros: Micros;
-  #step = 0;
+  /** Only this class changes the step. */
+  step = 0;
+  #firstMicros: Micros;
+  /** The time from which claims of progress no longer count; infinity before the first such claim. */
+  #patientUntil: Micros = Number.POSITIVE_INFINITY;
   #remainingMicros: Micros;
   #nextStepAt: Micros = Number.POSITIVE_INFINITY;
 
@@ -34,10 +38,7 @@ export class RetrySchedule {
     this.#retryMicros = retryMicros;
     this.#retryMaxMicros = retryMaxMicros;
     this.#remainingMicros = retryMicros;
-  }
-
-  get step(): number {
-    return this.#step;
+    this.#firstMicros = retryMicros;
   }
 
   /** The time of the next step; infinity while no request is in flight. */
@@ -56,9 +57,9 @@ export class RetrySchedule {
 
   /** Moves to the next step, or to step `least` if that is later. Returns the new step. */
   advance(now: Micros, least = 0): number {
-    this.#step = Math.max(this.#step + 1, least);
+    this.step = Math.max(this.step + 1, least);
     this.#restartTimer(now);
-    return this.#step;
+    return this.step;
   }
 
   /** Restarts the timer of the current step. */
@@ -66,15 +67,30 @@ export class RetrySchedule {
     this.#restartTimer(now);
   }
 
-  /** Returns to the first step. Called when the oldest request has been answered. */
-  reset(now: Micros): void {
-    this.#step = RetryStep.Wait;
+  /** Waits longer for a coordinator that claims progress. Such claims count for `retryMaxMicros` between two replies. */
+  postpone(now: Micros): void {
+    if (this.step === RetryStep.Wait) return;
+    this.#patientUntil = Math.min(this.#patientUntil, now + this.#retryMaxMicros);
+    if (now >= this.#patientUntil) return;
+    if (this.step === RetryStep.Resend) this.step = RetryStep.Wait;
+    this.#restartTimer(now);
+  }
+
+  /** Returns to the first step. Called when the oldest request has been answered, with the time that replies have recently taken. */
+  reset(now: Micros, replyMicros: Micros): void {
+    this.#firstMicros = Math.max(
+      this.#retryMicros,
+      Math.min(replyMicros, Math.floor(this.#retryMaxMicros / 2)),
+    );
+    this.#patientUntil = Number.POSITIVE_INFINITY;
+    this.step = RetryStep.Wait;
     this.#restartTimer(now);
   }
 
   #restartTimer(now: Micros): void {
-    const doublings = Math.min(Math.max(this.#step - 1, 0), DOUBLINGS_MAX);
-    this.#remainingMicros = Math.min(this.#retryMicros * 2 ** doublings, this.#retryMaxMicros);
+    const doublings = Math.min(Math.max(this.step - 1, 0), DOUBLINGS_MAX);
+    const delay = this.step === RetryStep.Wait ? this.#firstMicros : this.#retryMicros * 2 ** doublings;
+    this.#remainingMicros = Math.min(delay, this.#retryMaxMicros);
     if (this.#nextStepAt !== Number.POSITIVE_INFINITY) this.#nextStepAt = now + this.#remainingMicros;
   }
 }

@@ -54,7 +54,13 @@ export class SendWindow {
     return Math.max(0, Math.min(this.#report?.wait ?? 0, this.#latency) - (now - this.#reportedAt));
   }
 
-  /** Called for each reply, unless its request has waited for a failover. */
+  /** Called for a reply that came only after all replicas were asked. */
+  shrink(): void {
+    this.bytes = Math.min(this.bytes, Math.max(0.75 * this.bytes, WINDOW_BYTES_MIN));
+    this.bundleBytes = Math.max(0.75 * this.bundleBytes, BUNDLE_BYTES_MIN);
+  }
+
+  /** Called for every other reply. */
   onAnswered({ bytes, sentAt, servedBefore }: Answered, now: Micros): void {
     this.servedBytes += bytes;
     const served = this.servedBytes - servedBefore;

@@ -23,6 +23,7 @@ import { PastTimestamps } from "./past-timestamps.ts";
 import { errorOfRefusal } from "./refusal-error.ts";
 import { RequestSender } from "./request-sender.ts";
 import type { RequestSigner } from "./request-signer.ts";
+import { Retries } from "./retries.ts";
 import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
 import type { SendWindow } from "./send-window.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
@@ -35,7 +36,7 @@ const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another k
  * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
  * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
  * `submit` queues a submission, `#advance` signs it and sends it to the coordinator, and `tick` retries
- * according to the {@link RetrySchedule}. `receive` passes a reply with a certificate to the port for
+ * by way of {@link Retries}. `receive` passes a reply with a certificate to the port for
  * verification, and `verified` then settles the submission. A reply is accepted only with a valid certificate,
  * from f + 1 replicas that agree, or from a replica that the port trusts.
  */
@@ -51,11 +52,14 @@ export class Session {
   readonly #coordination: Coordination;
   readonly #sender: RequestSender;
   readonly #retrySchedule: RetrySchedule;
+  readonly #retries: Retries;
   readonly #busyPause: BusyPause;
   readonly #pastTimestamps: PastTimestamps;
   readonly #coordinatorChoice: CoordinatorChoice;
   /** Time at which to dial all replicas if the first has not answered. Infinity once a link is up. */
   #dialAllAt: Micros = Number.POSITIVE_INFINITY;
+  /** The coordinator to which the client moves when its long requests are answered. Nothing is signed until then. */
+  #nextCoordinator: ReplicaId | null = null;
   #closed = false;
 
   constructor(options: SessionOptions, signer: RequestSigner, port: SessionPort, carried?: Submissions) {
@@ -66,10 +70,15 @@ export class Session {
     this.#submissions = carried?.enter(options) ?? new Submissions(options, port);
     this.window = this.#submissions.window;
     this.#coordination = new Coordination(options.faults);
-    this.#sender = new RequestSender(port, this.#links, this.#submissions, this.#coordination);
     this.#retrySchedule = new RetrySchedule(options.retryMicros, options.retryMaxMicros);
     const seed = signer.client.charCodeAt(signer.client.length - 1);
     this.#busyPause = new BusyPause(seed);
+    const parts = {
+      ...{ port, signer, links: this.#links, submissions: this.#submissions },
+      ...{ coordination: this.#coordination, schedule: this.#retrySchedule, busyPause: this.#busyPause },
+    };
+    this.#sender = new RequestSender(parts);
+    this.#retries = new Retries({ ...parts, sender: this.#sender });
     this.#pastTimestamps = new PastTimestamps(options.faults);
     const comparison = options.leavesSlow ? new LatencyComparison(seed) : null;
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
@@ -84,7 +93,7 @@ export class Session {
   start(now: Micros): void {
     // Requests that were signed in an earlier epoch are broadcast, because any replica can answer a request
     // that has already executed.
-    this.#broadcastNow(now);
+    this.#retries.broadcastNow(now);
     if (this.#options.plainReplies) this.#links.dialAll();
     else this.#links.dial(this.#options.firstReplica);
     this.#dialAllAt = now + this.#options.retryMicros;
@@ -111,7 +120,7 @@ export class Session {
   /** Queues a submission. {@link SessionPort.settle} reports the outcome, possibly during this call. */
   submit(submission: Submission, now: Micros): void {
     if (this.#closed) return this.#submissions.refuse(submission, new ClosedError("the client is closed"));
-    this.#submissions.enqueue(submission);
+    this.#submissions.enqueue(submission, now);
     this.#advance(now);
   }
 
@@ -149,10 +158,12 @@ export class Session {
    * Handles a replica's notice, which includes this client's latest used timestamp. If fewer than f + 1
    * replicas have reported and one says that our next timestamp is used, the other replicas are asked too.
    */
-  notice(replica: ReplicaId, { latest, assigns, crowded }: Notice, now: Micros): void {
+  notice(replica: ReplicaId, notice: Notice, now: Micros): void {
     if (this.#closed) return;
+    const { latest, assigns } = notice;
     this.#coordination.hintChoice(replica, assigns);
-    if (crowded && replica === this.coordinator) this.#coordinatorChoice.crowded();
+    this.#sender.onNotice(replica, notice);
+    if (replica === this.coordinator) this.#onCoordinatorNotice(notice, now);
     this.#signer.reservation?.pass(latest);
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
@@ -160,12 +171,18 @@ export class Session {
     this.#advance(now);
   }
 
+  #onCoordinatorNotice({ crowded, queue }: Notice, now: Micros): void {
+    if (crowded) this.#coordinatorChoice.crowded();
+    if (queue !== undefined) this.window.onReport(queue, now);
+    if (queue?.isProgressing === true) this.#retries.onProgress(now);
+  }
+
   /** Called when the link to a replica broke, or an attempt to open the link failed. */
   linkDown(replica: ReplicaId, now: Micros): void {
     if (this.#closed) return;
     this.#links.set(replica, "down");
     if (this.coordinator === null) this.#links.dialAll();
-    else if (replica === this.coordinator) this.#broadcastNow(now);
+    this.#sender.onLinkDown(replica);
     this.#advance(now);
   }
 
@@ -208,11 +225,7 @@ export class Session {
       this.#dialAllAt = Number.POSITIVE_INFINITY;
       this.#links.dialAll();
     }
-    if (now >= this.#busyPause.until) {
-      this.#busyPause.end();
-      if (this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
-    }
-    if (now >= this.#retrySchedule.at && this.#submissions.underWay) this.#retry(now);
+    this.#retries.tick(now);
     this.#advance(now);
   }
 
@@ -221,8 +234,9 @@ export class Session {
     // Another connection with this key may have claimed the same range. The other replicas then refuse this claim.
     if (!submission.matches(reply))
       return submission.isClaim
-        ? this.#broadcastNow(now)
+        ? this.#retries.onDisputed(submission, now)
         : this.#port.report(replica, Misbehaviour.WrongResult);
+    submission.hasReply = true;
     if (reply.type === "proven") this.#onProvenReply(replica, reply, submission);
     else this.#onPlainReply(replica, reply, submission, now);
   }
@@ -246,14 +260,14 @@ export class Session {
   #onRefusal(from: ReplicaId, refusal: Refusal, submission: Submission, now: Micros): void {
     const { code } = refusal;
     if (code === RefusalCode.NotCoordinator) return void this.#onHint(from, refusal.coordinator, now);
-    if (code === RefusalCode.NoHome) return this.#onNoCoordinator(from, refusal.away ?? [], now);
+    if (code === RefusalCode.NoHome) return this.#retries.onNoCoordinator(from, refusal.away ?? [], now);
     const agreeing = submission.refuse(from, code);
-    if (code === RefusalCode.Busy) return this.#onBusy(from, now);
+    if (code === RefusalCode.Busy) return this.#retries.onBusy(from, now);
     // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
-    if (agreeing.length < this.#options.faults.oneCorrect) return this.#broadcastNow(now);
+    if (agreeing.length < this.#options.faults.oneCorrect) return this.#retries.onDisputed(submission, now);
     // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
     // signature says nothing about the genuine request.
-    if (code === RefusalCode.BadSignature) return this.#broadcastNow(now);
+    if (code === RefusalCode.BadSignature) return this.#retries.onDisputed(submission, now);
     if (isStale(code)) this.#submissions.dropReservation();
     if (isStale(code) && submission.isClaim) return this.#leapOver(submission.timestamp);
     if (this.#neverExecutes(submission, code)) return this.#submissions.skip(submission);
@@ -288,21 +302,6 @@ export class Session {
     if (this.#pastTimestamps.confirmed < skipped) this.#signer.timestamps.leap();
   }
 
-  #onBusy(from: ReplicaId, now: Micros): void {
-    if (from === this.coordinator && this.#busyPause.begin(now)) this.#retrySchedule.again(now);
-  }
-
-  /**
-   * Reassigns the client at once if f + 1 replicas report that its coordinator is away and another
-   * coordinator is available (dqbft.md H25). Otherwise broadcasts the requests.
-   */
-  #onNoCoordinator(from: ReplicaId, away: readonly ReplicaId[], now: Micros): void {
-    this.#coordination.hintAway(from, away);
-    if (!this.#coordination.mustLeave((replica) => this.#links.isUp(replica))) return this.#broadcastNow(now);
-    this.#retrySchedule.advance(now, RetryStep.Reassign);
-    this.#reassign();
-  }
-
   /**
    * Handles a replica's hint that `named` is our coordinator. Returns true if the coordinator changed; the
    * requests in flight are then sent to the new coordinator if its link is up.
@@ -325,61 +324,31 @@ export class Session {
     proof: ReplyProof | null,
     now: Micros,
   ): void {
-    if (this.#submissions.isOldest(submission)) {
-      this.#retrySchedule.reset(now);
-      this.#coordination.served(submission.timestamp);
-    }
-    this.#coordinatorChoice.answered(submission.sentAt, now);
-    this.#busyPause.reset();
+    this.#retries.onAnswered(submission, now);
+    if (this.#nextCoordinator === null) this.#coordinatorChoice.answered(submission.sentAt, now);
     this.#signer.timestamps.accepted();
-    this.#submissions.settle(submission, { ok: true, reply: toVerifiedReply(reply, proof) });
+    this.#submissions.accept(submission, toVerifiedReply(reply, proof), now);
   }
 
   /**
    * Moves from a working coordinator to a preferred one. The new coordinator gets the requests in flight, because
    * those that are ordered after the move execute only if it proposes them, and before any later request.
+   * Long requests would thus cross the links twice, so the move waits for their replies.
    */
   #moveTo(next: ReplicaId): void {
-    const assign = this.#signer.assign(next);
-    this.#coordination.moveBy(assign);
-    this.#sender.announce(assign);
+    const isPossible = next !== this.coordinator && this.#links.isUp(next);
+    this.#nextCoordinator = isPossible && this.#submissions.hasLongInFlight ? next : null;
+    if (!isPossible || this.#nextCoordinator !== null) return;
+    this.#coordination.moveBy(this.#signer.assign(next));
+    this.#sender.announce();
     this.#sender.sendRequestsTo(next);
-  }
-
-  #retry(now: Micros): void {
-    const step = this.#retrySchedule.advance(now);
-    if (step === RetryStep.Resend && this.coordinator !== null) this.#sender.sendAllTo(this.coordinator);
-    else if (step <= RetryStep.Broadcast) this.#sender.broadcast();
-    else this.#reassign();
-  }
-
-  /** Skips ahead to the broadcast step, because the coordinator is unreachable or a request was refused. */
-  #broadcastNow(now: Micros): void {
-    if (this.#retrySchedule.step >= RetryStep.Broadcast || !this.#submissions.underWay) return;
-    this.#retrySchedule.advance(now, RetryStep.Broadcast);
-    this.#sender.broadcast();
-  }
-
-  /** Requests assignment to the next reachable coordinator, and broadcasts the requests in flight. */
-  #reassign(): void {
-    const next = this.#coordination.successor((replica) => this.#links.isUp(replica));
-    if (next !== undefined) {
-      // Nonces come from the clock, which may have been set back since the last assignment request that the
-      // cluster executed.
-      if (this.#coordination.hasTriedAllReplicas) this.#signer.timestamps.leap();
-      this.#coordination.requestReassignment(this.#signer.assign(next));
-    }
-    this.#sender.broadcast();
   }
 
   #signAndSend(now: Micros): void {
     if (this.#options.isDraining === true)
       return this.#submissions.underWay ? undefined : this.#port.drained?.();
-    if (this.#busyPause.active) return;
-    for (const submission of this.#submissions.admit(this.#signer, now)) {
-      const everybody = this.#retrySchedule.step >= RetryStep.Broadcast;
-      this.#sender.sendOne(submission, everybody ? this.#links.up() : [this.coordinator]);
-    }
+    if (this.#busyPause.active || this.#nextCoordinator !== null) return;
+    for (const submission of this.#submissions.admit(this.#signer, now)) this.#sender.sendNew(submission);
   }
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
@@ -389,11 +358,14 @@ export class Session {
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);
     const preferred =
-      signs <= now && !this.#signer.timestamps.exhausted ? this.#coordinatorChoice.take() : null;
+      signs <= now && !this.#signer.timestamps.exhausted
+        ? (this.#nextCoordinator ?? this.#coordinatorChoice.take())
+        : null;
     if (preferred !== null) this.#moveTo(preferred);
     if (signs <= now) this.#signAndSend(now);
     this.#retrySchedule.run(this.#submissions.underWay, now);
-    if (this.coordinator !== null && this.#links.isDown(this.coordinator)) this.#broadcastNow(now);
+    const { coordinator } = this.#coordination;
+    if (coordinator !== null && this.#links.isDown(coordinator)) this.#retries.onUnreachable(now);
     const { deadline } = this.#submissions;
     const trimAt = this.#links.trim(this.#onlyLink(now), now);
     const at = Math.min(deadline, this.#retrySchedule.at, this.#busyPause.until, this.#dialAllAt, trimAt);
@@ -405,7 +377,12 @@ export class Session {
   #onlyLink(now: Micros): ReplicaId | null {
     const asksAll =
       this.#retrySchedule.step >= RetryStep.Broadcast || this.#coordination.reassignment !== null;
-    if (this.#options.plainReplies || this.#coordinatorChoice.isChoosing(now)) return null;
+    if (
+      this.#options.plainReplies ||
+      this.#nextCoordinator !== null ||
+      this.#coordinatorChoice.isChoosing(now)
+    )
+      return null;
     return asksAll && this.#submissions.underWay ? null : this.coordinator;
   }
 

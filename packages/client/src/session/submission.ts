@@ -15,6 +15,18 @@ export class Submission {
   readonly isClaim: boolean;
   readonly operations: readonly Uint8Array[];
   readonly deadline: Micros;
+  /** The total size of the operations. */
+  readonly bytes: number = 0;
+  /** The window's `servedBytes` when the request was signed. */
+  servedBefore = 0;
+  /** The replicas to which the whole request was sent. */
+  sentTo: ReplicaId[] = [];
+  /** The replicas that were asked about the request, and may ask for it in return. */
+  inquiredAt: Set<ReplicaId> | null = null;
+  /** Whether a replica has sent a reply, accepted or not. */
+  hasReply = false;
+  /** Whether a replica has sent a refusal that others must confirm. */
+  isDisputed = false;
   /** Index of the request among all requests that this client has signed. Not valid before signing. */
   place = 0;
   /** The signed request, encoded as a message; null while the submission waits for room in the pipeline. */
@@ -48,6 +60,7 @@ export class Submission {
     this.isClaim = ticket < 0;
     this.operations = operations;
     this.deadline = deadline;
+    for (const operation of operations) this.bytes += operation.length;
   }
 
   /** Sets the signed request that carries this submission, and discards responses to any earlier request. */
@@ -77,6 +90,10 @@ export class Submission {
     this.#refusals = null;
     this.#plainReplyDigests = null;
     this.#provers = [];
+    this.sentTo = [];
+    this.inquiredAt = null;
+    this.hasReply = false;
+    this.isDisputed = false;
   }
 
   /** Records a replica's latest refusal. Returns all replicas whose latest refusal has the same code. */

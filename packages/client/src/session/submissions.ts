@@ -3,17 +3,22 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
 import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
+import type { VerifiedReply } from "../proofs/verified-reply.ts";
+import { Backlog, lateError } from "./backlog.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import type { Reservation } from "./reservation.ts";
 import { SendWindow } from "./send-window.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
 import { Submission } from "./submission.ts";
 
+/** A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs no room in the window. */
+const SHORT_BYTES_MAX = 1_024;
+
 type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors">;
 
 /**
  * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
- * wait for room in the pipeline.
+ * wait for room in the pipeline and in the window.
  *
  * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and replicas
  * never execute a timestamp below one that has executed. From feature level 4, each request also names the previous one
@@ -28,6 +33,8 @@ export class Submissions {
   readonly #signed = new Map<number, Submission>();
   /** The queued submissions by ticket, in order of arrival. */
   #queued = new Map<number, Submission>();
+  readonly #backlog: Backlog<Submission>;
+  #signedBytes = 0;
   #signedCount = 0;
   /** The number of submissions in flight whose requests the replicas have skipped. */
   #skippedCount = 0;
@@ -41,6 +48,12 @@ export class Submissions {
     this.#options = options;
     this.#port = port;
     this.window = new SendWindow(options.pipeline);
+    this.#backlog = new Backlog<Submission>({
+      items: () => this.#queued.values(),
+      replyMicros: () => this.window.replyMicros,
+      deadlineOf: ({ deadline }) => deadline,
+      refuse: (submission, error) => this.settle(submission, { ok: false, error }),
+    });
   }
 
   /** Enters a later epoch. The signed requests stay as they are, so that each executes at most once. */
@@ -53,6 +66,11 @@ export class Submissions {
   /** Whether any signed request has no reply yet. */
   get underWay(): boolean {
     return this.#signed.size > 0;
+  }
+
+  /** Whether a request in flight is too long to be sent twice without need. */
+  get hasLongInFlight(): boolean {
+    return [...this.#signed.values()].some(({ bytes }) => bytes > SHORT_BYTES_MAX);
   }
 
   /** A lower bound on the deadlines of all submissions. */
@@ -88,16 +106,33 @@ export class Submissions {
     return submission.place === this.#signedCount - 1;
   }
 
-  /** Queues a submission. Rejects the submission at once if it is malformed or the queue is full. */
-  enqueue(submission: Submission): void {
+  /** Queues a submission. Rejects the submission at once if it is malformed, the queue is full, or it would be late. */
+  enqueue(submission: Submission, now: Micros): void {
     const flaw = flawOf(submission.operations);
     if (flaw !== null) return this.refuse(submission, new RefusedError(RefusalCode.Malformed, [], flaw));
-    const { queueMax } = this.#options;
-    if (this.#queued.size >= queueMax) {
-      return this.refuse(submission, new OverloadedError(`${queueMax} submissions are waiting already`));
-    }
+    const mayWait = this.#queued.size > 0 || submission.bytes > SHORT_BYTES_MAX;
+    const overload = mayWait ? this.#overloadOf(submission, now) : null;
+    if (overload !== null) return this.refuse(submission, overload);
+    if (this.#queued.size === 0 && this.#signed.size > 0) this.#backlog.restart();
+    this.#backlog.bytes += submission.bytes;
     this.#queued.set(submission.ticket, submission);
     this.#deadline = Math.min(this.#deadline, submission.deadline);
+  }
+
+  #overloadOf({ deadline }: Submission, now: Micros): OverloadedError | null {
+    const { size } = this.#queued;
+    if (size >= this.#options.queueMax)
+      return new OverloadedError(`${size} submissions are waiting already`, this.#backlog.waitOf(size));
+    const wait = this.window.coordinatorWait(now);
+    if (wait > 0 && now + wait > deadline) return lateError(wait);
+    return size === 0 ? null : this.#backlog.refusalOf(size, deadline - now);
+  }
+
+  /** Settles an answered submission, and refuses the queued ones that can no longer be served in time. */
+  accept(submission: Submission, reply: VerifiedReply, now: Micros): void {
+    this.settle(submission, { ok: true, reply });
+    const { size } = this.#queued;
+    if (size > 0) this.#backlog.onServed({ bytes: submission.bytes, count: 1 }, size, now);
   }
 
   /** Rejects a submission that was never queued. */
@@ -112,18 +147,24 @@ export class Submissions {
     if (reservation !== undefined) this.#reserve(reservation, now);
     for (const submission of this.#claims.size > 0 ? this.#claims : this.#queued.values()) {
       if (submission.message !== null) continue;
-      const maySign = this.#hasRoom() && reservation?.hasTimestamp(now) !== false;
+      const maySign = this.#hasRoom(submission) && reservation?.hasTimestamp(now) !== false;
       const request = maySign ? this.#sign(signer, submission) : null;
       if (request === null) break;
-      this.#queued.delete(submission.ticket);
-      submission.sign(request, this.#signedCount);
-      submission.since = this.#options.epoch ?? 0;
-      submission.sentAt = now;
-      this.#signedCount += 1;
-      this.#signed.set(submission.timestamp, submission);
+      this.#putInFlight(submission, request, now);
       admitted.push(submission);
     }
     return admitted;
+  }
+
+  #putInFlight(submission: Submission, request: Request, now: Micros): void {
+    if (this.#queued.delete(submission.ticket)) this.#backlog.bytes -= submission.bytes;
+    submission.sign(request, this.#signedCount);
+    submission.since = this.#options.epoch ?? 0;
+    submission.sentAt = now;
+    submission.servedBefore = this.window.servedBytes;
+    this.#signedBytes += submission.bytes;
+    this.#signedCount += 1;
+    this.#signed.set(submission.timestamp, submission);
   }
 
   /** Claims a new range of timestamps if a call waits for one, and drops the claims if no call waits any longer. */
@@ -175,6 +216,8 @@ export class Submissions {
     for (const submission of skipped) submission.unsign();
     this.#queued = new Map([...skipped, ...this.#queued.values()].map((each) => [each.ticket, each]));
     this.#signed.clear();
+    this.#backlog.bytes += this.#signedBytes;
+    this.#signedBytes = 0;
     this.#skippedCount = 0;
     return skipped.at(-1)?.timestamp ?? 0;
   }
@@ -204,8 +247,8 @@ export class Submissions {
   /** Removes a submission, and the abandoned ones that were in flight only as its predecessors. */
   #remove(submission: Submission): void {
     if (submission.isSkipped) this.#skippedCount -= 1;
-    this.#signed.delete(submission.timestamp);
-    this.#queued.delete(submission.ticket);
+    if (this.#signed.delete(submission.timestamp)) this.#signedBytes -= submission.bytes;
+    if (this.#queued.delete(submission.ticket)) this.#backlog.bytes -= submission.bytes;
     const predecessor = this.#signed.get(submission.predecessor);
     if (predecessor?.isAbandoned === true) this.#remove(predecessor);
   }
@@ -232,10 +275,11 @@ export class Submissions {
    * first reply, only one request is in flight, in case the cluster has seen timestamps of this key that are
    * ahead of our clock. A new request would overtake a skipped one, so none is signed until that one is resolved.
    */
-  #hasRoom(): boolean {
+  #hasRoom({ bytes }: Submission): boolean {
     const [oldest] = this.#signed.values();
     if (oldest === undefined) return true;
     if (this.#skippedCount > 0) return false;
+    if (bytes > SHORT_BYTES_MAX && this.#signedBytes >= this.window.bytes) return false;
     return (this.#hasHadReply || oldest.isClaim) && this.#signedCount - oldest.place < this.#options.pipeline;
   }
 }

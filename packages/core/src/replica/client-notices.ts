@@ -93,7 +93,7 @@ export class ClientNotices {
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: window.isCongested ? window.batchBytes : 0,
-      isProgressing: links.now() - this.#deliveredAt < parameters.statusPeriod,
+      isProgressing: links.areSaturated || links.now() - this.#deliveredAt < parameters.statusPeriod,
     };
   }
 }

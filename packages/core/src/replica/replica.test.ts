@@ -315,3 +315,27 @@ test("lag is unknown while too few peers speak, and stays what it was from one s
   nextPeriod();
   expect(lag()).toBeNull();
 });
+
+test.each([true, false])(
+  "an inquiry names what the replica lacks, and gets a reply only in a session (%s)",
+  (inSession) => {
+    const stage = new Stage({ soleCoordinator: SELF, featureLevel: 5 });
+    const client = clientOf("a") + (inSession ? "s".repeat(16) : "");
+    const requests = [1, 2, 3].map((timestamp) =>
+      Request.create(
+        { client, timestamp, operations: [Uint8Array.of(0, 97)] },
+        digestOf,
+        () => new Uint8Array(64),
+      ),
+    );
+    stage.submit(client, 1);
+    stage.orderer.mayPropose = false;
+    stage.submit(client, 2);
+    stage.replica.inquire({ client, isOverdue: false, requests });
+    const [executed, , unknown] = requests.map(({ digest }) => digest);
+    expect(stage.effects).toMatchObject([
+      ...(inSession ? [{ reply: { type: "plain", timestamp: 1 } }] : []),
+      { notice: { lacks: [unknown], passed: inSession ? [] : [executed] } },
+    ]);
+  },
+);

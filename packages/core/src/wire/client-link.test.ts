@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
 import { decodeNotice, encodeNotice, HEARTBEAT, isHeartbeat } from "./client-link.ts";
-import { decodeReplicaMessage, encodeReplicaMessage } from "./client-protocol.ts";
+import {
+  decodeClientMessage,
+  decodeReplicaMessage,
+  encodeClientMessage,
+  encodeReplicaMessage,
+} from "./client-protocol.ts";
 import { DecodeError } from "./reader.ts";
 
 const notice = { client: "c".repeat(32), latest: 2 ** 47, assigns: true, crowded: false };
@@ -20,4 +25,25 @@ test("nothing else is taken for a notice or a heartbeat, nor they for anything e
   expect([decodeNotice(HEARTBEAT), isHeartbeat(HEARTBEAT)]).toEqual([null, true]);
   expect(() => decodeReplicaMessage(encodeNotice(notice))).toThrow(DecodeError);
   expect(() => decodeReplicaMessage(HEARTBEAT)).toThrow(DecodeError);
+});
+
+test("a notice has its optional members only for a client that takes them", () => {
+  const queue = { wait: 5, batchBytes: 6, isProgressing: true };
+  const full = { ...notice, queue, moveTo: 0, lacks: ["l".repeat(32)], passed: ["p".repeat(32)] };
+  expect(decodeNotice(encodeNotice(full, true))).toEqual(full);
+  expect(encodeNotice(full)).toEqual(encodeNotice(notice));
+});
+
+test("an inquiry with a repeated timestamp, or with more than 64 requests, is malformed", () => {
+  const recode = (timestamps: number[]) => {
+    const requests = timestamps.map((timestamp) => ({ timestamp, digest: "d".repeat(32) }));
+    const message = {
+      type: "inquire",
+      inquiry: { client: notice.client, isOverdue: true, requests },
+    } as const;
+    expect(decodeClientMessage(encodeClientMessage(message), () => "")).toEqual(message);
+  };
+  recode([1, 2]);
+  expect(() => recode([1, 1])).toThrow(DecodeError);
+  expect(() => recode([...Array(65).keys()])).toThrow(DecodeError);
 });

@@ -67,7 +67,7 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
       503,
       "busy",
       `Too many commands wait, and this one had no effect: ${error.message}.`,
-      RETRY_HEADERS,
+      { "Retry-After": String(Math.ceil(error.retryAfterMillis / 1000)) },
     );
   if (error instanceof ClosedError)
     return new HttpError(

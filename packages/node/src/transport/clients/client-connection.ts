@@ -115,13 +115,18 @@ export class ClientConnection {
     return this.#replies.bytes;
   }
 
-  /** Queues an encoded message. The messages of one turn of the event loop are written together. */
-  send(message: Uint8Array): void {
+  /** Whether a part of a frame has arrived since the sweep before the last. The client's heartbeats and inquiries wait behind that frame. */
+  get isReceiving(): boolean {
+    return this.clients.size > 0 && this.#partialBytes > 0 && this.#silentSweeps <= 1;
+  }
+
+  /** Queues an encoded message. The messages of one turn of the event loop are written together, and those of one stream in order. */
+  send(message: Uint8Array, stream?: string): void {
     if (this.#closed) return;
     const { traffic } = this.#owner;
     traffic.framesOut += 1;
     traffic.bytesOut += HEADER_BYTES + message.length;
-    this.#replies.push(message);
+    this.#replies.push(message, stream);
   }
 
   /** Stops reading: TCP slows the client down. */
@@ -141,7 +146,8 @@ export class ClientConnection {
    * connection; and if the client has ended, the write fails, which drops its unread requests.
    */
   beatIfPaused(): void {
-    if (this.takesNotices && this.#pauses.size > 0 && this.#replies.bytes === 0) this.send(HEARTBEAT);
+    const isUnheard = this.#pauses.size > 0 || this.isReceiving;
+    if (this.takesNotices && isUnheard && this.#replies.bytes === 0) this.send(HEARTBEAT);
   }
 
   /**

@@ -68,7 +68,10 @@ function createRead(message: ReadRequest, connection: Connection, take: () => bo
   const reply: ClientRead["reply"] = (outcome) => {
     if (!take()) return;
     const isSlow = typeof outcome !== "number" && connection.backlogBytes > UNREAD_BYTES_MAX;
-    connection.send(encodeReadReply({ client, id, outcome: isSlow ? ReadRefusal.Busy : outcome }));
+    connection.send(
+      encodeReadReply({ client, id, outcome: isSlow ? ReadRefusal.Busy : outcome }),
+      `reads ${client}`,
+    );
   };
   return { client: identityOf(client), topic, request, reply };
 }

@@ -132,14 +132,14 @@ export class ClientServer {
     for (const connection of [...this.#registry.of(client)]) {
       if (isLate) this.#sendNotice(connection, client);
       encoded ??= encodeReplicaMessage(message);
-      connection.send(encoded);
+      connection.send(encoded, client);
     }
   }
 
   /** Sends a notice to those connections of its client that know the optional members. */
   notify(notice: Notice): void {
     for (const connection of [...this.#registry.of(notice.client)])
-      if (connection.takesReports) connection.send(encodeNotice(notice, true));
+      if (connection.takesReports) connection.send(encodeNotice(notice, true), notice.client);
   }
 
   /**
@@ -332,6 +332,16 @@ export class ClientServer {
       const fault = connection.overdue(now, blocks ? blockingFrameTimeoutMillis : frameTimeoutMillis);
       if (fault === undefined) connection.beatIfPaused();
       else connection.close(fault);
+      if (connection.takesReports && connection.isReceiving) this.#reportReceiving(connection);
+    }
+  }
+
+  /** A request that is still arriving counts as progress, so that a client on a slow link does not send it to others too. */
+  #reportReceiving(connection: ClientConnection): void {
+    for (const client of connection.clients) {
+      const notice = this.#options.noticeFor(client);
+      const queue = { wait: 0, batchBytes: 0, ...notice.queue, isProgressing: true };
+      connection.send(encodeNotice({ ...notice, crowded: false, queue }, true));
     }
   }
 

@@ -9,12 +9,18 @@ const MESSAGE_OVERHEAD_BYTES = 256;
  * still reading.
  */
 const WRITE_BYTES = 262_144;
+/** A longer message lets the short messages of other streams go first. */
+const SHORT_BYTES_MAX = 16_384;
 
 /** The outgoing messages of one client connection. The messages of one turn of the event loop share a write. */
 export class ReplyQueue {
   readonly #socket: Writable;
   readonly #onChange: (bytes: number) => void;
   #messages: Uint8Array[] = [];
+  /** The long messages and the later ones of their streams. They join `#messages` just before they are written. */
+  #bulk: { readonly message: Uint8Array; readonly stream: string }[] = [];
+  /** The number of each stream's messages in `#bulk`. */
+  readonly #bulkCounts = new Map<string, number>();
   #bytes = 0;
   readonly #writing = new TurnTask(Phase.Replies, () => this.flush());
   /** Bytes that were given to the socket, and whose write has not completed. */
@@ -41,24 +47,48 @@ export class ReplyQueue {
     return nowMillis - this.#waitingSeenMillis;
   }
 
-  push(message: Uint8Array): void {
+  /** The messages of one stream keep their order. */
+  push(message: Uint8Array, stream = ""): void {
     // Copy a message that has to wait, so that it does not keep a whole pooled buffer in memory.
     const pinsPool = this.#bytesInFlight > 0 && message.length < WRITE_BYTES;
-    this.#messages.push(pinsPool ? message.slice() : message);
+    const kept = pinsPool ? message.slice() : message;
+    const before = this.#bulkCounts.get(stream) ?? 0;
+    if (message.length > SHORT_BYTES_MAX || before > 0) {
+      this.#bulk.push({ message: kept, stream });
+      this.#bulkCounts.set(stream, before + 1);
+    } else this.#messages.push(kept);
     this.#writing.schedule();
     this.#adjustBytes(message.length + MESSAGE_OVERHEAD_BYTES);
   }
 
   /** Writes the waiting messages for which the socket has room. */
   flush(): void {
-    while (this.#messages.length > 0 && this.#bytesInFlight < WRITE_BYTES) this.#write();
+    while (this.#messages.length + this.#bulk.length > 0 && this.#bytesInFlight < WRITE_BYTES) {
+      if (this.#bulk.length > 0) this.#releaseBulk();
+      this.#write();
+    }
   }
 
   /** Drops all messages. */
   close(): void {
     this.#messages = [];
+    this.#bulk = [];
     this.#adjustBytes(-this.#bytes);
     this.#closed = true;
+  }
+
+  #releaseBulk(): void {
+    let [count, length] = [0, 0];
+    for (const { message, stream } of this.#bulk) {
+      if (length >= WRITE_BYTES) break;
+      count += 1;
+      length += message.length;
+      this.#messages.push(message);
+      const left = (this.#bulkCounts.get(stream) ?? 0) - 1;
+      if (left > 0) this.#bulkCounts.set(stream, left);
+      else this.#bulkCounts.delete(stream);
+    }
+    this.#bulk.splice(0, count);
   }
 
   #write(): void {

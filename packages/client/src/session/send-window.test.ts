@@ -1,0 +1,38 @@
+import { LIMITS } from "@destiny/core/wire/limits";
+import { expect, test } from "vitest";
+import { SendWindow } from "./send-window.ts";
+
+/** Keeps the window full for this many bundles on a link with this rate, and returns the last latency. */
+function fill(window: SendWindow, bytesPerSecond: number, bundles: number): number {
+  const inFlight: { bytes: number; sentAt: number; servedBefore: number }[] = [];
+  let [now, latency] = [0, 0];
+  for (let i = 0; i < bundles; i += 1) {
+    const bytes = Math.min(window.bundleBytes, LIMITS.requestBytesMax);
+    while (inFlight.length < 8 && inFlight.reduce((sum, each) => sum + each.bytes, 0) < window.bytes)
+      inFlight.push({ bytes, sentAt: now, servedBefore: window.servedBytes });
+    for (const oldest of inFlight.splice(0, 1)) {
+      now += (oldest.bytes * 1e6) / bytesPerSecond;
+      latency = now - oldest.sentAt;
+      window.onAnswered(oldest, now);
+    }
+  }
+  return latency;
+}
+
+test("bundles reach the largest size on a fast link, and latency returns to a second when the link becomes thin", () => {
+  const window = new SendWindow(8);
+  fill(window, 50_000_000, 16);
+  expect(window.bundleBytes).toBeGreaterThanOrEqual(LIMITS.requestBytesMax);
+  expect(fill(window, 400_000, 60)).toBeLessThan(1_000_000);
+  expect(window.bundleBytes).toBeLessThan(50_000);
+});
+
+test("a coordinator's report limits bundles to its batches, but not below 32 KiB", () => {
+  const sizes = [100_000, 1].map((batchBytes) => {
+    const window = new SendWindow(8);
+    window.onReport({ wait: 0, batchBytes, isProgressing: true }, 0);
+    fill(window, 50_000_000, 16);
+    return window.bundleBytes;
+  });
+  expect(sizes).toEqual([100_000, 32_768]);
+});
