@@ -161,7 +161,7 @@ async function sendToPeers(frames: readonly Uint8Array[]): Promise<void> {
   await until("the peers link", () => linked.size === peers.length);
   // A correct host repeats its admission in every status period, because a peer may drop one.
   for (const frame of [...frames, ...frames, ...frames]) {
-    mesh.broadcast(frame, false);
+    mesh.broadcast(frame, null, true);
     await pause(200);
   }
   await mesh.close();

@@ -15,8 +15,8 @@ const WINDOW_BYTES_MAX = 67_108_864;
 const GROWTH_MAX = 4;
 /** A round trip that exceeds the base by less than this confirms the base. */
 const BASE_TOLERANCE_MICROS: Micros = 10_000;
-/** An unconfirmed base is valid for this time and this many round trips. Measuring it again costs one round trip. */
-const BASE_LIFE = { micros: 5_000_000, roundTrips: 50 };
+/** How often an unconfirmed base is measured again. That costs up to two round trips, so a distant peer has a longer period. */
+const BASE_PERIOD_MICROS = { near: 5_000_000, distant: 15_000_000 };
 
 /** What one acknowledgement shows about the newest chunk that it covers. */
 export interface WindowSample {
@@ -34,7 +34,7 @@ export class LinkWindow {
   bytes: number = FIRST_WINDOW_BYTES;
   /** The round trip without any queue of this link's own bytes. */
   base: Micros = Number.POSITIVE_INFINITY;
-  /** From this time on, the link must become empty once, so that the base is measured again. */
+  /** From this time on, the link sends one short chunk at a time, until the base is measured again. */
   baseExpiresAt: Micros = Number.POSITIVE_INFINITY;
   /** The smoothed round trip; 0 if unknown. */
   roundTrip: Micros = 0;
@@ -46,14 +46,16 @@ export class LinkWindow {
   /** Makes the next sample the base. The route may have changed, or other programs may keep a queue on it. */
   forgetBase(): void {
     this.base = Number.POSITIVE_INFINITY;
-    this.baseExpiresAt = Number.POSITIVE_INFINITY;
   }
 
   onSample({ roundTrip, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
     this.roundTrip += Math.round((roundTrip - this.roundTrip) / (this.roundTrip === 0 ? 1 : 4));
     this.base = Math.min(this.base, roundTrip);
-    if (roundTrip < this.base + BASE_TOLERANCE_MICROS)
-      this.baseExpiresAt = now + BASE_LIFE.micros + BASE_LIFE.roundTrips * this.base;
+    if (roundTrip < this.base + BASE_TOLERANCE_MICROS) {
+      const period = this.base < QUEUE_MICROS ? BASE_PERIOD_MICROS.near : BASE_PERIOD_MICROS.distant;
+      // A replica's links measure at the same moments. Otherwise each would take the others' queue in their uplink for its base.
+      this.baseExpiresAt = Math.ceil(now / period + 0.5) * period;
+    }
 
     const factor = (BASE_FACTOR * this.base + (isBusy ? BUSY_QUEUE_MICROS : QUEUE_MICROS)) / roundTrip;
     // A link without a queue is far from full, however long its round trip is.

@@ -4,7 +4,6 @@ import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import { UNMEASURED_LINKS } from "@destiny/core/kernel/peer-links";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
@@ -30,6 +29,7 @@ import { DiskWatch } from "../observability/disk-watch.ts";
 import type { ClientPort } from "../transport/clients/client-port.ts";
 import type { ClientServer } from "../transport/clients/client-server.ts";
 import type { Mesh } from "../transport/mesh/mesh.ts";
+import { type MeshLinks, processLinks } from "../transport/mesh/process-links.ts";
 import type { Refusals } from "./driver/refusals.ts";
 import { ReplicaDriver } from "./driver/replica-driver.ts";
 import { guestsOf, outsidersOf } from "./epochs/guests.ts";
@@ -104,6 +104,7 @@ export class EpochRun {
   readonly role: Role;
   readonly configuration: ReplicaConfiguration;
   readonly shared: SharedParts;
+  readonly links: MeshLinks = processLinks();
   readonly #options: EpochRunOptions;
   readonly #previousEpoch: Genesis | undefined;
   readonly #stopList = new StopList();
@@ -189,7 +190,7 @@ export class EpochRun {
     await driver.recover();
 
     const mesh = await openMesh({
-      ...{ ...this.#options, epoch, self, driver, log },
+      ...{ ...this.#options, epoch, self, driver, log, links: this.links },
       openSocket: this.shared.openSocket,
       isChangePending: () => this.#nextEpoch !== undefined || this.role !== "member",
       report: (peer, fault) => refusals.report(peer, fault),
@@ -202,7 +203,7 @@ export class EpochRun {
     if (!(replica instanceof Replica)) return;
     await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);
     if (this.#approvals !== undefined) this.#logAwaitedApproval();
-    const exports = new ExportServer({ configuration, store: disk.store, log });
+    const exports = new ExportServer({ configuration, store: disk.store, log, share: this.links.background });
     const clients = await openClientServer(configuration, { driver, replica, port, refusals, exports });
     this.#clients = clients;
     this.#stopList.onStop(() => clients.close());
@@ -297,7 +298,7 @@ export class EpochRun {
         localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
-      links: { ...UNMEASURED_LINKS, now: () => performance.now() * 1000 },
+      links: this.links,
       diskRoom: () => this.diskSpace?.roomBytes ?? null,
       ...withDescription(
         withHistory(checked, configuration, { store, identity: known.identity }),
@@ -331,8 +332,8 @@ export class EpochRun {
       signerSharesLog: configuration.externalSigner === undefined,
       separateCertificates: rulesOf(parametersOf(epoch)).separateCertificates,
       links: {
-        send: (to, frame) => this.#mesh?.send(to, frame),
-        broadcast: (frame, isUrgent) => this.#mesh?.broadcast(frame, isUrgent),
+        send: (to, frame, traffic) => this.#mesh?.send(to, frame, traffic),
+        broadcast: (frame, traffic, mayLinger) => this.#mesh?.broadcast(frame, traffic, mayLinger),
         pause: (peer) => this.#mesh?.pause(peer),
         resume: (peer) => this.#mesh?.resume(peer),
       },

@@ -43,7 +43,9 @@ async function logged(prepares: readonly Proposal[], separatesCertificates = tru
   const second = await Store.open(options);
   const reader = new MessageLog(second, new FrameCache(), separatesCertificates, HASH);
   const recovered = [...reader.records()].map(({ instance, message }) => encodeFrame(instance, message));
-  const served = [...reader.history({ instance: INSTANCE, to: 1, first: SEQ, last: SEQ })];
+  const served = [...reader.history({ instance: INSTANCE, to: 1, first: SEQ, last: SEQ })].map(
+    ({ frame }) => frame,
+  );
   await second.close();
   return { bytes, digests: [...recovered, ...served].map((frame) => digestOf(frame)) };
 }

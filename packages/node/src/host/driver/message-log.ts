@@ -1,6 +1,7 @@
 import type { HistoryRequest, LogRecord, Watermark } from "@destiny/core/effects/effects";
 import { decodeFrame, encodeFrame, SERVED_KINDS } from "@destiny/core/frames";
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
+import { type Traffic, trafficOfHistory } from "@destiny/core/link/traffic";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages";
 import type { Hash } from "@destiny/core/wire/value";
 import type { Store } from "../../store/store.ts";
@@ -59,13 +60,14 @@ export class MessageLog {
   }
 
   /** The frames that tell a peer the decisions of these slots, without those that the disk cannot read. */
-  *history({ instance, first, last }: HistoryRequest): Generator<Uint8Array> {
+  *history({ instance, first, last }: HistoryRequest): Generator<{ frame: Uint8Array; traffic: Traffic }> {
     for (const kind of SERVED_KINDS) {
       const records = this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX);
       const certificates = this.#certificates(instance, first, kind === MessageKind.Prepare ? last : -1);
       for (const { seq, value } of records) {
         const certified = joined(value, certificates.get(seq), this.#hash);
-        yield certified === null ? value : encodeFrame(instance, certified);
+        const frame = certified === null ? value : encodeFrame(instance, certified);
+        yield { frame, traffic: trafficOfHistory(instance, kind, seq) };
       }
     }
   }

@@ -12,6 +12,7 @@ import { encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { asError } from "@destiny/core/kernel/thrown";
+import { type Traffic, trafficOf } from "@destiny/core/link/traffic";
 import { EffectGate } from "@destiny/core/log/effect-gate";
 import { type Driven, drivenQueries } from "@destiny/core/replica/driven";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
@@ -47,8 +48,8 @@ const UNDER_WAY_MAX = 32_768;
 
 /** The connections to peers. */
 export interface Links {
-  send(to: ReplicaId, frame: Uint8Array): void;
-  broadcast(frame: Uint8Array, isUrgent: boolean): void;
+  send(to: ReplicaId, frame: Uint8Array, traffic: Traffic | null): void;
+  broadcast(frame: Uint8Array, traffic: Traffic | null, mayLinger: boolean): void;
   pause(peer: ReplicaId): void;
   resume(peer: ReplicaId): void;
 }
@@ -318,11 +319,13 @@ export class ReplicaDriver<R extends Driven> {
     const { links, reply } = this.#options;
     switch (effect.type) {
       case "send":
-        return links.send(effect.to, this.#frames.of(effect.instance, effect.message));
       case "broadcast": {
-        // A proof of execution is not urgent: peers only store it for clients that retry.
-        const isUrgent = !(effect.message instanceof ExecProof);
-        return links.broadcast(this.#frames.of(effect.instance, effect.message), isUrgent);
+        const { instance, message } = effect;
+        const frame = this.#frames.of(instance, message);
+        const traffic = trafficOf(instance, message, frame.length, effect.type === "broadcast");
+        if (effect.type === "send") return links.send(effect.to, frame, traffic);
+        // A proof of execution may linger: peers only store it for clients that retry.
+        return links.broadcast(frame, traffic, message instanceof ExecProof);
       }
       case "certify":
         return this.#jobs.certify(effect);
@@ -351,14 +354,17 @@ export class ReplicaDriver<R extends Driven> {
   }
 
   #serveHistory(request: HistoryRequest): void {
-    for (const frame of this.#log.history(request)) this.#options.links.send(request.to, frame);
+    for (const { frame, traffic } of this.#log.history(request))
+      this.#options.links.send(request.to, frame, traffic);
   }
 
   #serveState(request: StateRequest): void {
     const pieces = this.#pages.pieces(request);
     if (pieces === null) return;
     const { to, seq, ticket } = request;
-    this.#options.links.send(to, encodeFrame(ROOT, new StatePages({ seq, ticket, pieces })));
+    const message = new StatePages({ seq, ticket, pieces });
+    const frame = encodeFrame(ROOT, message);
+    this.#options.links.send(to, frame, trafficOf(ROOT, message, frame.length, false));
   }
 
   #fail(error: Error): void {

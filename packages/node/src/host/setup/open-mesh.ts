@@ -6,6 +6,7 @@ import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import { Mesh } from "../../transport/mesh/mesh.ts";
 import type { MeshFault, MeshPeer } from "../../transport/mesh/options.ts";
+import type { MeshLinks } from "../../transport/mesh/process-links.ts";
 import type { ReplicaDriver } from "../driver/replica-driver.ts";
 import { linkNameOf } from "../epochs/guests.ts";
 
@@ -29,6 +30,7 @@ export interface EpochMeshOptions {
   /** A member's position, or a guest's id. */
   readonly self: ReplicaId;
   readonly driver: ReplicaDriver<Driven>;
+  readonly links: MeshLinks;
   /** Whether the peers open their meshes at about the same time. */
   readonly gathers: boolean;
   readonly isChangePending: () => boolean;
@@ -55,6 +57,7 @@ export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
     cluster: linkNameOf(epoch),
     gatherMillis: gathers ? GATHER_MILLIS : undefined,
     limits: { backlogBytesMax: configuration.limits.meshBacklogBytesMax },
+    links: options.links,
     openSocket: options.openSocket,
     onFrame: driver.onFrame.bind(driver),
     onLink: (peer, up) => {

@@ -8,6 +8,7 @@ import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { encodeFrame, STATE_KINDS } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { BackgroundShare } from "@destiny/core/link/background-share";
 import { savedTree } from "@destiny/core/replica/tree-form";
 import { toHex } from "@destiny/core/wire/hex";
 import { MessageKind } from "@destiny/core/wire/messages";
@@ -28,6 +29,8 @@ type Serve = (socket: TLSSocket) => void;
 /** A cluster with one real store and export server. Each of its three addresses behaves as a test wants. */
 class Scene {
   readonly lines: string[] = [];
+  readonly links = { areSaturated: false };
+  readonly share = new BackgroundShare(this.links);
   readonly bed: ExportBed;
   readonly store: Store;
   readonly server: ExportServer;
@@ -37,7 +40,7 @@ class Scene {
     this.bed = bed;
     this.store = store;
     const configuration = present(bed.replicas[0], "a replica");
-    this.server = new ExportServer({ configuration, store, log: () => undefined });
+    this.server = new ExportServer({ configuration, store, share: this.share, log: () => undefined });
   }
 
   static async open(): Promise<Scene> {
@@ -181,6 +184,25 @@ test("a host key gets nothing from a cluster that has administrators", async () 
   await expect(fetched).rejects.toThrow(/^the key is not an administrator's/);
 });
 
+test("an export waits for its share while the links are saturated, and ends when they are not", async () => {
+  const scene = await Scene.open();
+  await scene.checkpoint(128, 3_000);
+  scene.links.areSaturated = true;
+  let served: TLSSocket | undefined;
+  const serve: Serve = (socket) => {
+    served = socket;
+    scene.honest(socket);
+  };
+  const fetched = scene.fetch([serve, serve, serve]);
+  await expect
+    .poll(() => served !== undefined && !scene.share.allows(served), { timeout: 10_000 })
+    .toBe(true);
+  await setTimeout(100);
+  expect(served?.writableEnded).toBe(false);
+  scene.links.areSaturated = false;
+  await fetched;
+});
+
 test("a former administrator gets nothing", async () => {
   const scene = await Scene.open();
   await scene.checkpoint(128, 1);
@@ -188,7 +210,12 @@ test("a former administrator gets nothing", async () => {
   const genesis = { ...replica.genesis, identity: toHex(clusterOf(replica.genesis)), epoch: 1 };
   const answerUnder = async (administrators: Genesis["administrators"]): Promise<number> => {
     const configuration = { ...replica, genesis: { ...genesis, ...(administrators && { administrators }) } };
-    const server = new ExportServer({ configuration, store: scene.store, log: () => undefined });
+    const server = new ExportServer({
+      configuration,
+      store: scene.store,
+      share: scene.share,
+      log: () => undefined,
+    });
     onTestFinished(() => server.close());
     const port = await scene.listen(0, (socket) => server.accept(socket, () => undefined));
     const { socket, request } = await scene.dial(port, 100);

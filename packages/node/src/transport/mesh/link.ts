@@ -1,13 +1,24 @@
 import type { TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Chunk, LinkScheduler } from "@destiny/core/link/link-scheduler";
+import type { Traffic } from "@destiny/core/link/traffic";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { Countdown } from "@destiny/system/time/running-time";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
+import { ChunkAssembler } from "./chunk-assembler.ts";
+import {
+  type ChunkStart,
+  decodeFlowFrame,
+  encodeAck,
+  encodeChunkStart,
+  FLOW_FRAME_BYTES,
+  FLOW_FRAME_TAG,
+} from "./flow-frames.ts";
 import { decodeHello, HELLO_BYTES } from "./hello.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 import type { Peer } from "./peer.ts";
 import { SendQueue } from "./send-queue.ts";
-import { HEARTBEAT_PROTOCOL } from "./tls.ts";
+import { FLOW_PROTOCOL, PROTOCOL } from "./tls.ts";
 
 /**
  * Maximum bytes per socket write: small enough that a slow peer completes writes before the stall timeout,
@@ -15,7 +26,7 @@ import { HEARTBEAT_PROTOCOL } from "./tls.ts";
  */
 const WRITE_BYTES = 262_144;
 const KEEP_ALIVE_MILLIS = 5_000;
-/** Maximum delay of a non-urgent frame. Sharing a write with later frames saves the peer a wake-up. */
+/** Maximum delay of a lingering frame or an acknowledgement. Sharing a write with later frames saves the peer a wake-up. */
 const LINGER_MILLIS = 20;
 
 /** The callbacks of a link. They are called one at a time, and never from within `send`. */
@@ -37,7 +48,10 @@ export interface LinkOptions {
   readonly limits: MeshLimits;
 }
 
-/** One TLS connection with a peer whose certificate is the pinned one: frames in, frames out. */
+/**
+ * One TLS connection with a peer whose certificate is the pinned one. Urgent frames go to the `SendQueue`, which the socket takes in
+ * order. Other frames wait in the `LinkScheduler`, which passes them to that queue in chunks.
+ */
 export class Link {
   readonly peer: Peer;
   /** Whether we dialled. */
@@ -50,6 +64,14 @@ export class Link {
   readonly #deadline: Countdown;
   /** Whether both ends negotiated heartbeats. A heartbeat is a repeated hello frame. */
   readonly #usesHeartbeats: boolean;
+  /** Null before the hello, and with an older peer, which gets all frames whole and in order. */
+  #scheduler: LinkScheduler<Uint8Array> | null = null;
+  /** By lane. */
+  readonly #assemblers: readonly [ChunkAssembler, ChunkAssembler];
+  /** The chunk whose bytes are the next frame. */
+  #chunkStart: ChunkStart | null = null;
+  /** Whether the next write measures the round trip. */
+  #isProbeDue = true;
   #opened = false;
   #closed = false;
   readonly #writing = new TurnTask(Phase.Peers, () => this.#flush());
@@ -76,7 +98,8 @@ export class Link {
     this.#limits = limits;
     this.#queue = new SendQueue(limits.backlogBytesMax);
     this.#parser = new FrameParser(HELLO_BYTES, this.#receive.bind(this));
-    this.#usesHeartbeats = socket.alpnProtocol === HEARTBEAT_PROTOCOL;
+    this.#usesHeartbeats = socket.alpnProtocol !== PROTOCOL;
+    this.#assemblers = [new ChunkAssembler(limits.frameBytesMax), new ChunkAssembler(limits.frameBytesMax)];
     this.#deadline = new Countdown(limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
@@ -85,30 +108,40 @@ export class Link {
     socket.on("close", () => this.close());
   }
 
-  /** Bytes of frames that wait, in the queue or in the socket. */
+  /** Bytes that wait for the socket, or for the peer's acknowledgement. */
   get backlogBytes(): number {
-    return this.#queue.bytes + this.#bytesInFlight;
+    const { waitingBytes = 0, inFlightBytes = 0 } = this.#scheduler ?? {};
+    return waitingBytes + Math.max(inFlightBytes, this.#queue.bytes + this.#bytesInFlight);
   }
 
   /** Accepts the peer's hello: cancels the handshake deadline and allows frames of full size. */
-  open(): void {
+  open(scheduler: LinkScheduler<Uint8Array>): void {
     this.#deadline.stop();
     this.#opened = true;
     this.#parser.frameBytesMax = this.#limits.frameBytesMax;
+    if (this.#socket.alpnProtocol !== FLOW_PROTOCOL) return;
+    this.#scheduler = scheduler;
+    this.#writing.schedule();
   }
 
   /**
-   * Queues a frame, or drops it if the queue is full. Urgent frames of one event loop iteration are written
-   * together. A non-urgent frame waits up to {@link LINGER_MILLIS} to share a write with an urgent one.
+   * Queues a frame, or drops it if its queue is full. The frames of one event loop iteration are written
+   * together. A frame that may linger waits up to {@link LINGER_MILLIS} to share a write with another.
    */
-  send(frame: Uint8Array, isUrgent = true): void {
-    if (!this.#queue.push(frame)) {
+  send(frame: Uint8Array, traffic: Traffic | null = null, mayLinger = false): void {
+    const scheduler = this.#scheduler;
+    const waitingBytes = scheduler?.waitingBytes ?? 0;
+    if (waitingBytes > 0 && waitingBytes + this.#queue.bytes + frame.length > this.#limits.backlogBytesMax)
       this.peer.statistics.framesDropped += 1;
-      return;
-    }
-    if (isUrgent) this.#writing.schedule();
-    // A write does not cancel the timer, which would cost more than an occasional early write.
-    else this.#lingerTimer ??= setTimeout(this.#endLingering, LINGER_MILLIS).unref();
+    else if (traffic !== null && scheduler?.push(frame, frame.length, traffic) === true) {
+      this.peer.statistics.framesDropped += scheduler.droppedCount;
+      scheduler.droppedCount = 0;
+      // Chunks are released at once, so frames keep their order as long as the window has room.
+      this.#releaseChunks(scheduler);
+      if (this.#queue.bytes > 0) this.#writing.schedule();
+    } else if (!this.#queue.push(frame)) this.peer.statistics.framesDropped += 1;
+    else if (mayLinger) this.#writeSoon();
+    else this.#writing.schedule();
   }
 
   /** Stops reading, so that TCP slows the peer down. Frames that were already read may still be delivered. */
@@ -134,7 +167,8 @@ export class Link {
    */
   beat(heartbeat: Uint8Array): boolean {
     if (!this.#usesHeartbeats || !this.#opened) return false;
-    if (!this.#hasWritten && this.backlogBytes === 0) this.send(heartbeat);
+    this.#isProbeDue = true;
+    if (!this.#hasWritten && this.#bytesInFlight === 0) this.send(heartbeat);
     this.#hasWritten = false;
     const excused = this.#hasRead || this.#socket.isPaused();
     this.#silentHeartbeats = excused ? 0 : this.#silentHeartbeats + 1;
@@ -148,7 +182,9 @@ export class Link {
     this.#closed = true;
     this.#deadline.stop();
     this.#parser.stop();
-    this.peer.statistics.framesDropped += this.#queue.length + this.#framesInFlight;
+    this.peer.statistics.framesDropped +=
+      this.#queue.length + this.#framesInFlight + (this.#scheduler?.waitingCount ?? 0);
+    this.#scheduler = null;
     this.#queue.clear();
     this.#bytesInFlight = 0;
     this.#socket.destroy();
@@ -167,15 +203,82 @@ export class Link {
   #receive(frame: Uint8Array): void {
     this.peer.statistics.framesIn += 1;
     if (!this.#opened) return this.#owner.onHello(this, frame);
+    const scheduler = this.#scheduler;
+    if (scheduler !== null) {
+      if (this.#chunkStart !== null) return this.#onChunkBytes(scheduler, this.#chunkStart, frame);
+      if (frame.length === FLOW_FRAME_BYTES && frame[0] === FLOW_FRAME_TAG)
+        return this.#onFlowFrame(scheduler, frame);
+    }
     const isHeartbeat =
       this.#usesHeartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
     if (!isHeartbeat) this.#owner.onFrame(this.peer.id, frame);
   }
 
+  #onFlowFrame(scheduler: LinkScheduler<Uint8Array>, frame: Uint8Array): void {
+    const flow = decodeFlowFrame(frame);
+    if ("chunks" in flow) {
+      if (!scheduler.onAck(flow)) this.close("flow");
+      else if (scheduler.waitingBytes > 0) this.#writing.schedule();
+    } else if (flow.hasBytes) this.#chunkStart = flow;
+    else {
+      scheduler.onChunk({ ...flow, bytes: 0 });
+      if (flow.asksForAck) this.#writing.schedule();
+    }
+  }
+
+  #onChunkBytes(scheduler: LinkScheduler<Uint8Array>, start: ChunkStart, bytes: Uint8Array): void {
+    const assembler = this.#assemblers[start.lane];
+    if (!assembler.accepts(bytes, start.restBytes)) return this.close("flow");
+
+    this.#chunkStart = null;
+    scheduler.onChunk({ ...start, bytes: bytes.length });
+    if (start.asksForAck) this.#writing.schedule();
+    else this.#writeSoon();
+    const frame = assembler.add(bytes, start.restBytes);
+    if (frame !== null) this.#owner.onFrame(this.peer.id, frame);
+  }
+
+  /** Keeps at most one write ahead of the socket, even if the peer acknowledges chunks that it has not read. */
+  #releaseChunks(scheduler: LinkScheduler<Uint8Array>): void {
+    while (this.#queue.bytes < WRITE_BYTES) {
+      const chunk = scheduler.next();
+      if (chunk === null) break;
+      this.#queueChunk(chunk);
+    }
+    if (scheduler.isHeldBack) this.#writeSoon();
+  }
+
+  #queueChunk(chunk: Chunk<Uint8Array>): void {
+    const { item, offset, bytes } = chunk;
+    this.#queue.pushAlways(encodeChunkStart(chunk));
+    if (item !== null) this.#queue.pushAlways(item.subarray(offset, offset + bytes));
+  }
+
+  /** Adds the acknowledgement, the probe and the chunks that are due to the next write. */
+  #queueFlowFrames(scheduler: LinkScheduler<Uint8Array>): void {
+    if (scheduler.chunksToAck > 0) this.#queue.pushAlways(encodeAck(scheduler.takeAck()));
+    const probe = this.#isProbeDue ? scheduler.probe() : null;
+    this.#isProbeDue = false;
+    if (probe !== null) this.#queueChunk(probe);
+    if (scheduler.waitingBytes > 0) this.#releaseChunks(scheduler);
+  }
+
+  /** A write does not cancel the timer, which would cost more than an occasional early write. */
+  #writeSoon(): void {
+    this.#lingerTimer ??= setTimeout(this.#endLingering, LINGER_MILLIS).unref();
+  }
+
   readonly #endLingering = (): void => {
     this.#lingerTimer = null;
-    if (this.#queue.length > 0) this.#writing.schedule();
+    if (this.#hasOutput) this.#writing.schedule();
   };
+
+  get #hasOutput(): boolean {
+    const scheduler = this.#scheduler;
+    return (
+      this.#queue.length > 0 || (scheduler !== null && scheduler.chunksToAck + scheduler.waitingBytes > 0)
+    );
+  }
 
   /**
    * Writes queued frames. Only one write is in progress at a time: its completion shows that the peer is
@@ -183,6 +286,7 @@ export class Link {
    */
   #flush(): void {
     if (this.#closed || this.#bytesInFlight > 0) return;
+    if (this.#scheduler !== null) this.#queueFlowFrames(this.#scheduler);
     const waiting = this.#queue.length;
     const pieces = this.#queue.take(WRITE_BYTES);
     const last = pieces.pop();
@@ -206,6 +310,6 @@ export class Link {
     this.peer.statistics.framesOut += this.#framesInFlight;
     this.#bytesInFlight = 0;
     this.#framesInFlight = 0;
-    if (this.#queue.length > 0) this.#flush();
+    if (this.#hasOutput) this.#flush();
   };
 }

@@ -37,12 +37,16 @@ test("two replicas exchange frames of all sizes, in order", async () => {
   expect([...zero.faults, ...one.faults]).toEqual([]);
 });
 
-test("what is not urgent waits for the next frame, or leaves by itself after a moment", async () => {
+test("a frame that may linger waits for the next frame, or leaves by itself after a moment", async () => {
   const [zero, one] = [await bed.open(0), await bed.open(1)];
-  await until(() => zero.mesh.linked(1) && one.mesh.linked(0) && zero.mesh.backlogBytes(1) === 0);
+  await until(
+    () =>
+      [zero, one].every(({ mesh }) => mesh.statistics()[0]?.framesIn === 3) &&
+      zero.mesh.backlogBytes(1) === 0,
+  );
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   try {
-    zero.mesh.broadcast(Buffer.from("first"), false);
+    zero.mesh.broadcast(Buffer.from("first"), null, true);
     for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
     expect(zero.mesh.backlogBytes(1)).toBeGreaterThan(0);
     zero.mesh.send(1, Buffer.from("second"));
@@ -52,7 +56,7 @@ test("what is not urgent waits for the next frame, or leaves by itself after a m
     vi.useRealTimers();
   }
   await until(() => one.frames.length === 2 && zero.mesh.backlogBytes(1) === 0);
-  zero.mesh.broadcast(Buffer.from("third"), false);
+  zero.mesh.broadcast(Buffer.from("third"), null, true);
   await until(() => one.frames.length === 3);
   expect(one.frames.map(({ frame }) => text(frame))).toEqual(["first", "second", "third"]);
 });
@@ -66,15 +70,15 @@ test("three replicas: a broadcast reaches each other one once, and the totals ag
     for (const { from, frame } of frames) expect(text(frame)).toBe(`from ${from}`);
 
   const [zero, one] = all;
-  await until(() => zero?.mesh.statistics()[0]?.framesOut === 2);
+  // The hello, the broadcast, a probe and the acknowledgement of the peer's probe.
+  const totals = () => all.flatMap(({ mesh }) => mesh.statistics());
+  await until(() => totals().every(({ framesIn, framesOut }) => framesIn === 4 && framesOut === 4));
   const [toOne] = zero?.mesh.statistics() ?? [];
   const [toZero] = one?.mesh.statistics() ?? [];
   expect(toOne).toMatchObject({
     peer: 1,
     linked: true,
     links: 1,
-    framesIn: 2,
-    framesOut: 2,
     framesDropped: 0,
   });
   expect([toOne?.bytesIn, toOne?.bytesOut]).toEqual([toZero?.bytesOut, toZero?.bytesIn]);

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
+import type { Traffic } from "@destiny/core/link/traffic";
 import { runningMillis } from "@destiny/system/time/running-time";
 import type { Fingerprint } from "../../identity/fingerprint.ts";
 import { checkOptions, limitsOf } from "./check-options.ts";
@@ -12,16 +13,19 @@ import { Link, type LinkOwner } from "./link.ts";
 import { Listener } from "./listener.ts";
 import type { MeshFault, MeshGuest, MeshLimits, MeshOptions, PeerStatistics } from "./options.ts";
 import { newPeer, type Peer } from "./peer.ts";
+import { type MeshLinks, processLinks } from "./process-links.ts";
 import { clientOptions, serverOptions } from "./tls.ts";
 
 /** The most bytes of frames that are kept for one peer whose first link is not up yet. */
 const EARLY_BYTES_MAX = 4 * 1_048_576;
+/** The part of a peer's backlog that bulk may take, so that urgent frames always have room. */
+const BULK_SHARE = 0.75;
 const DRAIN_POLL_MILLIS = 2;
 
 /**
  * The TLS links between this replica and all others: one per pair, mutually authenticated by pinned
- * certificates. The replica with the higher id dials, and redials indefinitely. Frames on one link arrive in
- * order and unaltered. Frames to a disconnected or slow peer are dropped.
+ * certificates. The replica with the higher id dials, and redials indefinitely. Frames of one class arrive in
+ * order and unaltered, and urgent ones overtake bulk. Frames to a disconnected or slow peer are dropped.
  *
  * A connection comes from a `Dialer` (outgoing) or the `Listener` (incoming). After the TLS handshake,
  * `#onSecure` checks the certificate, creates a `Link` and sends a hello. `#onHello` checks the peer's hello
@@ -31,6 +35,7 @@ export class Mesh {
   readonly #options: MeshOptions;
   readonly #limits: MeshLimits;
   readonly #hello: Hello;
+  readonly #schedulers: MeshLinks;
   readonly #peers = new Map<ReplicaId, Peer>();
   readonly #guests = new Map<ReplicaId, Peer>();
   readonly #peersByFingerprint = new Map<Fingerprint, Peer>();
@@ -55,6 +60,7 @@ export class Mesh {
   private constructor(options: MeshOptions, limits: MeshLimits) {
     this.#options = options;
     this.#limits = limits;
+    this.#schedulers = options.links ?? processLinks();
     this.#hello = { version: MESH_VERSION, cluster: options.cluster, replica: options.self };
     for (const address of options.peers) {
       const peer = newPeer(address);
@@ -106,20 +112,20 @@ export class Mesh {
 
   /**
    * Queues a frame for a peer or a guest, or drops it. The frame is held until it is written, so its bytes
-   * must not change any more. Never blocks, whatever the peer does.
+   * must not change any more. Never blocks, whatever the peer does. A frame without `traffic` is urgent.
    */
-  send(to: ReplicaId, frame: Uint8Array): void {
+  send(to: ReplicaId, frame: Uint8Array, traffic: Traffic | null = null): void {
     this.#checkFrame(frame);
     const peer = this.#peer(to);
-    if (peer !== undefined) this.#sendTo(peer, frame);
+    if (peer !== undefined) this.#sendTo(peer, frame, traffic, false);
   }
 
   /**
-   * Queues a frame for all peers. A non-urgent frame is delayed briefly to share a write with later frames.
+   * Queues a frame for all peers. A frame that may linger is delayed briefly to share a write with later frames.
    */
-  broadcast(frame: Uint8Array, isUrgent = true): void {
+  broadcast(frame: Uint8Array, traffic: Traffic | null = null, mayLinger = false): void {
     this.#checkFrame(frame);
-    for (const peer of this.#peers.values()) this.#sendTo(peer, frame, isUrgent);
+    for (const peer of this.#peers.values()) this.#sendTo(peer, frame, traffic, mayLinger);
   }
 
   /** Bytes that wait for a peer. */
@@ -207,11 +213,11 @@ export class Mesh {
     );
   }
 
-  #sendTo(peer: Peer, frame: Uint8Array, isUrgent = true): void {
+  #sendTo(peer: Peer, frame: Uint8Array, traffic: Traffic | null, mayLinger: boolean): void {
     const { link, early } = peer;
-    if (link !== undefined) link.send(frame, isUrgent);
+    if (link !== undefined) link.send(frame, traffic, mayLinger);
     else if (early !== undefined && early.bytes + frame.length <= EARLY_BYTES_MAX) {
-      early.frames.push(frame);
+      early.frames.push([frame, traffic]);
       early.bytes += frame.length;
     } else peer.statistics.framesDropped += 1;
   }
@@ -264,13 +270,13 @@ export class Mesh {
     if (fault !== undefined) return link.close(fault);
     // The new link replaces the old: a restarted peer reconnects before its old connection times out.
     peer.link?.close();
-    link.open();
+    link.open(this.#schedulers.open(peer.id, BULK_SHARE * this.#limits.backlogBytesMax));
     peer.link = link;
     peer.statistics.links += 1;
     this.#onAuthenticated.get(link)?.();
     this.#unreachable.delete(peer.id);
     if (peer.paused) link.pause();
-    for (const frame of peer.early?.frames ?? []) link.send(frame);
+    for (const [frame, traffic] of peer.early?.frames ?? []) link.send(frame, traffic);
     peer.early = undefined;
     this.#options.log("link up", { peer: peer.id });
     this.#options.onLink(peer.id, true);
@@ -280,7 +286,10 @@ export class Mesh {
     const { peer } = link;
     this.#links.delete(link);
     const wasLive = peer.link === link;
-    if (wasLive) peer.link = undefined;
+    if (wasLive) {
+      peer.link = undefined;
+      this.#schedulers.close(peer.id);
+    }
     if (this.#closed) return;
     if (link.dialled) this.#dialers.get(peer.id)?.retry();
     if (fault !== undefined) this.#report(peer.id, fault);

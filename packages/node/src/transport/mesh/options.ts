@@ -1,6 +1,7 @@
 import type { OpenSocket } from "@destiny/client/links/open-socket";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Fingerprint } from "../../identity/fingerprint.ts";
+import type { MeshLinks } from "./process-links.ts";
 
 /** Another replica: where it listens, and the one certificate that is its identity. */
 export interface MeshPeer {
@@ -62,7 +63,8 @@ export const DEFAULT_LIMITS: MeshLimits = {
  * authenticate. `certificate`: not the pinned one. `resumed`: a session instead of a certificate.
  * `direction`: a lower id dialled us. `hello`: not a hello. `version`, `cluster`, `claim`: a hello of other
  * software, another cluster or another replica. `frame-length`: zero or above the limit. `stalled`: did not
- * read. `silent`: sent nothing, not even a heartbeat.
+ * read. `silent`: sent nothing, not even a heartbeat. `flow`: a chunk that does not fit its frame, or an
+ * acknowledgement of chunks that were not sent.
  */
 export type MeshFault =
   | "crowded"
@@ -76,6 +78,7 @@ export type MeshFault =
   | "cluster"
   | "claim"
   | "frame-length"
+  | "flow"
   | "stalled"
   | "silent";
 
@@ -100,6 +103,8 @@ export interface MeshOptions {
    * and keeps frames for a peer whose first link is not up yet. No such time if absent.
    */
   readonly gatherMillis?: number | undefined;
+  /** Where the mesh keeps its schedulers, if the caller wants to read their measurements. */
+  readonly links?: MeshLinks;
   readonly limits?: Partial<MeshLimits>;
   /** Opens the TCP connections to peers; direct ones by default. */
   readonly openSocket?: OpenSocket | undefined;
@@ -115,7 +120,7 @@ export interface MeshOptions {
   readonly log: MeshLog;
 }
 
-/** Totals for one peer since the mesh opened, over all links. Hellos and headers count too. */
+/** Totals for one peer since the mesh opened, over all links. Hellos, headers and flow control count too. */
 export interface PeerStatistics {
   readonly peer: ReplicaId;
   linked: boolean;
@@ -126,7 +131,7 @@ export interface PeerStatistics {
   /** Frames handed to the socket whole. */
   framesOut: number;
   /**
-   * Frames dropped because the queue was full, there was no link, or it went down before they were written.
+   * Frames dropped because they were stale, the queue was full, there was no link, or it went down before they were written.
    */
   framesDropped: number;
 }

@@ -1,10 +1,11 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Traffic } from "@destiny/core/link/traffic";
 import type { MeshFault, MeshPeer, PeerStatistics } from "./options.ts";
 
 /** The operations that the mesh uses on an established link. */
 export interface LiveLink {
   readonly backlogBytes: number;
-  send(frame: Uint8Array, isUrgent?: boolean): void;
+  send(frame: Uint8Array, traffic: Traffic | null, mayLinger: boolean): void;
   pause(): void;
   resume(): void;
   close(fault?: MeshFault): void;
@@ -20,7 +21,7 @@ export interface Peer {
   /** Whether reading from this peer is paused. Also applies to later links. */
   paused: boolean;
   /** The frames that wait for the peer's first link; undefined if none may wait. */
-  early: { readonly frames: Uint8Array[]; bytes: number } | undefined;
+  early: { readonly frames: [Uint8Array, Traffic | null][]; bytes: number } | undefined;
 }
 
 export function newPeer(address: MeshPeer): Peer {

@@ -51,6 +51,12 @@ export class SendQueue {
     return true;
   }
 
+  /** Queues a frame that must not be lost. The caller bounds the bytes of such frames. */
+  pushAlways(frame: Uint8Array): void {
+    this.#frames.push(frame);
+    this.#bytes += HEADER_BYTES + frame.length;
+  }
+
   /**
    * Removes and returns the next pieces of the byte stream, at most `bytesMax` bytes in total. `bytesMax`
    * must be at least 32 KiB. The result is empty only if the queue is empty.

@@ -13,8 +13,10 @@ import type { MeshOptions } from "./options.ts";
 export const PROTOCOL = "destiny/1";
 /** The ALPN name of the mesh protocol with heartbeats. Older replicas only offer {@link PROTOCOL}. */
 export const HEARTBEAT_PROTOCOL = "destiny/2";
+/** The ALPN name of the mesh protocol with heartbeats, and with bulk in acknowledged chunks. */
+export const FLOW_PROTOCOL = "destiny/3";
 /** The ALPN protocols that a replica offers and accepts, in order of preference. */
-export const PROTOCOLS: readonly string[] = [HEARTBEAT_PROTOCOL, PROTOCOL];
+export const PROTOCOLS: readonly string[] = [FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, PROTOCOL];
 
 /** TLS 1.3 alone, AES-128-GCM first, no tickets, and no authority but the peers' own certificates. */
 function contextOptions(options: MeshOptions): SecureContextOptions {

@@ -1,0 +1,65 @@
+import { expect, test } from "vitest";
+import { Body } from "../wire/catch-up.ts";
+import { MessageKind, NOTHING, Proposal } from "../wire/messages.ts";
+import { Value } from "../wire/value.ts";
+import { Lane, trafficOf, trafficOfHistory } from "./traffic.ts";
+
+const valueOfSize = (bytes: number): Value => Value.of(new Uint8Array(bytes), () => "d".repeat(32));
+
+function prepare(bytes: number, view = 0): Proposal {
+  const value = valueOfSize(bytes);
+  const header = { kind: MessageKind.Prepare, view, seq: 7, digest: value.digest, extension: 0 };
+  return new Proposal({ ...header, certificate: NOTHING, share: NOTHING, value, evidence: [] });
+}
+
+test.for([
+  "Commit",
+  "ViewChange",
+  "NewView",
+  "PbftViewChange",
+  "PbftViewChangeForward",
+  "PbftNewView",
+  "SbftViewChange",
+  "SbftViewChangeForward",
+  "Anchor",
+] as const)("a %s of any size is urgent", (name) => {
+  for (const bytes of [200, 100_000])
+    expect(trafficOf(0, { kind: MessageKind[name] }, bytes, true)).toBeNull();
+});
+
+test("a broadcast proposal is bulk by the size of its value, not of its evidence", () => {
+  expect(trafficOf(0, prepare(9_000), 9_200, true)).toMatchObject({
+    lane: Lane.Bulk,
+    isSmall: false,
+    duplicateOf: null,
+  });
+  expect(trafficOf(0, prepare(100), 9_200, true)).toMatchObject({ lane: Lane.Bulk, isSmall: true });
+});
+
+test("answers are background traffic, in which a proof follows its value", () => {
+  for (const message of [prepare(100), { kind: MessageKind.StatePages }])
+    expect(trafficOf(0, message, 9_000, false)).toMatchObject({ lane: Lane.Background, isSmall: false });
+  expect(trafficOf(0, { kind: MessageKind.Commit }, 200, false)).toMatchObject({
+    lane: Lane.Background,
+    isSmall: true,
+  });
+  expect(trafficOf(0, { kind: MessageKind.CommitSig }, 200, false)).toBeNull();
+});
+
+test("each answer with a proposal's value is its duplicate, unless its view or instance differs", () => {
+  const names = trafficOf(0, prepare(9_000), 9_200, true)?.names;
+  const answers = [
+    trafficOf(0, prepare(9_000), 9_200, false),
+    trafficOf(0, new Body({ value: valueOfSize(9_000) }), 9_200, false),
+    trafficOfHistory(0, MessageKind.Prepare, 7),
+    trafficOf(0, prepare(9_000, 1), 9_200, false),
+    trafficOf(1, prepare(9_000), 9_200, false),
+  ];
+  expect(answers.map((each) => names?.includes(each?.duplicateOf ?? ""))).toEqual([
+    true,
+    true,
+    true,
+    false,
+    false,
+  ]);
+});

@@ -1,0 +1,91 @@
+import { randomBytes } from "node:crypto";
+import type { TLSSocket } from "node:tls";
+import { Lane, type Traffic } from "@destiny/core/link/traffic";
+import { FrameParser } from "@destiny/core/wire/frame-parser";
+import { certify, framed, helloFrame, TestBed, until } from "@destiny/testkit/node/mesh-test-bed";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { encodeAck, encodeChunkStart } from "./flow-frames.ts";
+import { HELLO_BYTES } from "./hello.ts";
+import { processLinks } from "./process-links.ts";
+import { FLOW_PROTOCOL, HEARTBEAT_PROTOCOL } from "./tls.ts";
+
+const BULK: Traffic = { lane: Lane.Bulk, instance: 0, isSmall: false, names: [], duplicateOf: null };
+const certificates = await certify(2);
+let bed: TestBed;
+
+beforeEach(() => {
+  bed = new TestBed(certificates);
+});
+afterEach(() => bed.close());
+
+function greet(protocol: string): TLSSocket {
+  const socket = bed.dial(0, certificates[1], { ALPNProtocols: [protocol] });
+  socket.write(helloFrame(1));
+  return socket;
+}
+
+function chunk(bytes: number, restBytes: number): Uint8Array[] {
+  const header = { lane: Lane.Bulk, bytes, restBytes, waitingBytes: restBytes, asksForAck: false };
+  return [encodeChunkStart(header), new Uint8Array(bytes)];
+}
+
+test("frames of both lanes arrive whole and in order, and are all acknowledged", async () => {
+  const links = processLinks();
+  const [zero, one] = [await bed.open(0, {}, { links }), await bed.open(1)];
+  await until(() => links.of(1).roundTrip > 0);
+  // One frame has the form of an acknowledgement.
+  const bulk = [randomBytes(1_500_000), Buffer.alloc(10, 0xff), randomBytes(5_000)];
+  const background = [randomBytes(300_001), randomBytes(1)];
+  for (const frame of bulk) zero.mesh.send(1, frame, BULK);
+  for (const frame of background) zero.mesh.send(1, frame, { ...BULK, lane: Lane.Background });
+  await until(() => links.of(1).queuedBytes === 0);
+  const sent = [...background, ...bulk];
+  expect(one.frames.map(({ frame }) => sent.findIndex((each) => each.equals(frame)))).toEqual([
+    0, 1, 2, 3, 4,
+  ]);
+  zero.mesh.send(1, new Uint8Array(100), BULK);
+  await until(() => links.of(1).queuedBytes === 0);
+});
+
+test("a vote after 2 MB of bulk for a paused peer arrives behind one window, with the rest announced", async () => {
+  const links = processLinks();
+  const states: ReturnType<typeof links.of>[] = [];
+  const zero = await bed.open(0, {}, { links, onFrame: () => states.push(links.of(1)) });
+  const one = await bed.open(1);
+  await until(() => zero.mesh.linked(1) && one.mesh.linked(0));
+  zero.mesh.pause(1);
+  one.mesh.send(0, new Uint8Array(2e6), BULK);
+  await new Promise((resolve) => setTimeout(resolve, 30));
+  one.mesh.send(0, Buffer.from("vote"));
+  zero.mesh.resume(1);
+  await until(() => states.length === 2);
+  expect(states[0]?.incomingBytes).toBeGreaterThan(1.95e6);
+  await one.mesh.close();
+  await until(() => !links.of(1).isUp);
+  expect(links.of(1)).toMatchObject({ receivedBytes: 2e6, incomingBytes: 0 });
+});
+
+test("an older peer gets whole frames in order, and no flow control", async () => {
+  const links = processLinks();
+  const zero = await bed.open(0, {}, { links });
+  const lengths: number[] = [];
+  const parser = new FrameParser(1e6, (frame) => lengths.push(frame.length));
+  greet(HEARTBEAT_PROTOCOL).on("data", (bytes) => parser.push(bytes));
+  await until(() => links.of(1).isUp);
+  zero.mesh.send(1, new Uint8Array(500_000), BULK);
+  zero.mesh.send(1, new Uint8Array(3));
+  await until(() => lengths.length >= 3);
+  expect(lengths).toEqual([HELLO_BYTES, 500_000, 3]);
+});
+
+test.each([
+  ["an acknowledgement of no chunk", [encodeAck({ chunks: 0, heldMicros: 0, isBusy: false })]],
+  ["an acknowledgement of unsent chunks", [encodeAck({ chunks: 9, heldMicros: 0, isBusy: false })]],
+  ["a chunk of a frame above the limit", chunk(1, 16 << 20)],
+  ["a chunk that lengthens its frame", [...chunk(5, 5), ...chunk(6, 0)]],
+])("%s closes the link", async (_, frames) => {
+  const zero = await bed.open(0);
+  greet(FLOW_PROTOCOL).write(Buffer.concat(frames.map(framed)));
+  await until(() => zero.faults.length > 0);
+  expect([zero.faults, zero.links, zero.frames]).toEqual([[{ peer: 1, fault: "flow" }], ["+1", "-1"], []]);
+});
