@@ -148,7 +148,7 @@ export class LinkScheduler<Item> {
     const hasRoom = measuresBase ? this.inFlightBytes === 0 : this.inFlightBytes < window.bytes;
     const message = hasRoom ? this.#nextMessage() : undefined;
     if (message === undefined) return this.#announcedBytes === 0 ? this.probe() : null;
-    if (measuresBase) window.forgetBase();
+    if (measuresBase) window.onMeasuring();
     return this.#cut(message, measuresBase, now);
   }
 

@@ -13,9 +13,11 @@ const FIRST_WINDOW_BYTES = 32_768;
 const WINDOW_BYTES_MAX = 67_108_864;
 /** The window grows to at most this multiple of the bytes that were in flight. */
 const GROWTH_MAX = 4;
+/** After a queue was too long, the window grows only by this factor in a round trip, for this time. */
+const CAUTIOUS = { growth: 1.25, micros: 1_000_000 };
 /** A round trip that exceeds the base by less than this confirms the base. */
 const BASE_TOLERANCE_MICROS: Micros = 10_000;
-/** How often an unconfirmed base is measured again. That costs up to two round trips, so a distant peer has a longer period. */
+/** How often an unconfirmed base is measured again. That costs up to three round trips, so a distant peer has a longer period. */
 const BASE_PERIOD_MICROS = { near: 5_000_000, distant: 15_000_000 };
 
 /** What one acknowledgement shows about the newest chunk that it covers. */
@@ -38,32 +40,51 @@ export class LinkWindow {
   baseExpiresAt: Micros = Number.POSITIVE_INFINITY;
   /** The smoothed round trip; 0 if unknown. */
   roundTrip: Micros = 0;
+  /** Null unless the base is being measured again. */
+  #measuresUntil: Micros | null = null;
+  /** When a round trip last exceeded its aim. */
+  #exceededAt: Micros = Number.NEGATIVE_INFINITY;
 
   get chunkBytes(): number {
     return Math.min(Math.max(Math.floor(this.bytes / 3), CHUNK_BYTES_MIN), CHUNK_BYTES_MAX);
   }
 
-  /** Makes the next sample the base. The route may have changed, or other programs may keep a queue on it. */
-  forgetBase(): void {
+  /** Notes a short chunk on the empty link. The route may have changed, or other programs may keep a queue on it. */
+  onMeasuring(): void {
+    if (this.#measuresUntil !== null) return;
     this.base = Number.POSITIVE_INFINITY;
+    // The replica's other links need one round trip to become empty, and one to measure.
+    this.#measuresUntil = this.baseExpiresAt + 2 * this.roundTrip;
   }
 
-  onSample({ roundTrip, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
+  onSample(sample: WindowSample, now: Micros): void {
+    const { roundTrip } = sample;
     this.roundTrip += Math.round((roundTrip - this.roundTrip) / (this.roundTrip === 0 ? 1 : 4));
     this.base = Math.min(this.base, roundTrip);
-    if (roundTrip < this.base + BASE_TOLERANCE_MICROS) {
+    if (
+      this.#measuresUntil === null
+        ? roundTrip < this.base + BASE_TOLERANCE_MICROS
+        : now >= this.#measuresUntil
+    ) {
       const period = this.base < QUEUE_MICROS ? BASE_PERIOD_MICROS.near : BASE_PERIOD_MICROS.distant;
       // A replica's links measure at the same moments. Otherwise each would take the others' queue in their uplink for its base.
       this.baseExpiresAt = Math.ceil(now / period + 0.5) * period;
+      this.#measuresUntil = null;
     }
+    this.#resize(sample, now);
+  }
 
+  #resize({ roundTrip, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
     const factor = (BASE_FACTOR * this.base + (isBusy ? BUSY_QUEUE_MICROS : QUEUE_MICROS)) / roundTrip;
-    // A link without a queue is far from full, however long its round trip is.
-    const isEmpty = roundTrip < this.base + QUEUE_MICROS / 4;
+    if (factor < 1) this.#exceededAt = now;
+    const isCautious = now - this.#exceededAt < CAUTIOUS.micros;
+    // A link without a queue may be far from full, however long its round trip is.
+    const isEmpty = roundTrip < this.base + BASE_TOLERANCE_MICROS;
+    const growth = isEmpty ? GROWTH_MAX : Math.min(factor, GROWTH_MAX);
     // The constant term makes links that share a bottleneck converge to equal windows.
-    const fitting = inFlightBytes * (isEmpty ? GROWTH_MAX : Math.min(factor, GROWTH_MAX)) + CHUNK_BYTES_MIN;
-    if (fitting > this.bytes)
-      this.bytes = Math.min(fitting, this.bytes + (GROWTH_MAX - 1) * ackedBytes, WINDOW_BYTES_MAX);
+    const fitting = Math.min(inFlightBytes, this.bytes) * growth + CHUNK_BYTES_MIN;
+    const step = ((isCautious ? CAUTIOUS.growth : GROWTH_MAX) - 1) * ackedBytes;
+    if (fitting > this.bytes) this.bytes = Math.min(fitting, this.bytes + step, WINDOW_BYTES_MAX);
     // One late acknowledgement may be due to a pause or a lost packet, so a round trip at most halves the window.
     else if (factor < 1) this.bytes = Math.max(fitting, this.bytes - ackedBytes / 2, WINDOW_BYTES_MIN);
   }

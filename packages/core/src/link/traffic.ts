@@ -54,9 +54,11 @@ export function trafficOfHistory(instance: InstanceId, kind: MessageKind, seq: S
 }
 
 function queuedTrafficOf(instance: InstanceId, message: Message, isBroadcast: boolean): Traffic | null {
-  const roles = MESSAGES[message.kind]?.roles ?? [];
+  const { roles = [], contains } = MESSAGES[message.kind] ?? {};
   const isProposal = roles.includes("proposal");
   if (!isProposal && roles.some((role) => URGENT_ROLES.includes(role))) return null;
+  // Such a message only passes on proofs or view changes.
+  if (roles.length === 0 && contains !== undefined) return null;
   const isAnswer = !isBroadcast && (isProposal || roles.includes("answer"));
   const names = namesOf(instance, message);
   const duplicateOf = isAnswer || message instanceof Forward ? (names[0] ?? null) : null;
