@@ -12,6 +12,7 @@ import type {
   TimerId,
   View,
 } from "../kernel/ids.ts";
+import type { Transit } from "../kernel/transit.ts";
 import type { Anchor } from "../wire/anchor.ts";
 import type { Check } from "../wire/check.ts";
 import type { MessageTable } from "../wire/message-table.ts";
@@ -258,6 +259,8 @@ export interface AgreementContext extends InstanceAddress {
    * messages.
    */
   readonly silent: Set<ReplicaId>;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
 }
 
 /** A protocol that can serve as an instance. */

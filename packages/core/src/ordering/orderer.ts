@@ -3,7 +3,7 @@ import type { Job, JobResult, LogRecord, Watermark } from "../effects/effects.ts
 import type { Outbox } from "../effects/port.ts";
 import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, TimerId, View } from "../kernel/ids.ts";
-import type { PeerLinks } from "../kernel/peer-links.ts";
+import type { Transit } from "../kernel/transit.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Anchor } from "../wire/anchor.ts";
 import type { Check } from "../wire/check.ts";
@@ -120,11 +120,11 @@ export interface OrdererContext {
   /** Replicas presumed down. This is only a hint, and instances also add and remove entries. */
   readonly silent: Set<ReplicaId>;
   /**
-   * Replicas that have sent no status message for two whole periods, and are probably down or unreachable.
+   * Replicas that have sent no status message for two whole periods, or none since their connection closed.
    */
   readonly unheard: ReadonlySet<ReplicaId>;
-  /** The driver's measurements of its links; absent if it makes none. */
-  readonly links?: PeerLinks | undefined;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   readonly observer?: BatchObserver | undefined;
 }
 
@@ -228,6 +228,8 @@ export interface Orderer {
    * missed.
    */
   pursue(from: ReplicaId, status: Status): void;
+  /** Called when the connection to a peer has closed, so that the peer's roles can pass on without a timeout. */
+  onLinkDown?(peer: ReplicaId): void;
   /**
    * Advances the low watermarks for a new stable checkpoint, and returns the slots up to which the log may be
    * discarded. `own` is the orderer's part of the newest local checkpoint that the anchor covers. `own` is

@@ -5,6 +5,7 @@ import type { FaultModel } from "../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../kernel/ids.ts";
 import { InvariantViolation, invariant, present } from "../kernel/invariant.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import type { Transit } from "../kernel/transit.ts";
 import type { Orderer, Saved } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import { HotNodes } from "../state-tree/hot-nodes.ts";
@@ -52,6 +53,7 @@ export interface CheckpointerOptions extends StateFormsOptions {
   readonly jobs: Jobs;
   /** Peers that have sent no status for two periods. */
   readonly unheard: ReadonlySet<ReplicaId>;
+  readonly transit?: Transit | undefined;
   readonly timer: TimerId;
   /** The timer that continues a partly hashed checkpoint, or a partly read answer to a peer. */
   readonly takingTimer: TimerId;
@@ -126,9 +128,9 @@ export class Checkpointer {
     this.#checkpoints = new Checkpoints({ self, faults, port, jobs, window, period, unheard, proven });
     const newest = (): Anchor | null => this.#anchors.newest;
     this.#snapshots = new Snapshots({ port, newest, later: () => this.#setTimer() });
-    this.#trigger = new TransferTrigger(window);
+    this.#trigger = new TransferTrigger(window, options.transit);
     this.#transfer = new StateTransfer({
-      ...{ self, n: faults.n, port, timer, newest },
+      ...{ self, n: faults.n, port, timer, newest, transit: options.transit },
       delay: parameters.pullDelay,
       executed: () => orderer().executed,
       abandon: ({ written }) => {

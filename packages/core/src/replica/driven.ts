@@ -15,7 +15,9 @@ export type Driven = Pick<
   | "start"
   | "announce"
 > &
-  Partial<Pick<Replica, "admits" | "inquire" | "reads" | "queries" | "sayReady" | "submitAll">>;
+  Partial<
+    Pick<Replica, "admits" | "onLinkDown" | "inquire" | "reads" | "queries" | "sayReady" | "submitAll">
+  >;
 
 /** A replica's queries of its state, with each change passed through the driver's `step`; null if it answers none. */
 export function drivenQueries(

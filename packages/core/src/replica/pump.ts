@@ -1,5 +1,6 @@
 import type { Port } from "../effects/port.ts";
 import type { Micros, SequenceNumber } from "../kernel/ids.ts";
+import type { Transit } from "../kernel/transit.ts";
 import type { Batches, Orderer } from "../ordering/orderer.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import type { Epochs } from "./epochs/epochs.ts";
@@ -15,6 +16,8 @@ export interface PumpOptions {
   readonly port: Port;
   /** The time after which the shares of missing proofs are sent again. */
   readonly helpDelay: Micros;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   readonly orderer: Orderer;
   readonly batches: Batches;
   readonly checkpointer: Checkpointer;
@@ -70,7 +73,8 @@ export class Pump {
     queries.proceed();
     if (this.#isHelpTimerSet || !(proofs.waiting || checkpointer.waiting)) return;
     this.#isHelpTimerSet = true;
-    this.#parts.port.setTimer(HELP_TIMER, this.#parts.helpDelay);
+    const { port, helpDelay, transit } = this.#parts;
+    port.setTimer(HELP_TIMER, Math.max(helpDelay, transit?.retryDelay ?? 0));
   }
 
   /** Called when `HELP_TIMER` expires. Sends the shares of missing proofs again. */

@@ -11,6 +11,7 @@ import {
   type TimerId,
 } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import { Transit } from "../kernel/transit.ts";
 import type { Orderer } from "../ordering/orderer.ts";
 import { repliesOf } from "../parameters.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
@@ -72,7 +73,7 @@ export class Replica {
   readonly queries: StateQueries;
   /** Makes and sends the notices for clients. */
   readonly notices: ClientNotices;
-  readonly #options: ReplicaOptions;
+  readonly #options: ReplicaOptions & { readonly transit: Transit | undefined };
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly #port: Port;
   readonly #orderer: Orderer;
@@ -104,7 +105,8 @@ export class Replica {
     const { self, faults, parameters, hash, memory: origin, identities = null } = given;
     this.#memory = origin === undefined ? null : new MemoryCheck({ ...given, origin });
     const outbox = new EffectFilter(given.outbox, this.#memory, () => this.#checkpointer.isFetching);
-    const options = { ...given, outbox, replies: repliesOf(given, parameters) };
+    const transit = given.links && new Transit(self, faults, given.links);
+    const options = { ...given, outbox, transit, replies: repliesOf(given, parameters) };
     this.#options = options;
     this.#port = new Port(options.outbox, ROOT);
     this.#jobs = new Jobs(this.#port);
@@ -266,6 +268,13 @@ export class Replica {
     this.#epochs.announce();
   }
 
+  /** Called when the connection to a peer has closed. Members close their connections at the end of an epoch, which is no failure. */
+  onLinkDown(peer: ReplicaId): void {
+    if (this.#epoch.hasEnded) return;
+    this.#status.onLinkDown(peer);
+    this.#pump.run();
+  }
+
   /** Proves the service's value for a key at the newest stable checkpoint; null if that is impossible. */
   readonly prove: Checkpointer["prove"] = (key) => this.#checkpointer.prove(key);
 
@@ -302,10 +311,10 @@ export class Replica {
   }
 
   #createCheckpointer(common: Pick<CheckpointerOptions, CommonOptionName>, { nodes }: Outbox): Checkpointer {
-    const { parameters } = this.#options;
+    const { parameters, transit } = this.#options;
     const epoch = this.#epoch;
     return new Checkpointer({
-      ...{ parameters, history: this.#history, nodes: nodes ?? new MemoryNodes() },
+      ...{ parameters, transit, history: this.#history, nodes: nodes ?? new MemoryNodes() },
       ...{ timer: TRANSFER_TIMER, takingTimer: TAKING_TIMER, ...this.#state, ...common },
       orderer: () => this.#orderer,
       finalSeq: () => (epoch.finalSlot ?? Number.POSITIVE_INFINITY) - epoch.slotsBefore,
@@ -320,7 +329,7 @@ export class Replica {
       ...{ port: this.#port, helpDelay: this.#options.parameters.pullDelay, history: this.#history },
       ...{ orderer: this.#orderer, batches: this.#batches, checkpointer: this.#checkpointer },
       ...{ proofs: this.#proofs, clock: this.#clock, epochs: this.#epochs },
-      ...{ reads: this.reads, queries: this.queries },
+      ...{ reads: this.reads, queries: this.queries, transit: this.#options.transit },
     });
   }
 
@@ -354,6 +363,7 @@ export class Replica {
 
   #onTimer(timer: TimerId): void {
     if (timer === STATUS_TIMER) {
+      this.#options.transit?.survey();
       this.#status.renew();
       this.#handler.renew();
       this.notices.renew();

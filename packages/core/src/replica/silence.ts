@@ -8,7 +8,7 @@ export class Silence {
   readonly #peers: readonly ReplicaId[];
   /** Peers presumed down: the `unheard` peers, except that protocols also add and remove entries. */
   readonly silent: Set<ReplicaId> = new Set();
-  /** Peers that have sent no status for two periods. Only this class changes the set. */
+  /** Peers that have sent no status for two periods, or none since their connection closed. Only this class changes the set. */
   readonly unheard: Set<ReplicaId> = new Set();
   /** The entries of `silent` that this class added. A status removes only these entries. */
   readonly #addedToSilent = new Set<ReplicaId>();
@@ -24,6 +24,14 @@ export class Silence {
     this.#heardLastPeriod = new Set(peers);
   }
 
+  /** Marks a peer until its next status. */
+  presumeDown(peer: ReplicaId): void {
+    this.unheard.add(peer);
+    if (this.silent.has(peer)) return;
+    this.silent.add(peer);
+    this.#addedToSilent.add(peer);
+  }
+
   onStatus(from: ReplicaId): void {
     this.#heardThisPeriod.add(from);
     this.unheard.delete(from);
@@ -37,10 +45,7 @@ export class Silence {
   renew(): void {
     for (const peer of this.#peers) {
       if (this.#heardThisPeriod.has(peer) || this.#heardLastPeriod.has(peer)) continue;
-      this.unheard.add(peer);
-      if (this.silent.has(peer)) continue;
-      this.silent.add(peer);
-      this.#addedToSilent.add(peer);
+      this.presumeDown(peer);
     }
     this.#heardLastPeriod = this.#heardThisPeriod;
     this.#heardThisPeriod = new Set();

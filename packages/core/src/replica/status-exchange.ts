@@ -110,6 +110,13 @@ export class StatusExchange {
     this.#orderer.pursue(from, status);
   }
 
+  /** Presumes a peer down whose connection has closed. A peer that has not reported in this epoch may still be starting. */
+  onLinkDown(peer: ReplicaId): void {
+    if (!this.#progress.has(peer)) return;
+    this.#silence.presumeDown(peer);
+    this.#orderer.onLinkDown?.(peer);
+  }
+
   /** Counts a rate-limited message against the peer's quota. Returns false if the quota is exceeded. */
   allows(from: ReplicaId, message: Message): boolean {
     const entry = this.#messages[message.kind] ?? COMMON_MESSAGES[message.kind];

@@ -5,7 +5,7 @@ import { FaultModel } from "../../kernel/fault-model.ts";
 import { SlotRing } from "../../kernel/slot-ring.ts";
 import { Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
-import { CatchUp, type CatchUpRules } from "./catch-up.ts";
+import { CatchUp, type InstanceRules } from "./catch-up.ts";
 import { PULL_TIMER } from "./timers.ts";
 
 const PULL_DELAY = 10;
@@ -14,12 +14,18 @@ const N = 7;
 interface TestSlot {
   readonly seq: number;
   delivered: boolean;
+  lacksValue: boolean;
   age: number;
 }
 
 /** Replica 2 of seven, of which three may fail, and what it asks and is asked for. */
-class Stage implements CatchUpRules<TestSlot> {
-  readonly slots: SlotRing<TestSlot> = new SlotRing(256, (seq) => ({ seq, delivered: false, age: 0 }));
+class Stage implements InstanceRules<TestSlot> {
+  readonly slots: SlotRing<TestSlot> = new SlotRing(256, (seq) => ({
+    seq,
+    delivered: false,
+    lacksValue: false,
+    age: 0,
+  }));
   readonly catchUp: CatchUp<TestSlot>;
   decided = 0;
   known = 0;
@@ -51,6 +57,10 @@ class Stage implements CatchUpRules<TestSlot> {
   }
 
   tick(): void {}
+
+  leaderOf(): number {
+    return 0;
+  }
 
   /** Lets the timer expire, and says what is asked for then. */
   expire(): string[] {

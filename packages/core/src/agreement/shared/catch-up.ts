@@ -1,6 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
+import { Arrival } from "../../kernel/transit.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import { PULL_TIMER } from "./timers.ts";
@@ -13,12 +14,20 @@ const PULL_SLOTS_MAX = 64;
 const RANGE_BYTES_MAX = 1_048_576;
 /** Maximum number of stalled slots handled per tick, lowest first. */
 const SLOTS_PER_TICK = 16;
+/** A missing value is asked of this many peers, one at a time, before several peers are asked at once. */
+const SINGLE_PULLS = 2;
+/** One peer's word that a value is on its way holds for this many pull delays. The time doubles with each peer that is asked. */
+const ARRIVAL_PULL_DELAYS = 20;
+/** Votes are repeated this many ticks later while the primary is sending, because the other voters may still lack the value. */
+const VOTE_TICKS = 4;
 
 /** The fields of a slot that `CatchUp` uses. */
 export interface WaitingSlot {
   readonly seq: SequenceNumber;
   /** Whether the slot is decided and its value has been reported to the layer above. */
   readonly delivered: boolean;
+  /** Whether an undelivered slot waits for a value, and not only for votes. */
+  readonly lacksValue: boolean;
   /**
    * Pull timer ticks for which the slot has been stalled. The protocol resets it when the slot progresses.
    */
@@ -49,20 +58,40 @@ export interface CatchUpRules<Slot extends WaitingSlot> {
   tick?(): void;
 }
 
+/** The rules of a whole instance. */
+export interface InstanceRules<Slot extends WaitingSlot> extends CatchUpRules<Slot> {
+  /** The replica that sends a slot's value without being asked. */
+  leaderOf(seq: SequenceNumber): ReplicaId;
+}
+
+/** The wait for the first undecided slot. */
+interface Stall {
+  readonly seq: SequenceNumber;
+  arrival: Arrival | null;
+  /** The number of times that the slot was pulled after a timeout. */
+  pulls: number;
+  ticksWithValue: number;
+}
+
 /**
  * Fetches messages that were lost in the normal case, and answers the Pulls of peers. Each instance has one
  * timer, which runs while a slot is undecided or `rules.waiting` is true. A slot's age is the number of the
- * timer's ticks for which the slot has waited.
+ * timer's ticks for which the slot has waited. Votes overtake values, so a tick does not count while the value
+ * of the first undecided slot can still be on its way (dqbft.md 8).
  */
 export class CatchUp<Slot extends WaitingSlot> {
   readonly #context: AgreementContext;
   readonly #progress: Progress<Slot>;
   readonly #peersPerPull: number;
-  readonly #rules: CatchUpRules<Slot>;
+  readonly #rules: InstanceRules<Slot>;
   /** The highest slot that a peer has claimed to exist. */
   #claimedSlot: SequenceNumber = 0;
   /** The value of `#claimedSlot` when the timer started. Later slots may still be in transit. */
   #claimedAtTimerStart: SequenceNumber = 0;
+  #knownAtTimerStart: SequenceNumber = 0;
+  #stall: Stall | null = null;
+  /** The slots up to this one were proposed before the wait for the leader's bytes began. */
+  #overdueUpTo: SequenceNumber = 0;
   /** The last slot of the range that was pulled most recently; 0 if no range is being pulled. */
   #pulledUpTo: SequenceNumber = 0;
   #isTimerSet = false;
@@ -81,7 +110,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     context: AgreementContext,
     progress: Progress<Slot>,
     witnesses: number,
-    rules: CatchUpRules<Slot>,
+    rules: InstanceRules<Slot>,
   ) {
     this.#context = context;
     this.#progress = progress;
@@ -99,6 +128,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     if (this.#isTimerSet) return;
     this.#isTimerSet = true;
     this.#claimedAtTimerStart = this.#claimedSlot;
+    this.#knownAtTimerStart = this.#progress.known;
     this.#context.port.setTimer(PULL_TIMER, pullPause(this.#context, this.#ticksWithoutProgress));
   }
 
@@ -133,6 +163,61 @@ export class CatchUp<Slot extends WaitingSlot> {
   onTimer(timer: TimerId): boolean {
     if (timer !== PULL_TIMER) return false;
     this.#isTimerSet = false;
+    if (!this.#isInTransit()) this.#retry();
+    this.#hasProgressed = false;
+    this.#rules.tick?.();
+    if (this.#rules.waiting === true) this.start();
+    this.arm();
+    return true;
+  }
+
+  /** Whether the value of the first undecided slot can still be on its way, to this replica or to other voters. */
+  #isInTransit(): boolean {
+    const { transit, parameters, self } = this.#context;
+    const stall = this.#currentStall();
+    if (transit === undefined) return false;
+    const leader = this.#rules.leaderOf(stall.seq);
+    if (!this.#lacksValue(stall.seq)) {
+      stall.ticksWithValue += 1;
+      return stall.ticksWithValue <= VOTE_TICKS && transit.mayBeSending(leader);
+    }
+    const isPulled = stall.seq <= this.#pulledUpTo;
+    const sender = isPulled ? this.#firstPeer % this.#context.faults.n : leader;
+    const overdue = Math.max(this.#claimedAtTimerStart, this.#knownAtTimerStart);
+    if (sender === self || stall.seq > overdue) return false;
+    if (stall.arrival === null && !isPulled) this.#overdueUpTo = overdue;
+    stall.arrival ??= new Arrival(
+      transit,
+      sender,
+      ARRIVAL_PULL_DELAYS * parameters.pullDelay * 2 ** stall.pulls,
+    );
+    if (!stall.arrival.isPending()) return false;
+    if (isPulled) transit.slowAnswers += 1;
+    return true;
+  }
+
+  #currentStall(): Stall {
+    const seq = this.#progress.decided + 1;
+    if (this.#stall?.seq !== seq) this.#stall = { seq, arrival: null, pulls: 0, ticksWithValue: 0 };
+    return this.#stall;
+  }
+
+  #lacksValue(seq: SequenceNumber): boolean {
+    const slot = this.#progress.slots.find(seq);
+    return slot === undefined || (!slot.delivered && slot.lacksValue);
+  }
+
+  /** Whether the leader of the first undecided slot has values waiting for this replica. */
+  get #isLeaderSending(): boolean {
+    return this.#context.transit?.isSending(this.#rules.leaderOf(this.#progress.decided + 1)) === true;
+  }
+
+  /** Whether single peers have failed so often that a value is asked of several at once. Busy links get every peer's turn first. */
+  get #asksSeveral(): boolean {
+    return this.#currentStall().pulls > (this.#isLeaderSending ? this.#context.faults.n : SINGLE_PULLS);
+  }
+
+  #retry(): void {
     if (!this.#hasProgressed) this.#ticksWithoutProgress += 1;
     // Give up after 2n ticks without progress: the peer's claim was wrong, or no replica has the slots.
     if (this.#ticksWithoutProgress > 2 * this.#context.faults.n) {
@@ -140,14 +225,17 @@ export class CatchUp<Slot extends WaitingSlot> {
       this.#claimedAtTimerStart = 0;
       this.#ticksWithoutProgress = 0;
     }
-    const behind = this.#claimedAtTimerStart > this.#progress.decided;
-    if (behind && (this.#pulledUpTo === 0 || !this.#hasProgressed)) this.#pullRange();
-    this.#hasProgressed = false;
+    const stall = this.#currentStall();
+    const isLost = this.#knownAtTimerStart >= stall.seq && this.#lacksValue(stall.seq);
+    if (isLost) this.#claimedSlot = Math.max(this.#claimedSlot, this.#knownAtTimerStart);
+    const behind = isLost || this.#claimedAtTimerStart >= stall.seq;
+    if (behind && (this.#pulledUpTo === 0 || !this.#hasProgressed)) {
+      stall.pulls += 1;
+      stall.arrival = null;
+      this.#overdueUpTo = Math.max(this.#overdueUpTo, stall.seq);
+      this.#pullRange();
+    }
     this.#retryStalledSlots();
-    this.#rules.tick?.();
-    if (this.#rules.waiting === true) this.start();
-    this.arm();
-    return true;
   }
 
   /** Answers a peer's Pull. Slots up to the low watermark are served from the log. */
@@ -168,6 +256,7 @@ export class CatchUp<Slot extends WaitingSlot> {
   #retryStalledSlots(): void {
     const { decided, known, slots } = this.#progress;
     const last = Math.min(known, slots.high);
+    const asksSeveral = this.#asksSeveral;
     let helped = 0;
     for (let seq = decided + 1; seq <= last && helped < SLOTS_PER_TICK; seq += 1) {
       const slot = slots.obtain(seq);
@@ -175,6 +264,7 @@ export class CatchUp<Slot extends WaitingSlot> {
       helped += 1;
       const { age } = slot;
       slot.age += 1;
+      if (slot.lacksValue && !asksSeveral) continue;
       if (age > 0) this.#rules.help(slot, age); // At age 0 its messages may still be in transit.
     }
   }
@@ -185,22 +275,40 @@ export class CatchUp<Slot extends WaitingSlot> {
    */
   #pullRange(): void {
     const { faults, port, self } = this.#context;
-    const { decided, slots } = this.#progress;
     const { n, f } = faults;
-    const all = this.#ticksWithoutProgress > f;
-    const first = decided + 1;
-    const span = all ? SLOTS_PER_TICK : PULL_SLOTS_MAX;
-    const last = Math.min(this.#claimedSlot, first + span - 1, slots.high);
+    const all = this.#ticksWithoutProgress > f && this.#asksSeveral;
+    const first = this.#progress.decided + 1;
+    const last = this.#endOfRange(first, all ? SLOTS_PER_TICK : PULL_SLOTS_MAX);
+    this.#pulledUpTo = last < first ? 0 : last;
     if (last < first) return;
-    this.#pulledUpTo = last;
     if (all) return port.broadcast(new Pull(first, last, true));
-    if (this.#ticksWithoutProgress > 0) this.#firstPeer += 1;
-    if (this.#firstPeer % n === self) this.#firstPeer += 1;
+    this.#chooseFirstPeer();
     for (let i = 0, asked = 0; asked < this.#peersPerPull && i < n; i += 1) {
       const peer = (this.#firstPeer + i) % n;
       if (peer === self) continue;
-      port.send(peer, new Pull(first, last, asked === 0));
+      port.send(peer, new Pull(first, last, asked === 0 && this.#lacksValue(first)));
       asked += 1;
+    }
+  }
+
+  /** A range has only slots that lack their values, or only slots that have them, and none that the leader may still be sending. */
+  #endOfRange(first: SequenceNumber, span: number): SequenceNumber {
+    const wanted = Math.min(this.#claimedSlot, first + span - 1, this.#progress.slots.high);
+    const limit = this.#isLeaderSending ? Math.min(wanted, this.#overdueUpTo) : wanted;
+    const lacksValues = this.#lacksValue(first);
+    let last = first - 1;
+    while (last < limit && this.#lacksValue(last + 1) === lacksValues) last += 1;
+    return last;
+  }
+
+  /** Moves on after a failure, and past the peers that are not connected. */
+  #chooseFirstPeer(): void {
+    const { self, faults, transit } = this.#context;
+    if (this.#ticksWithoutProgress > 0) this.#firstPeer += 1;
+    for (let i = 0; i < faults.n; i += 1) {
+      const peer = this.#firstPeer % faults.n;
+      if (peer !== self && transit?.links.of(peer).isUp !== false) return;
+      this.#firstPeer += 1;
     }
   }
 
@@ -223,10 +331,13 @@ export function sendProposal(port: Port, to: ReplicaId, proposal: Proposal | nul
 /** Maximum number of times that the retry delay doubles. */
 const DOUBLINGS_MAX = 4;
 
-/** The retry delay: the pull delay, doubled for each consecutive failed attempt, up to a bound. */
+/** The retry delay: the pull delay, doubled for each consecutive failed attempt, up to a bound, and at least what the links need. */
 export function pullPause(
-  { parameters }: Pick<AgreementContext, "parameters">,
+  { parameters, transit }: Pick<AgreementContext, "parameters" | "transit">,
   failedAttempts: number,
 ): Micros {
-  return parameters.pullDelay * 2 ** Math.min(failedAttempts, DOUBLINGS_MAX);
+  return Math.max(
+    parameters.pullDelay * 2 ** Math.min(failedAttempts, DOUBLINGS_MAX),
+    transit?.retryDelay ?? 0,
+  );
 }

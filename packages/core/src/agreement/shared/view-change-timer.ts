@@ -9,13 +9,15 @@ import { CHAIN_MAX } from "./trusted/messages.ts";
  * slowly that the limit of {@link CHAIN_MAX} consecutive failed view changes would be reached within days.
  */
 const ROUND_MAX: number = CHAIN_MAX / 16;
+/** A view change gets the time of this many questions and answers on the present links. */
+const EXCHANGES = 4;
 
 /**
  * Limits how long a view change may take before the next view is tried (hybster.md 6.6, pbft.md 11, dqbft.md
  * C10).
  */
 export class ViewChangeTimer {
-  readonly #context: Pick<AgreementContext, "faults" | "parameters" | "port">;
+  readonly #context: Pick<AgreementContext, "faults" | "parameters" | "port" | "transit">;
   readonly #timer: TimerId;
   /** Number of view changes that timed out, less one for each entered view that decided a slot. */
   #failures = 0;
@@ -23,7 +25,7 @@ export class ViewChangeTimer {
   #awaitsFirstDecision = false;
   #running = false;
 
-  constructor(context: Pick<AgreementContext, "faults" | "parameters" | "port">, timer: TimerId) {
+  constructor(context: Pick<AgreementContext, "faults" | "parameters" | "port" | "transit">, timer: TimerId) {
     this.#context = context;
     this.#timer = timer;
   }
@@ -35,9 +37,10 @@ export class ViewChangeTimer {
   start(): void {
     if (this.#running) return;
     this.#running = true;
-    const { faults, parameters, port } = this.#context;
+    const { faults, parameters, port, transit } = this.#context;
     const round = Math.min(faults.n, ROUND_MAX);
-    port.setTimer(this.#timer, parameters.viewChangeDelay * multiplierAfter(this.#failures, round));
+    const delay = Math.max(parameters.viewChangeDelay, EXCHANGES * (transit?.retryDelay ?? 0));
+    port.setTimer(this.#timer, delay * multiplierAfter(this.#failures, round));
   }
 
   stop(): void {

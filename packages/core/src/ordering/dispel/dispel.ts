@@ -9,6 +9,7 @@ import {
 } from "../../kernel/ids.ts";
 import { invariant, present } from "../../kernel/invariant.ts";
 import { proposalWindowOf } from "../../kernel/slot-ring.ts";
+import { Postponement } from "../../kernel/transit.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { noop } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
@@ -38,6 +39,8 @@ const [TICK_TIMER, JOIN_TIMER, VOTES_TIMER]: readonly [TimerId, TimerId, TimerId
  */
 const UNBUFFERED_REPLICAS_MAX = 16;
 const MICROS_PER_MESSAGE = 100;
+/** While batches wait for links, this many repairs are skipped for each one that runs. */
+const SKIPPED_REPAIRS = 15;
 
 /**
  * The leaderless Dispel orderer (dispel.md). Every replica proposes one batch per epoch. In an `Epoch`, each
@@ -66,6 +69,7 @@ class Dispel implements Orderer {
   #low: SequenceNumber = 0;
   #checkpoint: SequenceNumber = 0;
   #isTicking = false;
+  readonly #postponement = new Postponement(SKIPPED_REPAIRS);
   #isJoining = false;
   #mustJoin = false;
   #isCollecting = false;
@@ -147,7 +151,7 @@ class Dispel implements Orderer {
     if (timer === TICK_TIMER) {
       this.#isTicking = false;
       for (const epoch of this.#epochs) epoch.tick();
-      this.#repair.tick();
+      if (!this.#postponement.skips(this.#context.transit?.isAnySending)) this.#repair.tick();
     } else if (timer === JOIN_TIMER) {
       this.#isJoining = false;
       this.#mustJoin = true;

@@ -1,4 +1,4 @@
-import type { ReplicaId } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { OrdererContext } from "../orderer.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import { createFailureHandling, type DqbftEnvironment, type FailureHandling } from "./failure-handling.ts";
@@ -26,8 +26,11 @@ export function createComponents(environment: DqbftEnvironment): Components {
   const sequencer = createSequencer(context, state, failures.detector);
   const { instances, headers, log, assignments } = state;
   const { lagDetector, slowCoordinators } = failures;
-  const isSlow = (instance: ReplicaId): boolean =>
-    lagDetector.isSlow(instance) || slowCoordinators?.isSlow(instance) === true;
+  // The O-primary has its own batches long before a quorum does, and all later entries would wait for them.
+  const isSlow = (instance: ReplicaId, seq: SequenceNumber): boolean =>
+    (instance === context.self && context.transit?.isQueueing === true && !instances.own.hasDecided(seq)) ||
+    lagDetector.isSlow(instance) ||
+    slowCoordinators?.isSlow(instance) === true;
   const timer = Timer.OrderBatch;
   const orderPrimary = new OrderPrimary({
     context,

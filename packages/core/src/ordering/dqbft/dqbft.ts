@@ -191,7 +191,9 @@ class Dqbft implements Orderer {
     return true;
   }
 
-  pursue(from: ReplicaId, { decided, views }: Status): void {
+  pursue(from: ReplicaId, status: Status): void {
+    this.#failures.detector.onStatus(from, status, this.executed);
+    const { decided, views } = status;
     const { progress, instances } = this.#state;
     for (let instance = 0; instance <= this.#n; instance += 1) {
       const seq = decided[instance] ?? 0;
@@ -220,6 +222,11 @@ class Dqbft implements Orderer {
     log.restore(part);
     const covered = part.cut[this.#context.self] ?? 0;
     for (const value of submissions.dropUpTo(covered)) this.#context.superior.dropped(value);
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    this.#failures.detector.onLinkDown(peer);
+    this.#router.settle(null);
   }
 
   status(): readonly InstanceStatus[] {
@@ -255,12 +262,15 @@ class Dqbft implements Orderer {
   }
 
   /**
-   * Handles the timer that detects a slow O-primary. The measurement is discarded if the window is full or
-   * this replica is behind, because the order would then be delayed under any O-primary.
+   * Handles the timer that detects a slow O-primary. The measurement is discarded if the window is full, links
+   * are busy or this replica is behind, because the order would then be delayed under any O-primary.
    */
   #onPaceTimer(): void {
     const { orderPace, detector } = this.#failures;
-    if (detector.isOrderWindowFull || this.#context.superior.behind) orderPace.reset();
+    const { transit, superior } = this.#context;
+    const areLinksBusy =
+      transit?.isCrowded || transit?.isQueueing || transit?.mayBeSending(this.#state.instances.order.primary);
+    if (detector.isOrderWindowFull || superior.behind || areLinksBusy) orderPace.reset();
     else orderPace.onTimer();
   }
 

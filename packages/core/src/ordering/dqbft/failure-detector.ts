@@ -6,7 +6,7 @@ import { proposalWindowOf } from "../../kernel/slot-ring.ts";
 import { requestsOf } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
 import type { Contradiction } from "../../wire/contradiction.ts";
-import type { Proposal } from "../../wire/messages.ts";
+import type { Proposal, Status } from "../../wire/messages.ts";
 import type { Request } from "../../wire/request.ts";
 import type { Complaint } from "../../wire/suspicion.ts";
 import type { Value } from "../../wire/value.ts";
@@ -31,6 +31,8 @@ const ORDER_SLOTS_MAX = 64;
  * the request is overdue (`F_D` in dqbft.md 11).
  */
 const CENSORSHIP_WINDOWS_MAX = 4;
+/** An O-primary lags if its execution is behind by this share of the window, and by at least so many slots, in so many reports in a row. */
+const [LAG_WINDOW_SHARE, LAG_SLOTS_MIN, LAGGING_REPORTS] = [1 / 8, 32, 3];
 
 export interface FailureDetectorOptions {
   readonly context: OrdererContext;
@@ -67,19 +69,21 @@ export class FailureDetector {
   readonly #fullWindows = new Set<InstanceId>();
   /** Instances whose stopwatches do not reflect their latest progress yet. See {@link onProgress}. */
   readonly #outdated = new Set<InstanceId>();
+  #laggingReports = 0;
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
     const { context, port, jobs, timer, instances } = options;
     const { self, faults, parameters, superior } = context;
     const behind = (): boolean => superior.behind;
-    const { unheard } = context;
-    this.#blame = new Blame({ self, faults, port, jobs, timer, parameters, behind, unheard });
+    const { unheard, transit } = context;
+    this.#blame = new Blame({ self, faults, port, jobs, timer, parameters, behind, unheard, transit });
     this.#watches = instances.all.map((agreement, instance) => {
       const period =
         instance < faults.n ? parameters.disseminationWindow : Math.max(1, parameters.checkpointPeriod);
       const help = (duty: Duty, key: Key): void => this.#onHalfTimeout(instance, duty, key);
-      return this.#blame.watch({ instance, agreement, period, help });
+      const isOrder = instance === instances.orderInstance;
+      return this.#blame.watch({ instance, agreement, period, help, isUrgent: isOrder, mayRest: !isOrder });
     });
     this.#expectations = new Expectations(faults.n);
     this.#unorderedSlots = instances.all.map(() => 0);
@@ -99,6 +103,24 @@ export class FailureDetector {
   convict(proof: Contradiction): void {
     this.#updateOutdated();
     this.#blame.convict(proof);
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    this.#updateOutdated();
+    this.#blame.onLinkDown(peer);
+  }
+
+  /**
+   * Complains about an O-primary that keeps reporting an execution far behind its order and behind `executed`, which is this
+   * replica's. Such a primary cannot receive the batches as fast as a quorum does, and its window would stop the order.
+   */
+  onStatus(from: ReplicaId, status: Status, executed: SequenceNumber): void {
+    const { instances, context } = this.#options;
+    if (from !== instances.order.primary) return;
+    const lag = Math.min(executed, status.decided[instances.orderInstance] ?? 0) - status.executed;
+    const isLagging = lag > Math.max(LAG_SLOTS_MIN, LAG_WINDOW_SHARE * context.parameters.orderWindow);
+    this.#laggingReports = isLagging ? this.#laggingReports + 1 : 0;
+    if (this.#laggingReports >= LAGGING_REPORTS) this.complainOfSlowOrder();
   }
 
   /** Called at each tick of the timer that drives the stopwatches of all instances. */
@@ -201,6 +223,7 @@ export class FailureDetector {
     const watch = this.#watch(instance);
     watch.follow();
     if (instance === instances.orderInstance) {
+      this.#laggingReports = 0;
       watch.stopAll(Duty.Assign);
       for (const { client } of assignments.unproposed) watch.start(Duty.Assign, client);
       return;
@@ -213,10 +236,11 @@ export class FailureDetector {
   /**
    * Called after an event of an instance, or an O-slot that refers to it. Stopwatches advance only at ticks, and
    * most waits end between two ticks. So while a tick is coming, the stopwatches are updated once, before that tick.
-   * A wait for the O-primary also counts slots, and is therefore updated at once.
+   * A wait for the O-primary also counts slots, and is therefore updated at once. So is a wait for a coordinator that is down.
    */
   onProgress(instance: InstanceId): void {
-    if (this.#blame.isTicking && this.#unorderedSlots[instance] === 0) this.#outdated.add(instance);
+    const mayWait = this.#unorderedSlots[instance] === 0 && !this.#options.context.unheard.has(instance);
+    if (this.#blame.isTicking && mayWait) this.#outdated.add(instance);
     else this.updateStopwatches(instance);
   }
 

@@ -51,7 +51,7 @@ export interface FailureHandling {
 /** Creates the parts of {@link FailureHandling} in the order of their dependencies. */
 export function createFailureHandling(environment: DqbftEnvironment, state: DqbftState): FailureHandling {
   const { context, port, jobs } = environment;
-  const { self, faults, parameters, hash } = context;
+  const { self, faults, parameters, hash, transit } = context;
   const { instances, headers, log, assignments } = state;
   const lagDetector = new LagDetector(faults.n);
   const slowCoordinators = createSlowCoordinators(environment, state);
@@ -70,7 +70,7 @@ export function createFailureHandling(environment: DqbftEnvironment, state: Dqbf
     gapFilling,
   });
   const complain = (): void => detector.complainOfSlowOrder();
-  const orderPace = new OrderPace({ port, timer: Timer.Pace, parameters, complain });
+  const orderPace = new OrderPace({ port, timer: Timer.Pace, parameters, complain, transit });
   const relays = createRelays(environment, state, detector);
   const evidenceReview = new EvidenceReview({
     port,
@@ -98,9 +98,9 @@ function createSlowCoordinators(
   { instances, log }: DqbftState,
 ): SlowCoordinators | null {
   if (recipe.disseminate.primaryCollects !== true) return null;
-  const { self, parameters } = context;
+  const { self, parameters, transit } = context;
   const { pullDelay } = parameters;
-  return new SlowCoordinators({ self, port, firstTimer: Timer.Deadline, pullDelay, instances, log });
+  return new SlowCoordinators({ self, port, firstTimer: Timer.Deadline, pullDelay, instances, log, transit });
 }
 
 function createRelays(
@@ -114,6 +114,7 @@ function createRelays(
     n: faults.n,
     port,
     timer: Timer.Relay,
+    transit: context.transit,
     delay: Math.ceil(parameters.suspicionDelay / RELAYS_PER_SUSPICION),
     fanout: relayFanout(faults.n),
     instances,

@@ -115,6 +115,7 @@ export class Instances {
       superior,
       parameters,
       silent: context.silent,
+      transit: context.transit,
     });
   }
 

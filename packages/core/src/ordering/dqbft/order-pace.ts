@@ -1,5 +1,6 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import type { Parameters } from "../../parameters.ts";
 
 /** A slot is used as a sample only if its decision takes at most `pullDelay` divided by this number. */
@@ -24,6 +25,8 @@ export interface OrderPaceOptions {
   /** The outlet for effects: asks the driver to set and cancel timers. */
   readonly port: Pick<Port, "setTimer" | "cancelTimer">;
   readonly timer: TimerId;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   readonly parameters: Pick<Parameters, "pullDelay" | "suspicionDelay" | "orderBatchDelay">;
   /** Complains about the O-primary, so that a view change may replace it. */
   readonly complain: () => void;
@@ -130,7 +133,7 @@ export class OrderPace {
   get #periodLength(): Micros {
     const { pullDelay, orderBatchDelay } = this.#options.parameters;
     const period = Math.max(Math.ceil(pullDelay / PERIODS_PER_PULL), BATCH_DELAYS_MIN * orderBatchDelay);
-    return period * 2 ** this.#doublings;
+    return Math.max(period, this.#options.transit?.retryDelay ?? 0) * 2 ** this.#doublings;
   }
 
   #endSample(): void {

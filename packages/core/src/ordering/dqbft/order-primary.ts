@@ -1,6 +1,6 @@
 import { BatchPacer } from "../../effects/batch-pacer.ts";
 import type { Port } from "../../effects/port.ts";
-import type { ReplicaId, TimerId } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { OrdererContext } from "../orderer.ts";
 import type { Assignments } from "./assignments.ts";
 import type { Headers } from "./headers.ts";
@@ -20,7 +20,7 @@ export interface OrderPrimaryOptions {
    * Whether a dissemination instance (D-instance) is slow, so that its slots are ordered only when they are
    * decided.
    */
-  readonly isSlow: (instance: ReplicaId) => boolean;
+  readonly isSlow: (instance: ReplicaId, seq: SequenceNumber) => boolean;
   readonly assignments: Assignments;
   readonly log: OrderLog;
 }

@@ -30,7 +30,7 @@ export interface Disseminators {
   /** The header of the slot's proposal in the D-instance's current view, if this replica has it. */
   header(instance: ReplicaId, seq: SequenceNumber): Proposal | null | undefined;
   /** Whether the D-instance decides much later than the others (dqbft.md H35). */
-  isSlow(instance: ReplicaId): boolean;
+  isSlow(instance: ReplicaId, seq: SequenceNumber): boolean;
 }
 
 /**
@@ -111,6 +111,6 @@ export class OrderQueue {
   #mayOrderOptimistically(instance: ReplicaId, seq: SequenceNumber): boolean {
     if (this.#limits.ordering === "pessimistic") return false;
     const ahead = seq - (this.#disseminators.instances[instance]?.decided ?? 0);
-    return ahead <= this.#limits.optimisticMax && !this.#disseminators.isSlow(instance);
+    return ahead <= this.#limits.optimisticMax && !this.#disseminators.isSlow(instance, seq);
   }
 }

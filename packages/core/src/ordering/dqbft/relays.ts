@@ -1,6 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import { chosenFor, seedOf } from "../passing-on.ts";
 import type { Headers } from "./headers.ts";
@@ -14,6 +15,8 @@ export interface RelaysOptions {
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
   readonly timer: TimerId;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   /**
    * Time that a slot has to be decided and ordered before its header is relayed, and the interval between
    * relays.
@@ -113,16 +116,17 @@ export class Relays {
     return header.seq > Math.max(known, this.#pulledUpTo.get(instance) ?? 0);
   }
 
-  /** Handles a relayed header by pulling its batch from the sender. */
+  /** Handles a relayed header by pulling its batch from the sender, unless the batch can still be on its way. */
   onRelay(from: ReplicaId, relay: HeaderRelay): void {
     if (!this.#isNewHeader(relay)) return;
-    const { instances, answersPulls } = this.#options;
+    const { instances, answersPulls, transit } = this.#options;
     const { instance, header } = relay;
     const { seq } = header;
     const agreement = instances.of(instance);
     this.#pulledUpTo.set(instance, seq);
     agreement.pursue(seq);
-    if (answersPulls) instances.port(instance).send(from, new Pull(seq, seq, true));
+    if (answersPulls && transit?.isSending(agreement.primary) !== true)
+      instances.port(instance).send(from, new Pull(seq, seq, true));
     this.#startTimer();
   }
 

@@ -1,5 +1,6 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, TimerId } from "../../kernel/ids.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import { Pull } from "../../wire/messages.ts";
 import { DecisionDeadlines } from "./decision-deadlines.ts";
 import type { InstanceTable } from "./instances.ts";
@@ -18,6 +19,8 @@ export interface SlowCoordinatorsOptions {
   /** The id of the timer for the first dissemination instance (D-instance). D-instance j uses this id plus j. */
   readonly firstTimer: TimerId;
   readonly pullDelay: Micros;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   readonly instances: InstanceTable;
   readonly log: OrderLog;
 }
@@ -71,6 +74,8 @@ export class SlowCoordinators {
     if (instances.order.primary !== self) return this.#deadlines.cancel(instance);
 
     if (!this.#deadlines.onTimer(instance)) return;
+    // The peers cannot vote for a batch that they are still receiving.
+    if (this.#options.transit?.isSending(instance) === true) return;
     const [first, last] = [instances.of(instance).decided + 1, log.next(instance) - 1];
     if (first <= last && this.isSlow(instance))
       instances.port(instance).broadcast(new Pull(first, last, false));

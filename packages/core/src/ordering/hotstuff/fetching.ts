@@ -7,8 +7,12 @@ import {
   type SequenceNumber,
   type TimerId,
 } from "../../kernel/ids.ts";
+import { Postponement, type Transit } from "../../kernel/transit.ts";
 import type { Chain, ChainedBlock } from "./chain.ts";
 import { answerWith, type HotStuffBlock, type HotStuffBlocks, HotStuffFetch } from "./messages.ts";
+
+/** While blocks wait for links, a request is put off this many times. */
+const POSTPONED_MAX = 20;
 
 export interface FetchingOptions {
   readonly self: ReplicaId;
@@ -19,6 +23,8 @@ export interface FetchingOptions {
   readonly timer: TimerId;
   /** How long a peer has to answer before another one is asked. */
   readonly delay: Micros;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   /** Maximum distance above the last committed block to fetch. Larger gaps need a state transfer. */
   readonly heightsMax: number;
   /** Called with the fetched blocks, oldest first, once they connect to the local chain. */
@@ -39,6 +45,7 @@ export class Fetching {
   /** The target and its ancestors received so far, newest first. */
   #blocks: HotStuffBlock[] = [];
   #peerIndex = 0;
+  readonly #postponement = new Postponement(POSTPONED_MAX);
 
   constructor(options: FetchingOptions) {
     this.#options = options;
@@ -52,9 +59,10 @@ export class Fetching {
     if (this.#target !== null && this.#target.seq >= wanted.seq) return;
     this.#target = wanted;
     this.#blocks = [];
+    if (this.#waitsForLinks()) return;
     // `from` is this replica itself if it formed the certificate or recovered it from the log.
     if (this.#peers.includes(from)) this.#ask(from);
-    else this.onTimer();
+    else this.#askNext();
   }
 
   onBlocks({ blocks }: HotStuffBlocks): void {
@@ -64,11 +72,24 @@ export class Fetching {
       if (this.#options.chain.get(block.parent) !== undefined) return this.#finish();
       if (block.seq <= this.#options.chain.committed.seq + 1) return this.stop();
     }
-    this.onTimer();
+    this.#askNext();
+  }
+
+  onTimer(): void {
+    if (this.#target === null || this.#options.chain.get(this.#target.digest) !== undefined) this.stop();
+    else if (!this.#waitsForLinks()) this.#askNext();
+  }
+
+  /** Sets the timer and returns true if the block can still be on its way: certificates overtake blocks. */
+  #waitsForLinks(): boolean {
+    const { transit, port, timer, delay } = this.#options;
+    if (!this.#postponement.skips(transit?.isAnySending)) return false;
+    port.setTimer(timer, delay);
+    return true;
   }
 
   /** Asks the next peer, after a time-out or an incomplete answer. */
-  onTimer(): void {
+  #askNext(): void {
     if (this.#target === null) return;
     this.#peerIndex += 1;
     this.#ask(this.#peers[this.#peerIndex % this.#peers.length] as ReplicaId);
@@ -78,6 +99,7 @@ export class Fetching {
   stop(): void {
     if (this.#target === null) return;
     this.#target = null;
+    this.#postponement.reset();
     this.#blocks = [];
     this.#options.port.cancelTimer(this.#options.timer);
   }

@@ -75,14 +75,14 @@ class HotStuff implements Orderer {
   #commitSync = this.#sync;
 
   constructor(context: OrdererContext) {
-    const { self, faults, outbox, parameters, unheard } = context;
+    const { self, faults, outbox, parameters } = context;
     const { n } = faults;
     this.#context = context;
     this.#port = new Port(outbox, INSTANCE);
     this.#jobs = new Jobs(this.#port);
     this.#demand = new Demand(n);
     this.routing = new ReassignmentRouting(context.superior);
-    const place = { self, n, faults, unheard, instance: INSTANCE, port: this.#port, jobs: this.#jobs };
+    const place = { ...context, n, instance: INSTANCE, port: this.#port, jobs: this.#jobs };
     const chain = this.#chain;
     this.#proposals = new Proposals({ ...place, chain });
     this.#ballot = new Ballot({ ...place, certified: (formed) => this.#onCertificate(formed, self) });
@@ -174,7 +174,7 @@ class HotStuff implements Orderer {
 
   expire(_instance: InstanceId, timer: TimerId): void {
     if (timer === FETCH_TIMER) this.#fetching.onTimer();
-    else {
+    else if (!this.#pacemaker.prolongs()) {
       this.#pacemaker.onTimer();
       if (!this.#isIdle || this.routing.any) this.#requestOwnView();
     }

@@ -3,7 +3,9 @@ import type { Port } from "../../effects/port.ts";
 import { multiplierAfter } from "../../kernel/doublings.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { InstanceId, Micros, ReplicaId, TimerId, View } from "../../kernel/ids.ts";
+import { Postponement, type Transit } from "../../kernel/transit.ts";
 import type { Certificate, Vote } from "../../wire/messages.ts";
+import { EXCUSED_TIMEOUTS_MAX } from "../suspicion/stopwatches.ts";
 import { timeoutClaim } from "./claims.ts";
 import { HotStuffTimeout, leaderOf, type ViewEnd } from "./messages.ts";
 
@@ -20,6 +22,8 @@ export interface PacemakerOptions {
   readonly delay: Micros;
   /** Replicas presumed down. A view that one of them leads times out at once. */
   readonly unheard: ReadonlySet<ReplicaId>;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   /**
    * Called when this replica times out in a view. The replica must never vote in that view again, even after
    * a restart.
@@ -46,6 +50,9 @@ export class Pacemaker {
   #combiningView: View = 0;
   #failedViews = 0;
   #isTimerSet = false;
+  /** Whether the timer was set for a leader that is down. */
+  #endsAtOnce = false;
+  readonly #postponement = new Postponement(EXCUSED_TIMEOUTS_MAX);
 
   constructor(options: PacemakerOptions) {
     this.#options = options;
@@ -74,10 +81,12 @@ export class Pacemaker {
   /** Starts or cancels the view timer, which runs only while this replica is `waiting` for progress. */
   pace(waiting: boolean): void {
     const { port, timer, delay, faults } = this.#options;
-    if (waiting === this.#isTimerSet) return;
+    const endsAtOnce = waiting && this.#timedOutView < this.#view && this.#isLeaderDown(this.#view);
+    if (waiting === this.#isTimerSet && endsAtOnce === this.#endsAtOnce) return;
     this.#isTimerSet = waiting;
+    this.#endsAtOnce = endsAtOnce;
     if (!waiting) port.cancelTimer(timer);
-    else if (this.#timedOutView < this.#view && this.#isLeaderDown(this.#view)) port.setTimer(timer, 0);
+    else if (endsAtOnce) port.setTimer(timer, 0);
     else port.setTimer(timer, delay * multiplierAfter(this.#failedViews, faults.n));
   }
 
@@ -97,6 +106,18 @@ export class Pacemaker {
     if (!this.#enter(end.view + 1)) return;
     if (!this.#isLeaderDown(end.view)) this.#failedViews += 1;
     this.#options.onViewTimedOut();
+  }
+
+  /** Called first when the view timer expires. Sets it again and returns true if the block of this view or its parent is in transit. */
+  prolongs(): boolean {
+    const { transit, faults, port, timer, delay } = this.#options;
+    if (this.#timedOutView >= this.#view || this.#isLeaderDown(this.#view)) return false;
+    const isInTransit = [this.#view - 1, this.#view].some((view) =>
+      transit?.mayBeSending(leaderOf(view, faults.n)),
+    );
+    if (!this.#postponement.skips(isInTransit)) return false;
+    port.setTimer(timer, delay);
+    return true;
   }
 
   /** Handles expiry of the view timer: this replica gives up the current view. */
@@ -129,6 +150,7 @@ export class Pacemaker {
   #enter(view: View): boolean {
     if (view <= this.#view) return false;
     this.#view = view;
+    this.#postponement.reset();
     this.pace(false);
     return true;
   }

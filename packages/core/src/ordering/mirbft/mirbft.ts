@@ -89,7 +89,7 @@ class MirBft implements Orderer {
   readonly #execution: LogExecution;
 
   constructor(protocol: AgreementProtocol, context: OrdererContext, turns: TurnOptions | undefined) {
-    const { self, outbox, parameters, faults, superior, silent, unheard } = context;
+    const { self, outbox, parameters, faults, superior, silent } = context;
     this.#context = context;
     this.#protocol = protocol;
     this.#turns = new Turns(faults.n, parameters, turns);
@@ -103,15 +103,17 @@ class MirBft implements Orderer {
       port: new Port(outbox, INSTANCE),
       superior: this.#superior(),
       parameters: { window, pullDelay, viewChangeDelay },
+      transit: context.transit,
       silent,
     });
     this.#schedule = new Schedule(this.#agreement, this.#turns);
     const port = new Port(outbox, COMPOSITION);
     this.#jobs = new Jobs(port);
-    const clock = { timer: BLAME_TIMER, parameters, behind: () => superior.behind, unheard };
-    this.#blame = new Blame({ self, faults, port, jobs: this.#jobs, ...clock });
+    const clock = { timer: BLAME_TIMER, parameters, behind: () => superior.behind };
+    this.#blame = new Blame({ ...context, port, jobs: this.#jobs, ...clock });
     const help = (duty: Duty, key: Key): void => this.#onHalfTimeout(duty, key);
-    this.#watch = this.#blame.watch({ instance: INSTANCE, agreement: this.#schedule, period, help });
+    const leaders = (): readonly ReplicaId[] => this.#schedule.leaders;
+    this.#watch = this.#blame.watch({ instance: INSTANCE, agreement: this.#schedule, period, help, leaders });
     this.#awaited = new AwaitedRequests(this.#watch, CENSORSHIP_WINDOWS_MAX * window);
     this.#execution = new LogExecution({
       ...context,
@@ -227,6 +229,11 @@ class MirBft implements Orderer {
     this.#agreement.advance(seq, anchor);
     this.#settle();
     return [{ instance: INSTANCE, seq }];
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    this.#blame.onLinkDown(peer);
+    this.#settle();
   }
 
   status(): readonly InstanceStatus[] {

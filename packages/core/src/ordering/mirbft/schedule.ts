@@ -2,7 +2,7 @@ import type { Agreement } from "../../agreement/agreement.ts";
 import { leaderAt } from "../../agreement/leaders.ts";
 import type { Digest, ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
-import type { Watched } from "../suspicion/watch.ts";
+import type { Watched } from "../suspicion/watch-options.ts";
 import { ownerOf, type Turn, type Turns } from "./turns.ts";
 
 /**

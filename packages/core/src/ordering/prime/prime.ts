@@ -95,7 +95,7 @@ class Prime implements Orderer {
   #isSigning = false;
 
   constructor(protocol: AgreementProtocol, context: OrdererContext) {
-    const { self, faults, outbox, parameters, superior, silent, unheard } = context;
+    const { self, faults, outbox, parameters, superior, silent } = context;
     this.#context = context;
     this.#instance = faults.n;
     this.#port = new Port(outbox, COMPOSITION);
@@ -131,10 +131,11 @@ class Prime implements Orderer {
       port: new Port(outbox, this.#instance),
       superior: this.#superior(),
       parameters: { window: orderWindow, pullDelay, viewChangeDelay },
+      transit: context.transit,
       silent,
     });
-    const clock = { timer: Timer.Blame, parameters, behind: () => superior.behind, unheard };
-    this.#blame = new Blame({ self, faults, port: this.#port, jobs: this.#jobs, ...clock });
+    const clock = { timer: Timer.Blame, parameters, behind: () => superior.behind };
+    this.#blame = new Blame({ ...context, port: this.#port, jobs: this.#jobs, ...clock });
     this.#watch = this.#blame.watch({
       instance: this.#instance,
       agreement: this.#agreement,
@@ -145,7 +146,7 @@ class Prime implements Orderer {
     });
     this.#checks = { protocol, address, summaries: this.#summaries };
     const parts = { preOrdering: this.#preOrdering, summaries: this.#summaries };
-    this.#repair = new Repair({ self, faults, ...ways, ...parts, ordered: () => this.#execution.ordered });
+    this.#repair = new Repair({ ...context, ...ways, ...parts, ordered: () => this.#execution.ordered });
     this.#lateness = new Lateness({
       ...{ self, faults, port: this.#port, summaries: this.#summaries },
       position: () => this.#position(),
@@ -231,6 +232,11 @@ class Prime implements Orderer {
     this.#settle();
     const batches = part.eligible.map((seq, instance) => ({ instance, seq }));
     return [...batches, { instance: this.#instance, seq: part.seq }];
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    this.#blame.onLinkDown(peer);
+    this.#settle();
   }
 
   status(): readonly InstanceStatus[] {

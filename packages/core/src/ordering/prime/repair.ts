@@ -1,6 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import { peersOf, type ReplicaId, type SequenceNumber } from "../../kernel/ids.ts";
+import { Postponement, type Transit } from "../../kernel/transit.ts";
 import { covers, type Numbers, numberOf } from "./eligibility.ts";
 import { ACKS_MAX, type BatchAck, type BatchName, PrimeAcks, PrimePull } from "./messages.ts";
 import type { PreOrdering } from "./pre-ordering.ts";
@@ -19,6 +20,8 @@ const ANSWER_BYTES_MAX = 1_048_576;
 const SLOWEST = 16;
 /** Ticks after which a coordinator abandons a number for which a peer has acknowledged a different batch. */
 const DISPUTE_TICKS = 8;
+/** While batches wait for links, this many ticks are skipped for each one that counts. */
+const SKIPPED_TICKS = 7;
 
 export interface RepairOptions {
   readonly self: ReplicaId;
@@ -29,6 +32,8 @@ export interface RepairOptions {
   readonly summaries: Summaries;
   /** By coordinator: the last batch that a decided slot makes eligible. */
   readonly ordered: () => Numbers;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
 }
 
 /**
@@ -44,6 +49,7 @@ export class Repair {
   #ordered: Numbers = [];
   #orderAge = 0;
   #turn = 0;
+  readonly #postponement = new Postponement(SKIPPED_TICKS);
 
   constructor(options: RepairOptions) {
     this.#options = options;
@@ -53,7 +59,8 @@ export class Repair {
 
   /** Runs one repair tick. `last` is this replica's newest batch. Returns whether another tick is needed. */
   tick(last: SequenceNumber): boolean {
-    const { self, preOrdering, ordered } = this.#options;
+    const { self, preOrdering, ordered, transit } = this.#options;
+    if (this.#postponement.skips(transit?.isAnySending)) return true;
     const { reached } = preOrdering;
     const goal = this.#goal();
     const isBehind = goal.map((number, coordinator) => number > numberOf(reached, coordinator));

@@ -55,8 +55,8 @@ export class FailureDetector {
     const { context, port, jobs, timer, instances } = options;
     const { self, faults, parameters, superior } = context;
     const behind = (): boolean => superior.behind;
-    const { unheard } = context;
-    this.blame = new Blame({ self, faults, port, jobs, timer, parameters, behind, unheard });
+    const { unheard, transit } = context;
+    this.blame = new Blame({ self, faults, port, jobs, timer, parameters, behind, unheard, transit });
     this.#watches = instances.all.map((agreement, instance) =>
       this.blame.watch({
         instance,

@@ -65,6 +65,7 @@ export class Instances {
         superior: this.#superior(address.instance),
         parameters: { window, pullDelay, viewChangeDelay },
         silent,
+        transit: context.transit,
       }),
     );
   }

@@ -225,6 +225,11 @@ class Rcc implements Orderer {
     for (const value of this.#proposing.submissions.dropUpTo(part.cut[self] ?? 0)) superior.dropped(value);
   }
 
+  onLinkDown(peer: ReplicaId): void {
+    this.#detector.blame.onLinkDown(peer);
+    this.#settle(null);
+  }
+
   status(): readonly InstanceStatus[] {
     return this.#instances.all.map((agreement, instance) =>
       instanceStatus(instance, agreement, this.#detector.account(instance)),

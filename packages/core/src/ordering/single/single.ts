@@ -89,14 +89,15 @@ class Single implements Orderer {
       port,
       superior: this.#superior(),
       parameters: { window, pullDelay, viewChangeDelay },
+      transit: context.transit,
       silent: context.silent,
     };
     this.#agreement = protocol.create({ self, ...this.#address, ...place });
     const blamePort = new Port(outbox, COMPOSITION);
     this.#jobs = new Jobs(blamePort);
-    const { faults, superior, unheard } = context;
-    const clock = { timer: BLAME_TIMER, parameters, behind: () => superior.behind, unheard };
-    this.#blame = new Blame({ self, faults, port: blamePort, jobs: this.#jobs, ...clock });
+    const { superior } = context;
+    const clock = { timer: BLAME_TIMER, parameters, behind: () => superior.behind };
+    this.#blame = new Blame({ ...context, port: blamePort, jobs: this.#jobs, ...clock });
     this.#watch = this.#blame.watch({
       instance: INSTANCE,
       agreement: this.#agreement,
@@ -196,6 +197,11 @@ class Single implements Orderer {
     this.#agreement.advance(seq, anchor);
     this.#settle();
     return [{ instance: INSTANCE, seq }];
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    this.#blame.onLinkDown(peer);
+    this.#settle();
   }
 
   status(): readonly InstanceStatus[] {

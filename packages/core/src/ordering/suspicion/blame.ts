@@ -3,14 +3,16 @@ import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { InstanceId, Micros, ReplicaId, TimerId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { Check } from "../../wire/check.ts";
 import type { Contradiction } from "../../wire/contradiction.ts";
 import { type Complaint, complaintChecks } from "../../wire/suspicion.ts";
 import { Duty } from "./stopwatches.ts";
-import { Watch, type WatchContext, type WatchOptions } from "./watch.ts";
+import { Watch } from "./watch.ts";
+import type { WatchContext, WatchOptions } from "./watch-options.ts";
 
-/** Ticks in one suspicion delay, which sets the resolution of all timeouts. */
+/** Ticks in one suspicion delay, which sets the resolution of all timeouts. A tick lasts at least one round trip. */
 export const TICKS_PER_DELAY = 8;
 
 export interface BlameOptions {
@@ -29,6 +31,8 @@ export interface BlameOptions {
   readonly behind: () => boolean;
   /** Replicas presumed down. A view change skips the views in which they are the primary. */
   readonly unheard: ReadonlySet<ReplicaId>;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
 }
 
 /**
@@ -61,6 +65,7 @@ export class Blame {
       port,
       jobs,
       unheard,
+      transit: options.transit,
       ticks: (duty) => (duty === Duty.Stale ? graceTicks : TICKS_PER_DELAY),
       arm: () => this.#setTimerIfBusy(),
     };
@@ -97,6 +102,13 @@ export class Blame {
     this.#watches.get(complaint.instance)?.receive(complaint);
   }
 
+  /** Starts the failover from a peer whose connection has closed. A replica that misses more than f peers is itself cut off. */
+  onLinkDown(peer: ReplicaId): void {
+    const { unheard, faults } = this.#options;
+    if (unheard.size > faults.f) return;
+    for (const watch of this.#watches.values()) watch.onLinkDown(peer);
+  }
+
   onTimer(): void {
     this.#isTimerSet = false;
     const behind = this.#options.behind();
@@ -107,7 +119,8 @@ export class Blame {
   #setTimerIfBusy(): void {
     if (this.#isTimerSet || !this.#anyBusy()) return;
     this.#isTimerSet = true;
-    this.#options.port.setTimer(this.#options.timer, this.#tickDelay);
+    const { port, timer, transit } = this.#options;
+    port.setTimer(timer, Math.max(this.#tickDelay, transit?.roundTrip ?? 0));
   }
 
   #anyBusy(): boolean {

@@ -8,6 +8,7 @@ export class Patience {
   #viewChanges = 0;
   /** The decided slot at the last complaint, or at the last reduction of the multiplier. */
   #periodStart: SequenceNumber = 0;
+  #calmTicks = 0;
 
   /**
    * The multiplier grows with the instance's view changes. One view change stops counting after every
@@ -25,6 +26,21 @@ export class Patience {
   /** Counts one more view change of the instance, which may raise the multiplier. */
   grow(): void {
     this.#viewChanges += 1;
+    this.#calmTicks = 0;
+  }
+
+  /** Called when a wait has used half of its timeout, so that a shorter timeout would have expired. */
+  disturb(): void {
+    this.#calmTicks = 0;
+  }
+
+  /** Counts a tick. One view change stops counting after a whole undisturbed timeout, which is `ticks` times the multiplier. */
+  tick(ticks: number): void {
+    if (this.#viewChanges === 0) return;
+    this.#calmTicks += 1;
+    if (this.#calmTicks < ticks * this.multiplier) return;
+    this.#calmTicks = 0;
+    this.#viewChanges -= 1;
   }
 
   /** Resets the multiplier. Called when the instance returns to its original primary. */

@@ -23,6 +23,8 @@ export type Key = number | string;
 
 /** Maximum number of concurrent waits in one duty. Further waits are ignored until they are started again. */
 export const ITEMS_MAX = 4096;
+/** Bytes in transit prolong one wait by at most this many timeouts, without their multiplier. */
+export const EXCUSED_TIMEOUTS_MAX = 32;
 
 /** One timed wait for the primary, such as the wait for one slot or for one client's request. */
 interface Wait {
@@ -30,6 +32,8 @@ interface Wait {
   key: Key | null;
   /** The duty's clock when the wait began. */
   startedAt: number;
+  /** The duty's count of excused ticks when the wait began. */
+  excusedAt: number;
   /** The duty's count of slots when the wait began. */
   countedAt: number;
   /**
@@ -60,6 +64,7 @@ export class Stopwatches {
   /** Allocated when two waits first overlap, and used from then on. */
   #waits: Map<Key, Wait> | null = null;
   #elapsedTicks = 0;
+  #excusedTicks = 0;
   #slotCount = 0;
   paused = false;
 
@@ -92,12 +97,14 @@ export class Stopwatches {
       return {
         key,
         startedAt: this.#elapsedTicks,
+        excusedAt: this.#excusedTicks,
         countedAt: this.#slotCount,
         slotsMax,
         reportedHalfway: false,
       };
     item.key = key;
     item.startedAt = this.#elapsedTicks;
+    item.excusedAt = this.#excusedTicks;
     item.countedAt = this.#slotCount;
     item.slotsMax = slotsMax;
     item.reportedHalfway = false;
@@ -125,13 +132,16 @@ export class Stopwatches {
   restart(): void {
     for (const item of this.#allWaits()) {
       item.startedAt = this.#elapsedTicks;
+      item.excusedAt = this.#excusedTicks;
       item.countedAt = this.#slotCount;
       item.reportedHalfway = false;
     }
   }
 
-  tick(): void {
+  /** `isExcused` says that bytes in transit explain the delay during this tick. */
+  tick(isExcused: boolean): void {
     if (!this.paused) this.#elapsedTicks += 1;
+    if (!this.paused && isExcused) this.#excusedTicks += 1;
   }
 
   /**
@@ -151,10 +161,14 @@ export class Stopwatches {
     const halfway: Key[] = [];
     let expired = false;
     for (const item of this.#allWaits()) {
-      const waited = this.#elapsedTicks - item.startedAt;
+      const elapsed = this.#elapsedTicks - item.startedAt;
+      const excused = this.#excusedTicks - item.excusedAt;
+      const waited = elapsed - Math.min(excused, EXCUSED_TIMEOUTS_MAX * ticks);
+      // Help comes at most one timeout later, because a busy primary may also lack the awaited item.
+      const unhelped = elapsed - Math.min(excused, ticks);
       const counted = this.#slotCount - item.countedAt;
       if (waited > length || counted >= item.slotsMax * multiplier) expired = true;
-      if (item.reportedHalfway || (waited <= length / 2 && counted < (item.slotsMax * multiplier) / 2))
+      if (item.reportedHalfway || (unhelped <= length / 2 && counted < (item.slotsMax * multiplier) / 2))
         continue;
       item.reportedHalfway = true;
       halfway.push(item.key as Key);

@@ -216,6 +216,7 @@ test("complaints about views that are past are forgotten at once", () => {
   const stage = new Stage(5);
   stage.complain(1, 0);
   stage.enter(1);
+  stage.watch.reinstated();
   expect(stage.watch.busy).toBe(false);
   stage.complain(1, 0);
   expect(stage.watch.busy).toBe(false);

@@ -1,48 +1,11 @@
-import type { Agreement } from "../../agreement/agreement.ts";
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
-import type { InstanceId, ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber, View } from "../../kernel/ids.ts";
 import type { Contradiction } from "../../wire/contradiction.ts";
 import { Complaint, complaintClaim } from "../../wire/suspicion.ts";
 import { passOn } from "../passing-on.ts";
 import { Complaints } from "./complaints.ts";
 import { Patience } from "./patience.ts";
 import { Duty, type Key, Stopwatches } from "./stopwatches.ts";
-
-/** The part of an agreement instance that a watch uses. */
-export type Watched = Pick<Agreement, "view" | "primary" | "active" | "decided" | "known" | "suspect">;
-
-export interface WatchOptions {
-  readonly instance: InstanceId;
-  readonly agreement: Watched;
-  /**
-   * The number of slots that must be decided without a complaint before timeouts shrink again (`W_D` in
-   * dqbft.md 11, or `K` for the ordering instance).
-   */
-  readonly period: number;
-  /**
-   * Called at half of the timeout, to send the primary data that it may lack. Must not call back into the
-   * watch.
-   */
-  readonly help: (duty: Duty, key: Key) => void;
-}
-
-/** What all watches of an orderer share. */
-export interface WatchContext {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
-  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
-  readonly jobs: Jobs;
-  /** Replicas presumed down. */
-  readonly unheard: ReadonlySet<ReplicaId>;
-  /** The timeout of each duty, in ticks, before the multiplier is applied. */
-  readonly ticks: (duty: Duty) => number;
-  /** Arms the tick timer if any watch is busy. */
-  readonly arm: () => void;
-}
+import type { WatchContext, WatchOptions } from "./watch-options.ts";
 
 /** The statistics of a watch since the start, for status reports. */
 export interface WatchAccount {
@@ -84,6 +47,8 @@ export class Watch {
   #accusedView: View = -1;
   /** The view that {@link complainOnce} reported as slow, for the next tick; -1 if there is none. */
   #slowView: View = -1;
+  /** For this many more ticks, any wait causes a complaint, because the connection to the primary has closed. */
+  #disconnectedTicks = 0;
   /**
    * The proof of equivocation that made this replica leave a view, resent for replicas that are still in that
    * view.
@@ -118,13 +83,32 @@ export class Watch {
   }
 
   /**
-   * Whether the watch needs ticks: a wait is running, a complaint is unexpired or about to be made, or a view
-   * change is under way.
+   * Whether the watch needs ticks: a wait is running, a complaint is unexpired or about to be made, a view
+   * change is under way, or the timeouts have yet to shrink.
    */
   get busy(): boolean {
     if (this.#complaints.hasAny || !this.#active) return true;
     if (this.#slowView === this.#view) return true;
-    return this.#accusedView === this.#view || this.#stopwatchesByDuty.some((duty) => duty?.running === true);
+    if (this.#disconnectedTicks > 0 || this.multiplier > 1) return true;
+    return this.#accusedView === this.#view || this.#isWaiting;
+  }
+
+  get #isWaiting(): boolean {
+    return this.#stopwatchesByDuty.some((duty) => duty?.running === true);
+  }
+
+  get #leaders(): readonly ReplicaId[] {
+    return this.#options.leaders?.() ?? [this.#options.agreement.primary];
+  }
+
+  /** Complains without a timeout if the peer whose connection has closed leads this view. */
+  onLinkDown(peer: ReplicaId): void {
+    this.follow();
+    if (!this.#leaders.includes(peer)) return;
+    this.#ticksUntilRepeat = 0;
+    if (this.#options.mayRest !== true || this.#isWaiting) this.#complain();
+    else this.#disconnectedTicks = this.#context.ticks(Duty.Decision);
+    this.#context.arm();
   }
 
   /**
@@ -133,6 +117,7 @@ export class Watch {
    */
   start(duty: Duty, key: Key = 0, slotsMax: number = Number.POSITIVE_INFINITY): void {
     this.#stopwatchesOf(duty).start(key, slotsMax);
+    if (this.#disconnectedTicks > 0) this.#complainIfDisconnected();
     this.#context.arm();
   }
 
@@ -241,19 +226,38 @@ export class Watch {
   tick(behind: boolean): void {
     this.follow();
     this.#complaints.tick();
+    this.#disconnectedTicks = Math.max(0, this.#disconnectedTicks - 1);
     if (!this.#active) return this.#complain();
     let expired = this.#slowView === this.#view;
     this.#slowView = -1;
-    if (!behind) for (const duty of DUTIES) expired = this.#tickDuty(duty) || expired;
+    const isExcused = this.#isWaiting && this.#areValuesInTransit();
+    if (!behind) for (const duty of DUTIES) expired = this.#tickDuty(duty, isExcused) || expired;
+    this.#backOff.tick(this.#context.ticks(Duty.Decision));
     if (behind || !(expired || this.#accusedView === this.#view)) return;
     this.#complain();
   }
 
-  #tickDuty(duty: Duty): boolean {
+  /** Only asks for a signature, so it may run inside a callback of the instance. */
+  #complainIfDisconnected(): void {
+    const { primary, decided } = this.#options.agreement;
+    this.#disconnectedTicks = 0;
+    if (this.#context.unheard.has(primary)) this.#sign(this.#lastFailedView, decided);
+  }
+
+  /** Whether all leaders are alive, and one of them is still sending values. */
+  #areValuesInTransit(): boolean {
+    const { transit, unheard } = this.#context;
+    if (transit === undefined || this.#options.isUrgent === true) return false;
+    const leaders = this.#leaders;
+    return !leaders.some((each) => unheard.has(each)) && leaders.some((each) => transit.mayBeSending(each));
+  }
+
+  #tickDuty(duty: Duty, isExcused: boolean): boolean {
     const stopwatches = this.#stopwatchesByDuty[duty] ?? null;
     if (stopwatches === null) return false;
-    stopwatches.tick();
+    stopwatches.tick(isExcused);
     const { expired, halfway } = stopwatches.findOverdue(this.#context.ticks(duty), this.multiplier);
+    if (expired || halfway.length > 0) this.#backOff.disturb();
     for (const key of halfway) this.#options.help(duty, key);
     return expired;
   }
@@ -349,6 +353,7 @@ export class Watch {
     this.#complaints.discardBelow(view);
     this.#view = view;
     this.#active = active;
+    this.#disconnectedTicks = 0;
     this.#context.arm();
     if (!active) return;
     for (const duty of this.#stopwatchesByDuty) duty?.restart();

@@ -1,6 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import { Arrival, type Transit } from "../../kernel/transit.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { StateDigests, type StatePages } from "../../wire/state-transfer.ts";
 import type { Collecting, Task } from "./collecting.ts";
@@ -12,6 +13,8 @@ const LATE_TICKS_MAX = 200;
 const SLOW_TICKS = 15;
 /** Ticks without progress after which a newer state is fetched, even if a source has the current target. */
 const STUCK_TICKS = 50;
+/** A source's word that its answer is on the way moves a deadline by this many ticks. */
+const ARRIVAL_TICKS = 100;
 
 export interface StateTransferOptions {
   readonly self: ReplicaId;
@@ -21,6 +24,8 @@ export interface StateTransferOptions {
   readonly timer: TimerId;
   /** Length of a tick, the unit of all deadlines. */
   readonly delay: Micros;
+  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
+  readonly transit?: Transit | undefined;
   readonly executed: () => SequenceNumber;
   /** The newest stable checkpoint known. */
   readonly newest: () => Anchor | null;
@@ -51,7 +56,9 @@ interface SentRequest {
   readonly source: Source;
   readonly task: Task;
   readonly asked: number;
-  readonly deadline: number;
+  deadline: number;
+  /** Set when the deadline first passes. */
+  arrival?: Arrival;
   /** Whether the request was given up and its task queued for another source. */
   late: boolean;
 }
@@ -138,7 +145,7 @@ export class StateTransfer {
     this.#currentTick += 1;
     for (const [ticket, sent] of this.#sentRequests) {
       if (this.#currentTick > sent.deadline + LATE_TICKS_MAX) this.#sentRequests.delete(ticket);
-      else if (this.#currentTick > sent.deadline && !sent.late) {
+      else if (this.#currentTick > sent.deadline && !sent.late && !this.#prolong(sent)) {
         this.#sources.fail(sent.source, this.#currentTick);
         this.#giveUp(sent.source);
       }
@@ -152,6 +159,17 @@ export class StateTransfer {
   renew(): void {
     this.#sources.renew();
     this.#advance();
+  }
+
+  /** Moves the deadline of a request if its answer can still be on its way, and returns whether it did. */
+  #prolong(sent: SentRequest): boolean {
+    const { transit, delay } = this.#options;
+    if (transit === undefined) return false;
+    sent.arrival ??= new Arrival(transit, sent.source.id, ARRIVAL_TICKS * delay);
+    if (!sent.arrival.isPending()) return false;
+    sent.deadline = this.#currentTick;
+    this.#lastProgressTick = this.#currentTick;
+    return true;
   }
 
   /** Advances the transfer: abandons it, installs the complete state, or sends more requests. */

@@ -1,7 +1,8 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 
-/** A replica that is behind and executes no slot for this many status periods starts a state transfer. */
+/** A replica that is behind and executes no slot, or waits for the links to carry old slots, for this many status periods starts a state transfer. */
 const STALLED_PERIODS = 3;
 /**
  * For this many status periods after a transfer, one stalled period triggers the next transfer: the slots
@@ -21,13 +22,17 @@ export class TransferTrigger {
   #skippedTo: SequenceNumber = 0;
   #executed: SequenceNumber = 0;
   #stalledPeriods = 0;
+  /** The periods, since the replica fell behind, in which its replay waited for links. */
+  #slowPeriods = 0;
+  readonly #transit: Pick<Transit, "slowAnswers">;
   #periodsSinceTransfer: number = RECENT_PERIODS;
 
   /**
    * `window` is the largest lag behind a stable checkpoint, in slots of the global order, that is repaired
    * from logs.
    */
-  constructor(window: number) {
+  constructor(window: number, transit: Pick<Transit, "slowAnswers"> = { slowAnswers: 0 }) {
+    this.#transit = transit;
     this.#window = window;
   }
 
@@ -42,6 +47,7 @@ export class TransferTrigger {
   onInstalled(): void {
     this.#periodsSinceTransfer = 0;
     this.#stalledPeriods = 0;
+    this.#slowPeriods = 0;
   }
 
   /**
@@ -53,6 +59,8 @@ export class TransferTrigger {
     const isBehind = newest !== null && newest.seq > executed;
     this.#stalledPeriods = isBehind && executed === this.#executed ? this.#stalledPeriods + 1 : 0;
     this.#executed = executed;
+    this.#slowPeriods = isBehind ? this.#slowPeriods + Math.min(1, this.#transit.slowAnswers) : 0;
+    this.#transit.slowAnswers = 0;
   }
 
   /** Whether a state transfer should start now. */
@@ -62,6 +70,7 @@ export class TransferTrigger {
     return (
       this.#skippedTo > executed ||
       newest.seq - executed > this.#window ||
+      this.#slowPeriods >= STALLED_PERIODS ||
       this.#stalledPeriods >= stalledPeriodsMax
     );
   }

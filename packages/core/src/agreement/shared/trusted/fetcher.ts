@@ -1,5 +1,6 @@
 import type { Port } from "../../../effects/port.ts";
 import type { Digest, ReplicaId, View } from "../../../kernel/ids.ts";
+import { Postponement, type Transit } from "../../../kernel/transit.ts";
 import { FetchBodies, FetchNewView } from "../../../wire/catch-up.ts";
 import { type Message, type Proposal, Pull } from "../../../wire/messages.ts";
 
@@ -7,6 +8,8 @@ import { type Message, type Proposal, Pull } from "../../../wire/messages.ts";
 const VIEWS_MAX = 32;
 /** Maximum number of values requested from one replica at a time, so that they fit into one answer. */
 const UNDER_WAY_MAX = 4;
+/** A value is not requested again for this many ticks while its source is sending. */
+const SENDING_TICKS_MAX = 3;
 
 interface MissingItem {
   /** The replica whose message referred to the item, and which should therefore have it. */
@@ -25,6 +28,7 @@ export class Fetcher {
   readonly #port: Port;
   readonly #self: ReplicaId;
   readonly #triesMax: number;
+  readonly #postponement = new Postponement(SENDING_TICKS_MAX);
   readonly #missingViews = new Map<View, MissingItem>();
   #missingValues = new Map<Digest, MissingValue>();
   /** The digests of the values that were requested since the last tick. */
@@ -105,16 +109,21 @@ export class Fetcher {
    * Retries the requests, first at the source and then at all replicas. Gives up after 2n ticks: the source
    * lied, or no replica has the item any more.
    */
-  tick(): void {
+  tick(transit?: Transit): void {
     for (const [view, want] of this.#missingViews) {
       want.tries += 1;
       if (want.tries > this.#triesMax) this.#missingViews.delete(view);
       else if (want.tries <= 2) this.#send(want.source, new FetchNewView({ view }));
       else this.#port.broadcast(new FetchNewView({ view }));
     }
+    this.#retryValues(transit);
+  }
+
+  #retryValues(transit: Transit | undefined): void {
+    const [first] = this.#missingValues.values();
+    if (this.#postponement.skips(first && transit?.isSending(first.source))) return;
     this.#requestedDigests.clear();
     for (const want of this.#missingValues.values()) want.tries += 1;
-    const [first] = this.#missingValues.values();
     if (first === undefined || first.tries > this.#triesMax) return;
     if (first.tries % 2 === 1) this.#requestFromSources();
     else this.#requestFromAll();

@@ -62,7 +62,7 @@ export class Ordering<Slot extends TrustedSlot> {
     this.#events = events;
     this.window = new SlotWindow(context.parameters.window, (seq) => phase.slot(seq));
     this.slots = this.window.slots;
-    this.catchUp = new CatchUp(context, this.window, 1, new SlotRepair(context, phase));
+    this.catchUp = new CatchUp(context, this.window, 1, new SlotRepair(context, position, phase));
     this.decisions = new Decisions(context, this.window, this.catchUp);
     this.voting = new Voting({ context, position, slots: this.slots, phase, decisions: this.decisions });
     this.held = new HeldProposals(this.slots, position, context.hash);

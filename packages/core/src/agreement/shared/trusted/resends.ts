@@ -8,11 +8,11 @@ import { TrustedTimer } from "../timers.ts";
  * (hybster.md 6.6).
  */
 export class Resends {
-  readonly #context: Pick<AgreementContext, "parameters" | "port">;
+  readonly #context: Pick<AgreementContext, "parameters" | "port" | "transit">;
   #isTimerSet = false;
   #attempts = 0;
 
-  constructor(context: Pick<AgreementContext, "parameters" | "port">) {
+  constructor(context: Pick<AgreementContext, "parameters" | "port" | "transit">) {
     this.#context = context;
   }
 

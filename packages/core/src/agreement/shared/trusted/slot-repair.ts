@@ -1,17 +1,24 @@
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import { FetchBodies } from "../../../wire/catch-up.ts";
 import type { AgreementContext } from "../../agreement.ts";
-import type { CatchUpRules } from "../catch-up.ts";
+import type { CatchUpRules, InstanceRules } from "../catch-up.ts";
 import type { TrustedSlot } from "./slot.ts";
+import type { ViewPosition } from "./view-position.ts";
 
 /** The messages that `CatchUp` sends for a slot: those of the protocol's phase, and a request for a missing value. */
-export class SlotRepair<Slot extends TrustedSlot> implements CatchUpRules<Slot> {
+export class SlotRepair<Slot extends TrustedSlot> implements InstanceRules<Slot> {
   readonly #context: AgreementContext;
   readonly #phase: CatchUpRules<Slot>;
+  readonly #position: ViewPosition;
 
-  constructor(context: AgreementContext, phase: CatchUpRules<Slot>) {
+  constructor(context: AgreementContext, position: ViewPosition, phase: CatchUpRules<Slot>) {
     this.#context = context;
     this.#phase = phase;
+    this.#position = position;
+  }
+
+  leaderOf(): ReplicaId {
+    return this.#position.basePrimary;
   }
 
   /** Answers a peer's Pull for one slot, as the protocol's phase does. */

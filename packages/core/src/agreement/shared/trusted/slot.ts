@@ -53,6 +53,10 @@ export class TrustedSlot {
     return this.commit !== null && this.body(this.commit.digest) !== null;
   }
 
+  get lacksValue(): boolean {
+    return this.commit === null ? (this.proposal?.value ?? null) === null : !this.decided;
+  }
+
   /** Whether the proposal carries the primary's certificate and so is no longer a draft. */
   get certified(): boolean {
     return this.proposal !== null && this.proposal.certificate.length > 0;

@@ -291,7 +291,7 @@ export class ViewChanger {
     const { current } = this.#viewChangeBuilder;
     if (!this.#position.active && current !== null) this.#context.port.broadcast(current);
     this.#acker.repeat();
-    this.#views.fetcher.tick();
+    this.#views.fetcher.tick(this.#context.transit);
     this.pump();
   }
 

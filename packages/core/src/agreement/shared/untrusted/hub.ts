@@ -1,7 +1,7 @@
 import type { ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
 import { type Message, Pull } from "../../../wire/messages.ts";
 import type { AgreementContext } from "../../agreement.ts";
-import { CatchUp, type CatchUpRules } from "../catch-up.ts";
+import { CatchUp, type InstanceRules } from "../catch-up.ts";
 import type { Change } from "./changes.ts";
 import { Instance } from "./instance.ts";
 import type { PbftNewView } from "./messages.ts";
@@ -24,7 +24,7 @@ export interface UntrustedOptions<Slot extends UntrustedSlot, C extends Change> 
  * to save memory, because there can be many instances.
  */
 export class Hub<Slot extends UntrustedSlot, C extends Change>
-  implements Around<Slot>, ProposalListener<Slot>, CatchUpRules<Slot>, Installer<C>
+  implements Around<Slot>, ProposalListener<Slot>, InstanceRules<Slot>, Installer<C>
 {
   readonly instance: Instance<Slot>;
   readonly proposals: Proposals<Slot>;
@@ -76,6 +76,10 @@ export class Hub<Slot extends UntrustedSlot, C extends Change>
 
   answer(to: ReplicaId, slot: Slot, values: boolean): number {
     return this.phase.answer(to, slot, values);
+  }
+
+  leaderOf(seq: SequenceNumber): ReplicaId {
+    return this.instance.leaderOf(seq);
   }
 
   help(slot: Slot, age: number): void {

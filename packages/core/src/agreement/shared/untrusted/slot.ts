@@ -50,6 +50,10 @@ export abstract class UntrustedSlot {
   /** Whether this replica's view change may report this digest. */
   abstract mayReport(digest: Digest): boolean;
 
+  get lacksValue(): boolean {
+    return this.decision === null ? (this.proposal?.value ?? null) === null : !this.delivered;
+  }
+
   #isNeeded(digest: Digest): boolean {
     return digest === this.decision || digest === this.prepared?.digest;
   }

@@ -1,0 +1,179 @@
+import type { FaultModel } from "./fault-model.ts";
+import { type Micros, peersOf, type ReplicaId } from "./ids.ts";
+import type { LinkState, PeerLinks } from "./peer-links.ts";
+
+/** A peer that delivers its announced bulk at fewer bytes per second does not count as sending. */
+const RATE_MIN = 4_096;
+/** The longest pause in a peer's bulk, besides round trips. TCP needs this long after repeated losses. */
+const PAUSE_MICROS: Micros = 1_000_000;
+/** Bulk that a peer has not acknowledged this long after one round trip waits in a queue. */
+const QUEUED_MICROS: Micros = 50_000;
+/** The measurements of all links are read at most once in this time. */
+const SURVEY_MICROS: Micros = 200_000;
+const ROUND_TRIP_MAX: Micros = 2_000_000;
+/** Queues delay the repeat of a vote by at most this time. */
+const QUEUE_DELAY_MAX: Micros = 500_000;
+/** No announcement makes a replica wait longer for one message. */
+const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
+
+/** The bulk that one peer sends to this replica. */
+interface Inflow {
+  receivedBytes: number;
+  /** The time until which the bytes so far keep up {@link RATE_MIN}. */
+  movesUntil: Micros;
+  /** When the peer's last backlog was first and last seen to move. */
+  firstSeenAt: Micros;
+  lastSeenAt: Micros;
+  isSending: boolean;
+}
+
+/**
+ * Tells from the driver's measurements whether a delay may be due to bytes in transit (dqbft.md 8). A figure about the whole cluster is
+ * one that f + 1 links reach, so faulty peers cannot raise it. A caller must limit how long it believes a figure about one peer.
+ */
+export class Transit {
+  readonly links: PeerLinks;
+  readonly #self: ReplicaId;
+  readonly #faults: FaultModel;
+  readonly #inflows = new Map<ReplicaId, Inflow>();
+  #surveyedAt: Micros = Number.NEGATIVE_INFINITY;
+  #senderCount = 0;
+  /** The round trip of urgent messages, with the delays of busy processors. */
+  roundTrip: Micros = 0;
+  /** The least time after which a vote or a question is repeated. */
+  retryDelay: Micros = 0;
+  /** Whether this replica's own bulk waited in queues at the last survey. */
+  isQueueing = false;
+  /** How often an answer with missed values was found to be still arriving. Its reader resets the count. */
+  slowAnswers = 0;
+
+  constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks) {
+    this.#self = self;
+    this.#faults = faults;
+    this.links = links;
+  }
+
+  /** Reads all links, unless that has just been done. Called in every status period, and by the questions below. */
+  survey(): void {
+    const now = this.links.now();
+    if (now - this.#surveyedAt < SURVEY_MICROS) return;
+    this.#surveyedAt = now;
+    this.#senderCount = 0;
+    const roundTrips: Micros[] = [];
+    const queueDelays: Micros[] = [];
+    for (const peer of peersOf(this.#self, this.#faults.n)) {
+      const link = this.links.of(peer);
+      if (this.#observe(peer, link, now).isSending) this.#senderCount += 1;
+      roundTrips.push(link.roundTrip);
+      queueDelays.push(Math.max(0, link.queueDelay - link.roundTrip));
+    }
+    const queueDelay = Math.min(QUEUE_DELAY_MAX, this.#confirmed(queueDelays));
+    this.roundTrip = Math.min(ROUND_TRIP_MAX, this.#confirmed(roundTrips));
+    this.retryDelay = 2 * this.roundTrip + queueDelay;
+    this.isQueueing = queueDelay > QUEUED_MICROS || this.links.areSaturated;
+  }
+
+  /** Whether a correct peer has bulk waiting for this replica. */
+  get isCrowded(): boolean {
+    this.survey();
+    return this.#senderCount >= this.#faults.oneCorrect;
+  }
+
+  get isAnySending(): boolean {
+    this.survey();
+    return this.#senderCount > 0 || this.isQueueing;
+  }
+
+  /** Whether a peer has bulk waiting for this replica, and delivers it. Of this replica: whether its own bulk waits. */
+  isSending(replica: ReplicaId): boolean {
+    if (replica !== this.#self)
+      return this.#observe(replica, this.links.of(replica), this.links.now()).isSending;
+    this.survey();
+    return this.isQueueing;
+  }
+
+  /** Whether a replica may still be sending to a quorum, which may need twice as long for its bulk as this replica did. */
+  mayBeSending(replica: ReplicaId): boolean {
+    if (this.isSending(replica)) return true;
+    const inflow = this.#inflows.get(replica);
+    if (inflow === undefined || this.links.of(replica).incomingBytes > 0) return false;
+    return this.links.now() - inflow.lastSeenAt < inflow.lastSeenAt - inflow.firstSeenAt;
+  }
+
+  #observe(peer: ReplicaId, { receivedBytes, incomingBytes }: LinkState, now: Micros): Inflow {
+    let inflow = this.#inflows.get(peer);
+    if (inflow === undefined) {
+      inflow = { receivedBytes: 0, movesUntil: 0, firstSeenAt: 0, lastSeenAt: 0, isSending: false };
+      this.#inflows.set(peer, inflow);
+    }
+    const longestPause = PAUSE_MICROS + 2 * this.roundTrip;
+    const earned = ((receivedBytes - inflow.receivedBytes) * 1e6) / RATE_MIN;
+    inflow.receivedBytes = receivedBytes;
+    inflow.movesUntil = Math.min(
+      now + longestPause,
+      Math.max(inflow.movesUntil, now - PAUSE_MICROS / 2) + earned,
+    );
+    const isSending = incomingBytes > 0 && now < inflow.movesUntil;
+    if (isSending && !inflow.isSending) inflow.firstSeenAt = now;
+    if (isSending) inflow.lastSeenAt = now;
+    inflow.isSending = isSending;
+    return inflow;
+  }
+
+  #confirmed(figures: Micros[]): Micros {
+    return Math.ceil(figures.sort((a, b) => b - a)[this.#faults.f] ?? 0);
+  }
+}
+
+/** The wait for a message that a peer has queued at least a round trip ago, if the peer has sent it at all. */
+export class Arrival {
+  readonly #transit: Transit;
+  readonly #peer: ReplicaId;
+  readonly #patience: Micros;
+  readonly #since: Micros;
+  /** The peer's `receivedBytes` by which the message has arrived. */
+  readonly #dueBytes: number;
+  #wasInTransit = false;
+
+  /** The peer is believed for `patience`, and for longer only while correct peers wait for this replica's link too. */
+  constructor(transit: Transit, peer: ReplicaId, patience: Micros) {
+    this.#transit = transit;
+    this.#peer = peer;
+    this.#patience = Math.min(patience, ARRIVAL_MICROS_MAX);
+    this.#since = transit.links.now();
+    const { receivedBytes, incomingBytes } = transit.links.of(peer);
+    // Later messages of the link's other lane may take three quarters of it.
+    this.#dueBytes = receivedBytes + 4 * incomingBytes;
+  }
+
+  /** Whether the message can still be on its way. True once more after its last byte, because it is then being verified. */
+  isPending(): boolean {
+    const transit = this.#transit;
+    const waited = transit.links.now() - this.#since;
+    if (waited >= ARRIVAL_MICROS_MAX || (waited >= this.#patience && !transit.isCrowded)) return false;
+    const wasInTransit = this.#wasInTransit;
+    this.#wasInTransit =
+      transit.isSending(this.#peer) && transit.links.of(this.#peer).receivedBytes < this.#dueBytes;
+    return this.#wasInTransit || wasInTransit;
+  }
+}
+
+/** Puts off the work of a timer for a limited number of consecutive expiries. */
+export class Postponement {
+  readonly #timesMax: number;
+  #times = 0;
+
+  constructor(timesMax: number) {
+    this.#timesMax = timesMax;
+  }
+
+  /** Whether this expiry is skipped. */
+  skips(hasReason: boolean | undefined): boolean {
+    this.#times = hasReason === true && this.#times < this.#timesMax ? this.#times + 1 : 0;
+    return this.#times > 0;
+  }
+
+  reset(): void {
+    this.#times = 0;
+  }
+}
