@@ -30,7 +30,7 @@ import type { ClientCall } from "./client-call.ts";
 /** Is told of a client's calls. `settled` runs inside the session, and must not make a call. */
 interface CallListener {
   submitted(call: ClientCall): void;
-  settled(call: ClientCall): void;
+  settled(call: ClientCall, settlement: Settlement): void;
 }
 
 /** What a replica's server tells a client when a link opens. */
@@ -123,6 +123,11 @@ export class SessionClient {
     this.start();
   }
 
+  /** The present session. Callers must not change it. */
+  get session(): Session {
+    return this.#session;
+  }
+
   /** The newest epoch that the client knows of. */
   get epoch(): number {
     return this.#epoch;
@@ -135,7 +140,11 @@ export class SessionClient {
       if (epoch === this.#epoch && (reply.client === this.#signer.client || cluster.faulty.has(from)))
         this.#onReply(from, reply);
     };
-    this.#epochs.push({ cluster, address: cluster.world.join({ key: this.key, onReply }) });
+    const onNotice = (from: ReplicaId, notice: Notice): void => {
+      if (epoch === this.#epoch && notice.client === this.#signer.client && this.#links.get(from) === "up")
+        this.#step((now) => this.#session.notice(from, notice, now));
+    };
+    this.#epochs.push({ cluster, address: cluster.world.join({ key: this.key, onReply, onNotice }) });
   }
 
   /** Closes all links, and goes on in a later epoch whose handovers the caller has verified. */
@@ -157,9 +166,9 @@ export class SessionClient {
     this.#step((now) => this.#session.start(now));
   }
 
-  /** Makes a call without a deadline. */
-  submit(operations: readonly Uint8Array[]): ClientCall {
-    const submission = new Submission(this.calls.length, operations, Number.POSITIVE_INFINITY);
+  /** Makes a call, which fails at the time `deadline`. */
+  submit(operations: readonly Uint8Array[], deadline: Micros = Number.POSITIVE_INFINITY): ClientCall {
+    const submission = new Submission(this.calls.length, operations, deadline);
     this.#unsettled.set(submission, null);
     this.#step((now) => {
       this.calls.push({
@@ -315,7 +324,7 @@ export class SessionClient {
     } else {
       call.failure = settlement.error as Error;
     }
-    for (const listener of this.listeners) listener.settled(call);
+    for (const listener of this.listeners) listener.settled(call, settlement);
   }
 
   #wake(at: Micros): void {

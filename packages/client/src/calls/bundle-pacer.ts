@@ -1,4 +1,4 @@
-import { atEndOfTurn, Countdown, runningMillis } from "@destiny/system/time/running-time";
+import type { Countdown, Timing } from "@destiny/system/time/running-time";
 
 /**
  * Longest time for which an operation waits for the reply to an earlier request. A cluster in one data centre
@@ -14,13 +14,15 @@ const GATHER_MILLIS = 5;
  * answered get the time to add their next operations. A single caller never waits.
  */
 export class BundlePacer {
+  readonly #timing: Timing;
   readonly #send: () => void;
   /** Whether a microtask or a coming turn of the event loop will send. */
   #isScheduled = false;
-  #hold: Countdown | undefined;
+  #hold: Pick<Countdown, "stop"> | undefined;
   #queuedCount = 0;
 
-  constructor(send: () => void) {
+  constructor(timing: Timing, send: () => void) {
+    this.#timing = timing;
     this.#send = send;
   }
 
@@ -29,7 +31,7 @@ export class BundlePacer {
     this.#queuedCount += 1;
     if (this.#isScheduled) return;
     if (mayWait) {
-      this.#hold ??= new Countdown(HOLD_MILLIS, this.#release);
+      this.#hold ??= new this.#timing.Countdown(HOLD_MILLIS, this.#release);
       return;
     }
     this.#markScheduled();
@@ -40,15 +42,15 @@ export class BundlePacer {
   gather(): void {
     if (this.#isScheduled) return;
     this.#markScheduled();
-    const end = runningMillis() + GATHER_MILLIS;
+    const end = this.#timing.runningMillis() + GATHER_MILLIS;
     const awaitTurn = (): void => {
       const before = this.#queuedCount;
-      atEndOfTurn(() =>
-        this.#queuedCount > before && runningMillis() < end ? awaitTurn() : this.#release(),
+      this.#timing.atEndOfTurn(() =>
+        this.#queuedCount > before && this.#timing.runningMillis() < end ? awaitTurn() : this.#release(),
       );
     };
     // The present turn does not count, because the sockets are not read again before it ends.
-    atEndOfTurn(awaitTurn);
+    this.#timing.atEndOfTurn(awaitTurn);
   }
 
   #markScheduled(): void {

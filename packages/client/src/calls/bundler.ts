@@ -3,7 +3,7 @@ import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
-import { runningMillis } from "@destiny/system/time/running-time";
+import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { Executed } from "../proofs/verified-reply.ts";
 import { Backlog } from "../session/backlog.ts";
@@ -50,6 +50,7 @@ export interface BundlerOptions {
    * with {@link OverloadedError}. If absent, operations wait until their deadline.
    */
   readonly waitMillisMax?: number;
+  readonly timing?: Timing;
 }
 
 /** Running totals over all sent bundles: the number of commands, and the maximum size of the results. */
@@ -92,18 +93,23 @@ export class Bundler {
   readonly #backlog: Backlog<PendingOperation>;
   readonly #window = new ResultWindow();
   #sentTotals: SentTotals = { commands: 0, resultBytes: 0 };
-  readonly #pacer = new BundlePacer(() => {
-    this.#sendBundles();
-    if (this.#isBacklogged && this.#queue.size === 0) this.#backlog.restart();
-    this.#isBacklogged = this.#queue.size > 0;
-  });
+  readonly #timing: Timing;
+  readonly #pacer: BundlePacer;
   /** All operations that have not settled. */
-  readonly #unsettled = new Deadlines<PendingOperation>((each) =>
-    this.#reject(each, this.#deadlineError(each)),
-  );
+  readonly #unsettled: Deadlines<PendingOperation>;
 
-  constructor(client: Submitter, { waitMillisMax = Number.POSITIVE_INFINITY }: BundlerOptions = {}) {
+  constructor(
+    client: Submitter,
+    { waitMillisMax = Number.POSITIVE_INFINITY, timing = REAL_TIMING }: BundlerOptions = {},
+  ) {
     this.#client = client;
+    this.#timing = timing;
+    this.#pacer = new BundlePacer(timing, () => {
+      this.#sendBundles();
+      if (this.#isBacklogged && this.#queue.size === 0) this.#backlog.restart();
+      this.#isBacklogged = this.#queue.size > 0;
+    });
+    this.#unsettled = new Deadlines(timing, (each) => this.#reject(each, this.#deadlineError(each)));
     this.#waitMillisMax = waitMillisMax;
     this.#backlog = new Backlog<PendingOperation>({
       items: () => this.#waitingInOrder(),
@@ -127,7 +133,7 @@ export class Bundler {
       const isUrgent =
         sequencing !== undefined && (sequencing.isUrgent === true || sequencing === this.#barrier);
       if (this.#isBacklogged && !isUrgent) this.#checkRoom(deadlineMillis);
-      const since = runningMillis();
+      const since = this.#timing.runningMillis();
       const pending: PendingOperation = {
         operation,
         bytes: operation.length,
@@ -275,7 +281,8 @@ export class Bundler {
     for (const each of bundle) bytes += each.bytes;
     this.#bytesInFlight += bytes;
     try {
-      const left = bundle.reduce((last, { deadline }) => Math.max(last, deadline), 0) - runningMillis();
+      const left =
+        bundle.reduce((last, { deadline }) => Math.max(last, deadline), 0) - this.#timing.runningMillis();
       const operations = bundle.map(bytesToSend);
       const reply = await this.#client.submit(operations, { deadlineMillis: Math.max(1, left) });
       this.#window.observe(
@@ -314,7 +321,7 @@ export class Bundler {
    */
   #refuseOverdue(bytes: number, count: number): void {
     const limit = this.#waitMillisMax;
-    const now = runningMillis();
+    const now = this.#timing.runningMillis();
     if (this.#isBacklogged) this.#backlog.onServed({ bytes, count }, this.#queue.size, now * 1000);
     for (const each of this.#queue) {
       if (now - each.since <= limit) return;

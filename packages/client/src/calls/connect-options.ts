@@ -65,12 +65,14 @@ export interface SubmitOptions {
 }
 
 /** The options of {@link ConnectOptions} that have defaults, with the defaults filled in. */
-export interface FullOptions extends Required<Pick<ConnectOptions, keyof typeof DEFAULTS | "coordinator">> {
+export interface FullOptions
+  extends Required<Pick<ConnectOptions, keyof typeof CONNECT_DEFAULTS | "coordinator">> {
   /** Whether the client leaves a working coordinator if another one is faster. */
   readonly leavesSlow: boolean;
 }
 
-const DEFAULTS = {
+/** The defaults of the numeric options. */
+export const CONNECT_DEFAULTS = {
   deadlineMillis: 30_000,
   connectMillis: 10_000,
   pipeline: 8,
@@ -118,8 +120,8 @@ function checkCoordinator(
   throw new RangeError(`coordinator must be ${choice}, not ${coordinator}`);
 }
 
-function wholeNumberOption(options: ConnectOptions, name: keyof typeof DEFAULTS): number {
-  const value = checkMillis(name, options[name] ?? DEFAULTS[name]);
+function wholeNumberOption(options: ConnectOptions, name: keyof typeof CONNECT_DEFAULTS): number {
+  const value = checkMillis(name, options[name] ?? CONNECT_DEFAULTS[name]);
   if (!Number.isInteger(value)) throw new RangeError(`${name} must be a whole number, not ${value}`);
   return value;
 }

@@ -1,4 +1,4 @@
-import { Countdown, runningMillis } from "@destiny/system/time/running-time";
+import type { Countdown, Timing } from "@destiny/system/time/running-time";
 
 /**
  * An item expires this long after its deadline, so that the client's more detailed error can arrive first.
@@ -12,11 +12,13 @@ const SLACK_MILLIS = 25;
 export class Deadlines<Item extends { readonly deadline: number }> {
   readonly #items = new Set<Item>();
   readonly #expire: (item: Item) => void;
-  #timer: Countdown | undefined;
+  readonly #timing: Timing;
+  #timer: Pick<Countdown, "stop"> | undefined;
   /** The deadline for which the timer is set. No item has an earlier one. */
   #earliest = Number.POSITIVE_INFINITY;
 
-  constructor(expire: (item: Item) => void) {
+  constructor(timing: Timing, expire: (item: Item) => void) {
+    this.#timing = timing;
     this.#expire = expire;
   }
 
@@ -37,14 +39,14 @@ export class Deadlines<Item extends { readonly deadline: number }> {
   #setTimer(deadline: number): void {
     this.#timer?.stop();
     this.#earliest = deadline;
-    const millis = deadline + GRACE_MILLIS + SLACK_MILLIS - runningMillis();
+    const millis = deadline + GRACE_MILLIS + SLACK_MILLIS - this.#timing.runningMillis();
     this.#timer = Number.isFinite(millis)
-      ? new Countdown(Math.max(0, millis), () => this.#onTimer())
+      ? new this.#timing.Countdown(Math.max(0, millis), () => this.#onTimer())
       : undefined;
   }
 
   #onTimer(): void {
-    const passed = runningMillis() - GRACE_MILLIS;
+    const passed = this.#timing.runningMillis() - GRACE_MILLIS;
     let earliest = Number.POSITIVE_INFINITY;
     for (const item of this.#items) {
       if (item.deadline > passed) earliest = Math.min(earliest, item.deadline);

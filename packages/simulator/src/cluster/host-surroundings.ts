@@ -3,14 +3,14 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Driven } from "@destiny/core/replica/driven";
 import type { Identities } from "@destiny/core/replica/membership";
-import type { Reply } from "@destiny/core/wire/reply";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Trace } from "../engine/trace.ts";
 import type { Instant, Machine } from "../machine/machine.ts";
+import type { Mesh } from "../network/mesh.ts";
 import type { Network } from "../network/network.ts";
-import type { Sizes } from "../network/shipment.ts";
+import type { ForClient, Sizes } from "../network/shipment.ts";
 import type { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import type { ClusterTrust } from "../trust/trust.ts";
 import type { HostProbe } from "./probe.ts";
@@ -27,6 +27,8 @@ export interface HostSurroundings {
    * which are the clients' addresses in {@link network}.
    */
   readonly guestNetwork: Network;
+  /** Is told when this host starts and crashes. Guests and twins have none. */
+  readonly mesh: Mesh | undefined;
   readonly trace: Trace;
   readonly trust: ClusterTrust;
   /** The host's existing trusted subsystem. If absent, a new one is made with the keys of the genesis. */
@@ -45,8 +47,8 @@ export interface HostSurroundings {
   /** Creates the replica that this host runs. Called again after every crash. */
   readonly create: CreateDriven;
   readonly isBackground: (timer: TimerName) => boolean;
-  /** Sends a reply to its client, starting at the instant `at`. */
-  readonly reply: (from: ReplicaId, reply: Reply, at: Instant) => void;
+  /** Sends a reply or a notice to its client, starting at the instant `at`. */
+  readonly reply: (from: ReplicaId, message: ForClient, at: Instant) => void;
   readonly report: (by: ReplicaId, peer: ReplicaId, reason: Misbehaviour) => void;
 }
 

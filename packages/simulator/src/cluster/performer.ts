@@ -6,6 +6,7 @@ import { EffectGate } from "@destiny/core/log/effect-gate";
 import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import type { Instant } from "../machine/machine.ts";
+import type { Occasion } from "../network/mesh.ts";
 import type { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import type { Errands } from "./errands.ts";
 import type { HostSurroundings } from "./host-surroundings.ts";
@@ -109,18 +110,19 @@ export class Performer {
       case "serve-state":
         return this.#serveState(effect.request);
       case "notice":
+        return this.#options.reply(this.#options.self, effect, this.#at);
       case "epoch":
-        return; // Only the host's tap reads these effects.
+        return; // Only the host's tap reads this effect.
       default:
         invariant(false, `an effect that never waits: ${effect.type}`);
     }
   }
 
-  #send(to: ReplicaId, instance: InstanceId, message: Message): void {
+  #send(to: ReplicaId, instance: InstanceId, message: Message, occasion?: Occasion): void {
     const { sizes, self, n } = this.#options;
     invariant(to !== self, "messages go to other replicas");
     const network = self < n && to < n ? this.#options.network : this.#options.guestNetwork;
-    network.send({ from: self, to, instance, content: message }, sizes.message(message), this.#at);
+    network.send({ from: self, to, instance, content: message }, sizes.message(message), this.#at, occasion);
   }
 
   #broadcast(instance: InstanceId, message: Message): void {
@@ -164,7 +166,8 @@ export class Performer {
   #serveHistory({ instance, to, first, last }: HistoryRequest): void {
     for (const { message } of this.#options.disk.history(instance, first, last)) {
       if (!SERVED_KINDS.includes(message.kind)) continue;
-      if (!(message instanceof Proposal) || message.certificate.length > 0) this.#send(to, instance, message);
+      if (!(message instanceof Proposal) || message.certificate.length > 0)
+        this.#send(to, instance, message, "history");
     }
   }
 

@@ -73,6 +73,7 @@ export abstract class ReplicaCluster<S extends Service> extends SimulatedCluster
       ordering,
       replies,
       hash: valueHash,
+      links: this.world.mesh?.linksOf(parts.self),
       runId: this.#runs,
     };
     return new Replica({ ...common, ...parts });

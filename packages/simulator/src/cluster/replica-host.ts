@@ -130,6 +130,7 @@ export class ReplicaHost {
     this.#performer.start(this.#options.embed(this.#subsystem));
     const outbox: Outbox = { push: (effect) => void effects.push(effect), nodes: this.disk.nodes };
     const identities = this.#options.trust.identities?.(this.self, this.#subsystem);
+    this.#options.mesh?.start(this.self);
     const driven = this.#options.create(this.self, outbox, identities);
     this.#driven = driven;
     this.#options.trace.note(TraceKind.Start, this.#options.engine.now, this.self);
@@ -164,6 +165,7 @@ export class ReplicaHost {
     for (const effect of unsaid) this.#options.tap?.unsaid?.(effect);
     machine.crash(engine.now);
     network.crash(this.self);
+    this.#options.mesh?.crash(this.self);
   }
 
   /** Queues all events of the replica until {@link resume}. */

@@ -3,6 +3,8 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Random } from "@destiny/core/kernel/random";
+import type { Driven } from "@destiny/core/replica/driven";
+import type { Notice } from "@destiny/core/wire/client-link";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "../disk/disk.ts";
@@ -16,8 +18,10 @@ import { Server } from "../machine/processors.ts";
 import { Ballots, voteThresholds } from "../network/ballots.ts";
 import { type Address, constantLatency, type LatencyModel } from "../network/latency.ts";
 import type { Links } from "../network/links.ts";
+import { Mesh, type MeshOptions } from "../network/mesh.ts";
 import { Network } from "../network/network.ts";
-import { type Deliver, type Shipment, type Sizes, WEIGHTLESS } from "../network/shipment.ts";
+import { type Deliver, type ForClient, type Shipment, type Sizes, WEIGHTLESS } from "../network/shipment.ts";
+import { Interfaces } from "../network/streams.ts";
 import { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import { type ClusterTrust, Trust } from "../trust/trust.ts";
 import type { CreateDriven } from "./host-surroundings.ts";
@@ -45,6 +49,8 @@ export interface WorldOptions {
   readonly hasExternalSigners?: boolean;
   /** Creates a network model with distances, rates and queues, which replaces {@link latency}. */
   readonly links?: (random: Random) => Links;
+  /** Gives the replicas connections, whose distances are those of {@link latency}. Works only without {@link links}. */
+  readonly mesh?: MeshOptions | undefined;
   /** The sizes of messages on links. If absent, all sizes are 0. */
   readonly sizes?: Sizes;
   /** Creates the replicas' machines. They replace {@link delays}, except for the disk's delay. */
@@ -98,6 +104,7 @@ export interface Report {
 export interface Party {
   readonly key: Digest;
   onReply(from: ReplicaId, reply: Reply): void;
+  onNotice?(from: ReplicaId, notice: Notice): void;
 }
 
 const DELAYS: Delays = { diskMicros: 100, verifyMicros: 0, certifyMicros: 50, combineMicros: 100 };
@@ -114,6 +121,7 @@ export class World {
   readonly trace: Trace;
   readonly random: Random;
   readonly network: Network;
+  readonly mesh: Mesh | undefined;
   /** Carries what guests and members send each other. */
   readonly guestNetwork: Network;
   readonly trust: ClusterTrust;
@@ -143,7 +151,9 @@ export class World {
     const latency = options.latency?.(this.random.fork(1)) ?? constantLatency(LATENCY);
     this.#sizes = options.sizes ?? WEIGHTLESS;
     const arrive: Deliver = (shipment, from, to) => this.#deliver(shipment, from, to);
+    this.mesh = options.mesh && this.#createMesh(options.mesh);
     this.network = new Network({
+      mesh: this.mesh,
       probe: this.probe?.network,
       engine: this.engine,
       latency,
@@ -167,11 +177,26 @@ export class World {
     this.guestNetwork = new Network({ engine: this.engine, latency, n: faults.n, deliver });
     this.guestNetwork.drop(({ to }) => to >= faults.n && !this.#guests.has(to));
     this.hosts = Array.from({ length: faults.n }, (_, self) =>
-      this.#createHost(self, { ...options, disk: options.disks?.[self] }),
+      this.#createHost(self, { ...options, disk: options.disks?.[self] }, this.mesh),
     );
   }
 
-  #createHost(self: ReplicaId, { create, tap, subsystem, disk: brought }: HostTraits): ReplicaHost {
+  #createMesh(options: MeshOptions): Mesh {
+    const random = this.random.fork(3);
+    const latency = this.#options.latency?.(random) ?? constantLatency(LATENCY);
+    const interfaces = new Interfaces(this.engine, latency, random, options);
+    return new Mesh(this.#n, interfaces, options, (self, peer, isUp) =>
+      this.host(self).act((driven: Driven & { onLinkDown?(peer: ReplicaId): void }) =>
+        isUp ? driven.announce() : driven.onLinkDown?.(peer),
+      ),
+    );
+  }
+
+  #createHost(
+    self: ReplicaId,
+    { create, tap, subsystem, disk: brought }: HostTraits,
+    mesh?: Mesh,
+  ): ReplicaHost {
     const options = this.#options;
     const { trace, trust, network } = this;
     const delays = { ...DELAYS, ...options.delays };
@@ -190,6 +215,7 @@ export class World {
       trace,
       trust,
       network,
+      mesh,
       guestNetwork: this.guestNetwork,
       disk,
       probe,
@@ -290,15 +316,18 @@ export class World {
   #deliver(shipment: Shipment, from: Address, to: Address): void {
     const host = this.hosts[to];
     if (host !== undefined) return host.onShipment(shipment, from);
-    const reply = shipment.content as Reply;
+    const reply = shipment.content as ForClient;
+    if (reply.type === "notice") return this.#parties[to - this.#n]?.onNotice?.(from, reply.notice);
     this.trace.note(TraceKind.Reply, this.engine.now, to, from, reply.timestamp);
     this.#parties[to - this.#n]?.onReply(from, reply);
   }
 
-  #reply(from: ReplicaId, reply: Reply, at: Instant): void {
-    for (const to of this.#addresses.get(reply.client) ?? []) {
-      const parcel = { from, to, instance: CLIENT_INSTANCE, content: reply };
-      this.network.send(parcel, this.#sizes.reply(reply), at);
+  #reply(from: ReplicaId, content: ForClient, at: Instant): void {
+    const isNotice = content.type === "notice";
+    for (const to of this.#addresses.get(isNotice ? content.notice.client : content.client) ?? []) {
+      if (isNotice && this.#parties[to - this.#n]?.onNotice === undefined) continue;
+      const parcel = { from, to, instance: CLIENT_INSTANCE, content };
+      this.network.send(parcel, isNotice ? 0 : this.#sizes.reply(content), at);
     }
   }
 }

@@ -4,9 +4,11 @@ import type { Message } from "@destiny/core/wire/messages";
 import { type Engine, Occurrence } from "../engine/engine.ts";
 import type { Instant } from "../machine/machine.ts";
 import type { Ballot, Ballots } from "./ballots.ts";
+import { encodedSize } from "./encoded-size.ts";
 import { Flights } from "./flights.ts";
 import type { Address, LatencyModel } from "./latency.ts";
 import { type Links, NEVER } from "./links.ts";
+import type { Mesh, Occasion } from "./mesh.ts";
 import type { NetworkProbe } from "./network-probe.ts";
 import type { Deliver, Sending, Shipment, Way } from "./shipment.ts";
 import { type Slicing, TimeSlices } from "./time-slices.ts";
@@ -70,6 +72,8 @@ export interface NetworkOptions {
   readonly latency: LatencyModel;
   /** A network model with distances, rates and queues, which replaces {@link latency}. */
   readonly links?: Links;
+  /** If its connections have rates, they carry all messages in their encoded sizes, and replace {@link latency}. */
+  readonly mesh?: Mesh | undefined;
   /**
    * If given, messages are delivered in {@link TimeSlices}. Single parcels then cannot be watched or changed.
    */
@@ -163,7 +167,12 @@ export class Network {
   }
 
   /** Sends a parcel of `bytes` bytes. It is ready to leave at `at`, which must not be in the past. */
-  send(parcel: Parcel, bytes = 0, at: Instant = this.#options.engine.now): void {
+  send(
+    parcel: Parcel,
+    bytes = 0,
+    at: Instant = this.#options.engine.now,
+    occasion: Occasion = "direct",
+  ): void {
     if (this.#flights !== null && this.#isPlain) {
       const shipment = this.#shipment(parcel, bytes, parcel);
       this.#options.probe?.ship(shipment, parcel.from, parcel.to, at);
@@ -171,7 +180,7 @@ export class Network {
     }
     this.#options.probe?.send(parcel, bytes, at);
     for (const watcher of this.#watchers) watcher(parcel);
-    this.#pass({ parcel, bytes, at });
+    this.#pass({ parcel, bytes, at, occasion });
   }
 
   /** Like {@link send}, from a replica to all other replicas. */
@@ -188,7 +197,7 @@ export class Network {
     const first = links === undefined ? 0 : from + 1;
     for (let step = 0; step < n; step += 1) {
       const to = (first + step) % n;
-      if (to !== from) this.send({ from, to, instance, content }, bytes, at);
+      if (to !== from) this.send({ from, to, instance, content }, bytes, at, "broadcast");
     }
   }
 
@@ -218,24 +227,33 @@ export class Network {
     for (const delay of fate.delays) this.#carry(sent, delay, fate.overtakes);
   }
 
-  #carry({ parcel: sent, bytes, at }: Sent, delay: Micros, overtakes: boolean): void {
+  #carry({ parcel: sent, bytes, at, occasion }: Sent, delay: Micros, overtakes: boolean): void {
     const parcel = this.#transcribe(sent);
     if (parcel === null) return;
-    const { engine, latency, links } = this.#options;
-    const { from, to } = parcel;
+    const { engine, latency, links, mesh, n } = this.#options;
+    const { from, to, instance, content } = parcel;
+    if (mesh?.carriesMessages === true) {
+      const size = encodedSize(sent, sent.content, n);
+      return mesh.send(parcel, { instance, content, bytes: size }, occasion, () =>
+        this.#land(parcel, size, this.#landingOf(parcel, engine.now + delay, overtakes), sent),
+      );
+    }
     // A hold may be lifted long after a parcel was ready.
     const ready = Math.max(at, engine.now);
     const arrival =
       links === undefined
         ? Math.floor(ready) + latency.micros(from, to)
         : links.unicast(from, to, bytes, ready);
-    if (arrival === NEVER) return;
-    const soonest = arrival + delay;
+    if (arrival !== NEVER)
+      this.#land(parcel, bytes, this.#landingOf(parcel, arrival + delay, overtakes), sent);
+  }
+
+  /** Books the time at which a parcel arrives: after the earlier ones of its link, unless it overtakes. */
+  #landingOf({ from, to }: Way, soonest: Micros, overtakes: boolean): Micros {
     const link = linkOf(from, to);
     const last = this.#lastArrival.get(link) ?? 0;
-    const landing = overtakes ? soonest : Math.max(soonest, last);
-    this.#lastArrival.set(link, Math.max(landing, last));
-    this.#land(parcel, bytes, landing, sent);
+    this.#lastArrival.set(link, Math.max(soonest, last));
+    return overtakes ? soonest : Math.max(soonest, last);
   }
 
   /** Schedules the arrival of `parcel`, which the receiver gets instead of `sent`. */
@@ -281,6 +299,7 @@ interface Sent {
   readonly parcel: Parcel;
   readonly bytes: number;
   readonly at: Instant;
+  readonly occasion: Occasion;
 }
 
 function linkOf(from: Address, to: Address): number {

@@ -1,5 +1,6 @@
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Driven } from "@destiny/core/replica/driven";
+import type { Notice } from "@destiny/core/wire/client-link";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { Message, MessageKind } from "@destiny/core/wire/messages";
 import type { Reply } from "@destiny/core/wire/reply";
@@ -11,6 +12,9 @@ export interface Way {
   readonly from: Address;
   readonly to: Address;
 }
+
+/** What a replica sends to a client. */
+export type ForClient = Reply | { readonly type: "notice"; readonly notice: Notice };
 
 /** Counts the votes of one ballot on behalf of the replicas that receive them. */
 export interface VoteCounter {

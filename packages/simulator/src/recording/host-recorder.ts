@@ -59,7 +59,13 @@ export class HostRecorder implements HostProbe {
       arriveFromClient: (...given) => {
         const [message] = given;
         const content =
-          message.type === "submit" ? message.request : "assign" in message ? message.assign : message;
+          message.type === "submit"
+            ? message.request
+            : "assign" in message
+              ? message.assign
+              : "inquiry" in message
+                ? message.inquiry
+                : message;
         return this.#onArrival(content, machine.arriveFromClient(...given));
       },
       handle: (...given) => this.#end(given[2], machine.handle(...given)),
@@ -85,6 +91,7 @@ export class HostRecorder implements HostProbe {
         step("message", this.#take(message, from), () => driven.receive(from, instance, message)),
       submit: (request) => step("message", this.#take(request), () => driven.submit(request)),
       reassign: (request) => step("message", this.#take(request), () => driven.reassign(request)),
+      inquire: (inquiry) => step("message", this.#take(inquiry), () => driven.inquire?.(inquiry)),
       expire: (instance, timer) =>
         step("timer", this.#endTimer({ instance, timer }, "fired"), () => driven.expire(instance, timer)),
       complete: (job, result) => step("job", this.#jobs.get(job), () => driven.complete(job, result)),

@@ -2,12 +2,12 @@ import { MESSAGES } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { ClientMessage } from "@destiny/core/wire/client-protocol";
 import type { Message } from "@destiny/core/wire/messages";
-import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
+import { RefusalCode } from "@destiny/core/wire/reply";
 import type { Instant } from "../machine/machine.ts";
 import type { Address } from "../network/latency.ts";
 import type { Links } from "../network/links.ts";
 import type { NetworkProbe } from "../network/network-probe.ts";
-import type { Deliver, Sending, Shipment, Way } from "../network/shipment.ts";
+import type { Deliver, ForClient, Sending, Shipment, Way } from "../network/shipment.ts";
 import type { Commands } from "./commands.ts";
 import { type Draft, type EventLog, UNLISTED } from "./event-log.ts";
 import { fieldsOf } from "./fields.ts";
@@ -151,7 +151,8 @@ export class WireRecorder implements NetworkProbe {
     const fields = fieldsOf(content);
     const common = { instance: null, role: null, slot: null, bytes: Math.round(bytes), fields };
     if (to >= this.#n) {
-      const reply = content as Reply;
+      const reply = content as ForClient;
+      if (reply.type === "notice") return { ...common, kind: "Notice", commands: [] };
       const commands = this.#commands.of(to, reply.timestamp);
       if (reply.type !== "refusal") return { ...common, kind: "Reply", commands };
       return {
@@ -161,6 +162,7 @@ export class WireRecorder implements NetworkProbe {
         fields: { ...fields, code: REFUSALS.get(reply.code) ?? null },
       };
     }
+    if ("inquiry" in content) return { ...common, kind: "Inquiry", commands: [] };
     const commands = this.#commands.within(content);
     if (from >= this.#n)
       return { ...common, kind: "assign" in content ? "AssignRequest" : "Request", commands };

@@ -59,3 +59,12 @@ export class Countdown {
 export function atEndOfTurn(callback: () => void): void {
   setImmediate(callback);
 }
+
+/** The clock and the timers of this file, for code that a simulation also runs in virtual time. */
+export interface Timing {
+  runningMillis(): number;
+  atEndOfTurn(callback: () => void): void;
+  readonly Countdown: new (millis: number, callback: () => void) => Pick<Countdown, "stop">;
+}
+
+export const REAL_TIMING: Timing = { runningMillis, atEndOfTurn, Countdown };

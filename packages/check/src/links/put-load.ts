@@ -1,0 +1,77 @@
+import type { Bundler } from "@destiny/client/calls/bundler";
+import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
+import type { Random } from "@destiny/core/kernel/random";
+import { asError } from "@destiny/core/kernel/thrown";
+import { encodePut } from "@destiny/core/service/key-value";
+import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import type { VirtualTiming } from "./virtual-timing.ts";
+
+const KEYS = 1_000;
+const BURST_VALUE_BYTES = 100_000;
+const PAUSE_AFTER_ERROR_MILLIS = 100;
+
+/** The puts that one client has made at once. `seconds` is absent until all have ended. */
+export interface Burst {
+  readonly puts: number;
+  acknowledged: number;
+  failed: number;
+  seconds?: number;
+}
+
+/** Callers that put values, and their results. */
+export class PutLoad {
+  /** The end and the latency of each acknowledged put of the loops, in milliseconds. */
+  readonly puts: { readonly at: number; readonly took: number }[] = [];
+  /** The number of failed puts of the loops, by the error's name. */
+  readonly errors: Record<string, number> = {};
+  readonly #timing: VirtualTiming;
+  readonly #random: Random;
+
+  constructor(timing: VirtualTiming, random: Random) {
+    this.#timing = timing;
+    this.#random = random;
+  }
+
+  /** Puts one value after the other, for as long as the simulation runs. */
+  async loop(connection: Bundler, bytes: number): Promise<never> {
+    const timing = this.#timing;
+    for (;;) {
+      const began = timing.runningMillis();
+      try {
+        await this.#put(connection, `k${this.#random.below(KEYS)}`, bytes);
+        this.puts.push({ at: timing.runningMillis(), took: timing.runningMillis() - began });
+      } catch (error) {
+        const { name } = asError(error);
+        this.errors[name] = (this.errors[name] ?? 0) + 1;
+        await new Promise<void>((resolve) => timing.after(PAUSE_AFTER_ERROR_MILLIS, resolve));
+      }
+    }
+  }
+
+  /** Puts this many bytes at once. The result changes as the puts end. */
+  burst(connection: Bundler, bytes: number): Burst {
+    const began = this.#timing.runningMillis();
+    const burst: Burst = { puts: Math.ceil(bytes / BURST_VALUE_BYTES), acknowledged: 0, failed: 0 };
+    const end = (result: "acknowledged" | "failed"): void => {
+      burst[result] += 1;
+      if (burst.acknowledged + burst.failed === burst.puts)
+        burst.seconds = Math.round(this.#timing.runningMillis() - began) / 1_000;
+    };
+    for (let index = 0; index < burst.puts; index += 1)
+      this.#put(connection, `b${index}`, BURST_VALUE_BYTES).then(
+        () => end("acknowledged"),
+        () => end("failed"),
+      );
+    return burst;
+  }
+
+  #put(connection: Bundler, key: string, bytes: number): Promise<unknown> {
+    // Values differ, or a state transfer would find nothing to fetch.
+    const value = new Uint8Array(bytes).fill(this.#random.below(256));
+    const operation = encodeOperation(OperationKind.Command, encodePut(key, value));
+    return connection.execute(operation, {
+      deadlineMillis: CONNECT_DEFAULTS.deadlineMillis,
+      resultBytesMax: 1,
+    });
+  }
+}

@@ -1,0 +1,51 @@
+import type { Micros } from "@destiny/core/kernel/ids";
+import type { Engine } from "@destiny/simulator/engine/engine";
+import type { Timing } from "@destiny/system/time/running-time";
+
+/** Runs code that uses promises and timers in virtual time. No time passes while promise callbacks are pending. */
+export class VirtualTiming implements Timing {
+  readonly Countdown: Timing["Countdown"];
+  readonly #engine: Engine;
+  #mayHaveCallbacks = true;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+    const after = this.after.bind(this);
+    this.Countdown = class {
+      #isStopped = false;
+
+      constructor(millis: number, callback: () => void) {
+        after(millis, () => this.#isStopped || callback());
+      }
+
+      stop(): void {
+        this.#isStopped = true;
+      }
+    };
+  }
+
+  runningMillis(): number {
+    return this.#engine.now / 1_000;
+  }
+
+  atEndOfTurn(callback: () => void): void {
+    this.after(0, callback);
+  }
+
+  /** Calls back later. Only such a callback may settle a promise. */
+  after(millis: number, callback: () => void): void {
+    this.#engine.after(Math.ceil(millis * 1_000), () => {
+      this.#mayHaveCallbacks = true;
+      callback();
+    });
+  }
+
+  async run(span: Micros): Promise<void> {
+    const end = this.#engine.now + span;
+    do {
+      await new Promise((resolve) => setImmediate(resolve));
+      this.#mayHaveCallbacks = false;
+      this.#engine.run(end, () => this.#mayHaveCallbacks);
+    } while (this.#mayHaveCallbacks);
+  }
+}
