@@ -34,6 +34,7 @@ Examples:
   destiny bench --replicas 5 --clients 64 --duration 10
   destiny bench --replicas 3 --bundle 200 --clients 16 --json
   destiny bench --replicas 7 --wan azure --clients 10
+  destiny bench --wan uniform:40@10mbit --payload 4096 --bundle 4
 
 A bundle is what one client signs at once: --bundle 1 is one signature per command, --bundle 200 one per 200 commands.
 All replicas and clients share this machine; their stores are in the system's temporary folder

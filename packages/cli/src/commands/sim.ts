@@ -70,7 +70,11 @@ export function simCommand(): Command {
     .addOption(replicasOption().default(5))
     .addOption(protocolOrFileOption(SIMULATED).default("destiny"))
     .addOption(slowOption())
-    .option("-w, --wan <name>", "azure, aws, lan, uniform:<ms>, or a file (CSV or JSON)", "azure")
+    .option(
+      "-w, --wan <name>",
+      "azure, aws, lan, uniform:<ms>, or a file (CSV or JSON); azure@20mbit sets the rate of each replica's link",
+      "azure",
+    )
     .option("--profile <name>", "costs of the machine: paper-2022, modern, or a JSON file", "paper-2022")
     .addOption(
       new Option("--without <parts>", `parts to leave out of the model, any of ${PARTS.join(", ")}`)

@@ -131,10 +131,12 @@ export class Generator {
 async function placesOf(
   { wan, deadlineMillis }: GeneratorPlan,
   cluster: ClusterDescription,
-): Promise<(client: number) => Required<Pick<ConnectOptions, "links" | "coordinator">>> {
+): Promise<(client: number) => Pick<ConnectOptions, "links" | "coordinator">> {
   if (wan !== undefined) {
     const linksIn = regionalLinks(cluster, wan.relayPort);
-    return (client) => ({ links: linksIn(wan.regions[client] ?? 0), coordinator: "assigned" });
+    // Each client begins at the replica of its key. On limited links it may move, as other clients do.
+    const choice = wan.isLimited ? {} : ({ coordinator: "assigned" } as const);
+    return (client) => ({ links: linksIn(wan.regions[client] ?? 0), ...choice });
   }
   const links = new LinkPool(cluster);
   // All clients are on this machine, so the nearest coordinator is chosen once for all of them.

@@ -176,7 +176,11 @@ function generatorPlans(plan: LoadPlan): GeneratorPlan[] {
     payloadBytes,
     keys,
     deadlineMillis: DEADLINE_MILLIS,
-    wan: wan && { relayPort: wan.port, regions: blockOf(regions, index, blocks) },
+    wan: wan && {
+      relayPort: wan.port,
+      isLimited: wan.placement.mbit !== undefined,
+      regions: blockOf(regions, index, blocks),
+    },
   }));
 }
 

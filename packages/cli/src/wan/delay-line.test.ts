@@ -2,12 +2,16 @@ import { PassThrough, Writable } from "node:stream";
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { delayStream, HELD_BYTES_MAX } from "./delay-line.ts";
+import { LinkRate } from "./link-rate.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "performance"] }));
 afterEach(() => void vi.useRealTimers());
 
 /** A delayed stream, with a list of its output and the millisecond at which each chunk came out. */
-function line(millis: number): { source: PassThrough; sink: Writable; out: [string, number][] } {
+function line(
+  millis: number,
+  links: LinkRate[] = [],
+): { source: PassThrough; sink: Writable; out: [string, number][] } {
   const begun = performance.now();
   const out: [string, number][] = [];
   const sink = new Writable({
@@ -17,7 +21,7 @@ function line(millis: number): { source: PassThrough; sink: Writable; out: [stri
     },
   });
   const source = new PassThrough();
-  delayStream(source, sink, millis);
+  delayStream(source, sink, millis, links);
   return { source, sink, out };
 }
 
@@ -86,4 +90,30 @@ test("a receiver that does not read stops the sender", async () => {
     await pass(5);
   }
   expect(sink.writableLength).toBe(HELD_BYTES_MAX);
+});
+
+/** 1,000 bytes in a millisecond. */
+const MBIT = 8;
+
+test("100 kB take 100 ms and the delay on a link of 8 Mbit/s, and the sender waits meanwhile", async () => {
+  const { source, out } = line(40, [new LinkRate(MBIT), new LinkRate(MBIT)]);
+  source.write(Buffer.alloc(100_000));
+  await pass(50);
+  expect(source.isPaused()).toBe(true);
+  await pass(200);
+  expect([source.isPaused(), out.at(-1)?.[1]]).toEqual([false, 140]);
+});
+
+test("connections share a link's rate, and a short message on a third waits for the short queue only", async () => {
+  const shared = new LinkRate(MBIT);
+  const long = [line(0, [shared, new LinkRate(MBIT)]), line(0, [new LinkRate(MBIT), shared])];
+  for (const { source } of long) source.write(Buffer.alloc(500_000));
+  await pass(100);
+  const short = line(0, [shared]);
+  short.source.write("vote");
+  await pass(2_000);
+  expect(short.out[0]?.[1]).toBeLessThan(30);
+  const ends = long.map(({ out }) => out.at(-1)?.[1] ?? 0);
+  expect(Math.min(...ends)).toBeGreaterThan(950);
+  expect(Math.max(...ends)).toBe(1_000);
 });

@@ -5,7 +5,7 @@ import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Call, Route } from "@destiny/node/network/relay-protocol";
 import { ClusterMachines } from "@destiny/node/operator/local/cluster-machines";
 
-/** A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own delays their connections. */
+/** A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own delays and limits their connections. */
 export class LocalWan {
   readonly placement: Placement;
   /** The relay's port on the loopback address. */
@@ -47,7 +47,7 @@ export class LocalWan {
   }
 
   /**
-   * The delays for a call. Null for an address that no member has, and for a gateway that dials its own
+   * The route for a call. Null for an address that no member has, and for a gateway that dials its own
    * replica.
    */
   #route({ from, host, port }: Call): Route | null {
@@ -59,6 +59,12 @@ export class LocalWan {
     const { placement } = this;
     const here = "member" in from ? placement.regionOf(from.member) : from.region;
     const there = placement.regionOf(memberOf(target));
-    return { there: placement.millis(here, there), back: placement.millis(there, here) };
+    const delays = { there: placement.millis(here, there), back: placement.millis(there, here) };
+    const { mbit } = placement;
+    if (mbit === undefined) return delays;
+    return {
+      ...delays,
+      limit: { mbit, caller: "member" in from ? from.member : null, target: memberOf(target) },
+    };
   }
 }

@@ -2,21 +2,41 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Answer, type Call, type Route } from "@destiny/node/network/relay-protocol";
 import { delayStream } from "./delay-line.ts";
+import { LinkRate } from "./link-rate.ts";
 
 const CONNECTIONS_MAX = 16_384;
 const CALL_BYTES_MAX = 1_024;
 
-/** A server that connects each caller to its target and delays both directions. It dials only targets for which `routeOf` has a route. */
+/** The limited links that bytes cross from one member to another; null stands for a client. */
+type LinksBetween = (from: number | null, to: number | null, mbit: number) => LinkRate[];
+
+/** A server that connects each caller to its target and delays and limits both directions. It dials only targets for which `routeOf` has a route. */
 export function createRelay(routeOf: (call: Call) => Promise<Route | null>): Server {
+  const linksBetween = memberLinks();
   const server = createServer({ noDelay: true }, (caller) => {
     caller.on("error", () => undefined); // The event "close" follows.
-    serve(caller, routeOf).catch(() => caller.destroy());
+    serve(caller, routeOf, linksBetween).catch(() => caller.destroy());
   });
   server.maxConnections = CONNECTIONS_MAX;
   return server;
 }
 
-async function serve(caller: Socket, routeOf: (call: Call) => Promise<Route | null>): Promise<void> {
+function memberLinks(): LinksBetween {
+  const uplinks: LinkRate[] = [];
+  const downlinks: LinkRate[] = [];
+  const linkOf = (links: LinkRate[], member: number | null, mbit: number): LinkRate[] => {
+    if (member === null) return [];
+    links[member] ??= new LinkRate(mbit);
+    return [links[member]];
+  };
+  return (from, to, mbit) => [...linkOf(uplinks, from, mbit), ...linkOf(downlinks, to, mbit)];
+}
+
+async function serve(
+  caller: Socket,
+  routeOf: (call: Call) => Promise<Route | null>,
+  linksBetween: LinksBetween,
+): Promise<void> {
   const call = JSON.parse(await firstLine(caller)) as Call;
   const route = await routeOf(call);
   if (route === null) return void caller.end(Uint8Array.of(Answer.Direct));
@@ -26,8 +46,9 @@ async function serve(caller: Socket, routeOf: (call: Call) => Promise<Route | nu
   if (target === null) return void caller.end(Uint8Array.of(Answer.Refused));
   if (caller.destroyed) return void target.destroy();
   caller.write(Uint8Array.of(Answer.Connected));
-  delayStream(caller, target, route.there);
-  delayStream(target, caller, route.back);
+  const { limit } = route;
+  delayStream(caller, target, route.there, limit && linksBetween(limit.caller, limit.target, limit.mbit));
+  delayStream(target, caller, route.back, limit && linksBetween(limit.target, limit.caller, limit.mbit));
 }
 
 /** Reads the caller's first line. The caller sends nothing more until it has the answer. */

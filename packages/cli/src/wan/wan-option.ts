@@ -5,7 +5,7 @@ import { Option } from "commander";
 export function wanOption(): Option {
   return new Option(
     "-w, --wan <name>",
-    "delay the links as between regions, for this run only: azure, aws, lan, uniform:<ms>, or a file (CSV or JSON)",
+    "delay the links as between regions, for this run only: azure, aws, lan, uniform:<ms>, or a file (CSV or JSON); azure@20mbit or 20mbit also limits each replica's link in both directions",
   );
 }
 

@@ -16,6 +16,11 @@ export class Placement {
     this.#wan = openWan(name);
   }
 
+  /** The rate of each replica's link in each direction, in Mbit/s; undefined if links are not limited. */
+  get mbit(): number | undefined {
+    return this.#wan.namesRate && this.#wan.interfaceRate;
+  }
+
   /** Replicas go round the regions. */
   regionOf(replica: number): number {
     return replica % this.#wan.regions.length;

@@ -106,3 +106,18 @@ test.each([
 test("an unknown name is refused with the names that there are", () => {
   expect(() => openWan("atlantis")).toThrow(/atlantis is missing: .*azure, aws, lan/);
 });
+
+test.each([
+  ["azure@20mbit", "azure", 20],
+  ["uniform:150@0.5Mbit", "uniform:150", 0.5],
+  ["4mbit", "lan", 4],
+])("%s has the delays of %s and links of %s Mbit/s", (name, table, interfaceRate) => {
+  expect(openWan(name)).toMatchObject({ delays: openWan(table).delays, interfaceRate, namesRate: true });
+});
+
+test.each([
+  ["lan@0mbit", "at least 0.1mbit"],
+  ["lan@20", "as in lan@20mbit"],
+])("the rate in %s is refused with advice", (name, advice) => {
+  expect(() => openWan(name)).toThrow(advice);
+});
