@@ -10,6 +10,7 @@ import { Events } from "./events.tsx";
 import { Follow } from "./follow.tsx";
 import { Headline } from "./headline.tsx";
 import { Instances } from "./instances.tsx";
+import { Links } from "./links.tsx";
 import { Log } from "./log.tsx";
 import { Replicas } from "./replicas.tsx";
 import { seriesOf } from "./series.ts";
@@ -31,7 +32,7 @@ interface ClusterProps {
 
 function whereOf({ local, replicas }: LiveReport): string {
   if (local === null) return `as replica ${replicas.map(({ status }) => ownMemberOf(status))[0]} sees them`;
-  return local.regions === undefined ? "on this machine" : "on this machine, with delayed links";
+  return local.regions === undefined ? "on this machine" : "on this machine, with emulated links";
 }
 
 function Cluster({ report, lost }: ClusterProps): JSX.Element {
@@ -70,6 +71,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
           mayWrite={mayWrite}
           obstacle={view.remarks[0]?.level === "good" ? null : (view.remarks[0]?.text ?? null)}
         />
+        <Links view={view} />
         <Instances view={view} />
       </main>
       {local !== null && key === null && (

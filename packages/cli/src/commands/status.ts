@@ -19,6 +19,7 @@ import { Command } from "commander";
 import { engineText, epochText, servicesText } from "../cluster/epoch-text.ts";
 import { type ClientOptions, descriptionPath, withClusterOptions } from "../cluster/find-cluster.ts";
 import { instanceTable } from "../cluster/instance-table.ts";
+import { linkTable } from "../cluster/link-table.ts";
 import { type PresentEpoch, presentEpoch } from "../cluster/present-epoch.ts";
 import { remoteEpoch } from "../cluster/remote-epoch.ts";
 import { trustFactsOf, trustText } from "../cluster/signer-facts.ts";
@@ -59,7 +60,13 @@ The second table has a line for each instance, or one for each opinion on it:
               disseminated
   decided     the slot up to which everything in it is decided
 
-With external signers, a third table has a line for each signer:
+The third table shows the values and state that each replica sends to its peers,
+and names what limits the throughput now:
+  round trip  of a vote under the present load; for all peers, the longest
+  rate        what the peers have recently acknowledged
+  queue       the unacknowledged bytes, and the age of the oldest
+
+With external signers, a fourth table has a line for each signer:
   boot epoch  that of the admitted signer, for destiny signer approve --replaces
   tier        T0 is embedded, T1 a child process of a version before 0.4.0, T2 external,
               T3 has its keys in memory only. The signer reports its own tier, which is no proof
@@ -76,11 +83,16 @@ export function statusCommand(): Command {
   const command = new Command("status").description(
     "show whether each replica runs, lags or disagrees with the others",
   );
-  return withClusterOptions(command).addOption(jsonOption()).addHelpText("after", EXAMPLES).action(status);
+  return withClusterOptions(command)
+    .option("--links", "show the link between each two replicas")
+    .addOption(jsonOption())
+    .addHelpText("after", EXAMPLES)
+    .action(status);
 }
 
 interface StatusOptions extends Pick<ClientOptions, "dir" | "connect"> {
   readonly json?: true;
+  readonly links?: true;
 }
 
 function findEpoch(dir: string | undefined, options: StatusOptions): Promise<PresentEpoch> {
@@ -112,7 +124,7 @@ async function status(options: StatusOptions, command: Command): Promise<void> {
   } else {
     const isKnown = failures.length === 0 && !found.answeredAt?.includes("client");
     const verdict = isKnown ? `\n${view.remarks[0]?.text}` : "";
-    printLine(`${tableOf(found)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
+    printLine(`${tableOf(found, options)}\n\n${trustText(genesis, trust)}\n\n${epochText(found)}${verdict}`);
     const reports = statuses.filter((each) => each !== null);
     for (const line of [
       ...conversionRemarksOf(reports),
@@ -144,8 +156,8 @@ function throwCause({ genesis, statuses, answeredAt }: PresentEpoch, dir: string
   );
 }
 
-/** The table of replicas, followed by the table of instances. */
-function tableOf({ genesis, statuses, answeredAt }: PresentEpoch): string {
+/** The tables of replicas, instances and links. */
+function tableOf({ genesis, statuses, answeredAt }: PresentEpoch, { links }: StatusOptions): string {
   const isPresent = (report: StatusReport): boolean =>
     epochNumberOf(report) === (genesis.epoch ?? 0) && !isGuest(report);
   const present = statuses.filter((report) => report !== null).filter(isPresent);
@@ -159,7 +171,9 @@ function tableOf({ genesis, statuses, answeredAt }: PresentEpoch): string {
     return row(port === "client" ? "no status" : absenceOf(replica.id, present));
   });
   const instances = instanceTable(present.filter(({ role }) => role !== "fetching"));
-  return `${formatTable(HEADINGS, rows)}\n\n${instances}`.trimEnd();
+  return [formatTable(HEADINGS, rows), instances, linkTable(present, links === true)]
+    .filter((table) => table !== "")
+    .join("\n\n");
 }
 
 /**

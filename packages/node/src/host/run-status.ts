@@ -2,6 +2,7 @@ import { Replica, type ReplicaStatus } from "@destiny/core/replica/replica";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
 import { epochOf } from "../genesis/epoch.ts";
 import { epochReportOf, fromGenesis } from "../observability/epoch-facts.ts";
+import { limitOf, linkReportOf } from "../observability/link-report.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { ClientServerStatistics } from "../transport/clients/options.ts";
 import { newTraffic } from "../transport/clients/traffic.ts";
@@ -30,7 +31,11 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
     awaitedApproval: run.awaitedApproval,
     epoch: epochReportOf(epoch),
     core: { ...core, commands: commandsBefore + core.commands },
-    peers: mesh.statistics().filter(({ peer }) => peer < n),
+    peers: mesh
+      .statistics()
+      .filter(({ peer }) => peer < n)
+      .map((totals) => ({ ...totals, link: linkReportOf(run.links.of(totals.peer)) })),
+    limit: limitOf(run.links),
     clients: clients?.statistics() ?? EMPTY_CLIENT_STATISTICS,
     store: disk.store.statistics(),
     disk: run.diskSpace,

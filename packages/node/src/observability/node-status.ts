@@ -6,6 +6,7 @@ import type { ClientServerStatistics } from "../transport/clients/options.ts";
 import type { PeerStatistics } from "../transport/mesh/options.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
+import type { LinkReport, ThroughputLimit } from "./link-report.ts";
 
 /** The signer that is in force for a member, as far as the reporting replica has executed. */
 export interface SignerInForce {
@@ -15,6 +16,11 @@ export interface SignerInForce {
    * approval.
    */
   readonly external: boolean;
+}
+
+/** The totals for one peer, and the measurements of the present link. */
+export interface PeerStatus extends PeerStatistics {
+  readonly link: LinkReport | null;
 }
 
 /** The status of a running replica, for operators, metrics and tests. */
@@ -48,7 +54,8 @@ export interface NodeStatus {
   /** The core's status. Its slots of the global order count from the genesis. */
   readonly core: ReplicaStatus;
   /** The links to the other members. Guests are not listed. */
-  readonly peers: readonly PeerStatistics[];
+  readonly peers: readonly PeerStatus[];
+  readonly limit: ThroughputLimit;
   readonly clients: ClientServerStatistics;
   readonly store: StoreStatistics;
   readonly disk?: DiskSpace | null;

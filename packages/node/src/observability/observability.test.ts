@@ -12,6 +12,8 @@ import { type ProgressSource, ProgressWatch } from "./progress-watch.ts";
 import { SampledTimer, secondsSince } from "./sampled-timer.ts";
 import { statusReport } from "./status-report.ts";
 
+const LINK = { roundTripMillis: 40, bytesPerSecond: 5_000, queuedBytes: 600, queueMillis: 120 };
+
 function status(executed: number): NodeStatus & { ready: boolean } {
   const traffic = { framesIn: 5, framesOut: 6, bytesIn: 7, bytesOut: 8 };
   return {
@@ -61,12 +63,13 @@ function status(executed: number): NodeStatus & { ready: boolean } {
       ],
     },
     peers: [
-      { peer: 0, linked: false, links: 0, framesDropped: 0, ...traffic },
-      { peer: 2, linked: true, links: 1, framesDropped: 9, ...traffic },
+      { peer: 0, linked: false, link: null, links: 0, framesDropped: 0, ...traffic },
+      { peer: 2, linked: true, link: LINK, links: 1, framesDropped: 9, ...traffic },
     ],
     clients: { connections: 1, clients: 1, underWayBytes: 0, accepted: 4, ...traffic },
     store: { liveRecords: 1, historyBytes: 2, pendingBytes: 3, fileBytes: 4, reusableBytes: 0, groups: 5 },
     held: 11,
+    limit: "links",
     ready: false,
     misbehaviour: new Map([
       ["2 bad-share", 4],
@@ -94,6 +97,12 @@ test("a scrape shows the state of the moment, totals as counters", async () => {
   expect(text).toContain('destiny_instance_probation_slots{instance="0",protocol_instance="0"} 9');
   expect(text).toContain('destiny_mesh_linked{peer="2"} 1');
   expect(text).toContain('destiny_mesh_dropped_frames_total{peer="2"} 9');
+  expect(text).toContain('destiny_mesh_round_trip_seconds{peer="2"} 0.04');
+  expect(text).toContain('destiny_mesh_rate_bytes_per_second{peer="2"} 5000');
+  expect(text).toContain('destiny_mesh_queued_bytes{peer="2"} 600');
+  expect(text).toContain('destiny_mesh_queue_seconds{peer="2"} 0.12');
+  expect(text).toContain("destiny_limited_by_links 1");
+  expect(text).toContain("destiny_limited_by_processor 0");
   expect(text).toContain("destiny_store_groups_total 5");
   expect(text).toContain("destiny_client_accepted_total 4");
   expect(text).toContain("destiny_ready 0");
@@ -231,7 +240,7 @@ test("a status report is plain JSON with digests in hex", () => {
     links: [2],
     peers: [
       { replica: 0, linked: false, silentSeconds: 0, executed: null, stable: null },
-      { replica: 2, linked: true, silentSeconds: 20, executed: 69, stable: 64 },
+      { replica: 2, linked: true, link: LINK, silentSeconds: 20, executed: 69, stable: 64 },
     ],
     transfer: { seq: 128, pagesDone: 3, pages: 10 },
     refused: { "2 bad-share": 4 },

@@ -3,13 +3,21 @@ import type { ReplicaStatus } from "@destiny/core/replica/replica";
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { StoreStatistics } from "../store/store-types.ts";
 import type { ClientServerStatistics } from "../transport/clients/options.ts";
-import type { PeerStatistics } from "../transport/mesh/options.ts";
-import type { NodeStatus } from "./node-status.ts";
+import type { NodeStatus, PeerStatus } from "./node-status.ts";
 
 /** The state that a scrape looks at. */
 export type MetricsSource = Pick<
   NodeStatus,
-  "epoch" | "core" | "peers" | "store" | "disk" | "clients" | "held" | "misbehaviour" | "awaitedApproval"
+  | "epoch"
+  | "core"
+  | "peers"
+  | "limit"
+  | "store"
+  | "disk"
+  | "clients"
+  | "held"
+  | "misbehaviour"
+  | "awaitedApproval"
 > & { readonly ready: boolean };
 
 /**
@@ -143,8 +151,28 @@ const INSTANCE_READINGS: readonly Reading<InstanceStatus>[] = [
   ["complaints_total", "Views that this replica complained about", ({ complaints }) => complaints],
 ];
 
-const PEER_READINGS: readonly Reading<PeerStatistics>[] = [
+const PEER_READINGS: readonly Reading<PeerStatus>[] = [
   ["mesh_linked", "1 if there is a live link", ({ linked }) => (linked ? 1 : 0)],
+  [
+    "mesh_round_trip_seconds",
+    "Round trip of a vote under the present load; NaN if not measured",
+    ({ link }) => (link?.roundTripMillis ?? Number.NaN) / 1_000,
+  ],
+  [
+    "mesh_rate_bytes_per_second",
+    "Values and state that the peer has recently acknowledged",
+    ({ link }) => link?.bytesPerSecond ?? 0,
+  ],
+  [
+    "mesh_queued_bytes",
+    "Values and state that the peer has not acknowledged",
+    ({ link }) => link?.queuedBytes ?? 0,
+  ],
+  [
+    "mesh_queue_seconds",
+    "Age of the oldest unacknowledged byte",
+    ({ link }) => (link?.queueMillis ?? 0) / 1_000,
+  ],
   ["mesh_links_total", "Links that came up", ({ links }) => links],
   ["mesh_received_bytes_total", "Bytes from the peer", ({ bytesIn }) => bytesIn],
   ["mesh_sent_bytes_total", "Bytes to the peer", ({ bytesOut }) => bytesOut],
@@ -167,6 +195,12 @@ const STORE_READINGS: readonly Reading<StoreStatistics>[] = [
 
 const HOST_READINGS: readonly Reading<MetricsSource>[] = [
   ["held_effects", "Messages and other effects that wait for a write to become durable", ({ held }) => held],
+  ["limited_by_links", "1 while new values wait for most links", ({ limit }) => Number(limit === "links")],
+  [
+    "limited_by_processor",
+    "1 while the main thread is busy and links are not the limit",
+    ({ limit }) => Number(limit === "processor"),
+  ],
   ["disk_bytes", "Size of the data folder's file system", ({ disk }) => disk?.totalBytes ?? Number.NaN],
   [
     "disk_room_bytes",

@@ -11,6 +11,7 @@ import type { TrustTier } from "@destiny/signer/connection/subsystem";
 import type { HostPort } from "../genesis/genesis.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import type { EpochReport } from "./epoch-facts.ts";
+import type { LinkReport, ThroughputLimit } from "./link-report.ts";
 import type { NodeStatus, SignerInForce } from "./node-status.ts";
 
 /** Where a running replica listens. */
@@ -27,6 +28,8 @@ export interface NodeAddresses {
 export interface PeerReport {
   readonly replica: ReplicaId;
   readonly linked: boolean;
+  /** Null while the link is down or not measured. Absent before version 0.5.0. */
+  readonly link?: LinkReport | null;
   /** Seconds since the last frame from the peer. Peers send at least one frame per second. */
   readonly silentSeconds: number;
   /** Last slot of the global order that the peer reports as executed; null before its first report. */
@@ -106,6 +109,8 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly links: readonly ReplicaId[];
   /** Each peer, as this replica sees it. */
   readonly peers: readonly PeerReport[];
+  /** What limits this replica's throughput now. Absent before version 0.5.0. */
+  readonly limit?: ThroughputLimit;
   /** Last slot of the global order that is executed. */
   readonly executed: number;
   /** Commands executed since the start. */
@@ -177,17 +182,8 @@ export function statusReport(
     uptimeSeconds: Math.round(uptimeSeconds),
     addresses,
     links: peers.filter(({ linked }) => linked).map(({ peer }) => peer),
-    peers: peers.map(({ peer, linked }) => {
-      const said = core.peers.find((each) => each.peer === peer);
-      const { executed: reached = null, stable: covered = null } = said ?? {};
-      return {
-        replica: peer,
-        linked,
-        silentSeconds: silentSeconds(peer),
-        executed: reached,
-        stable: covered,
-      };
-    }),
+    peers: peerReportsOf(status, silentSeconds),
+    limit: status.limit,
     executed,
     commands,
     stable,
@@ -204,6 +200,16 @@ export function statusReport(
     refused: Object.fromEntries(misbehaviour),
     ...more,
   };
+}
+
+function peerReportsOf(
+  { peers, core }: NodeStatus,
+  silentSeconds: (peer: ReplicaId) => number,
+): PeerReport[] {
+  return peers.map(({ peer, linked, link }) => {
+    const { executed = null, stable = null } = core.peers.find((each) => each.peer === peer) ?? {};
+    return { replica: peer, linked, link, silentSeconds: silentSeconds(peer), executed, stable };
+  });
 }
 
 function epochFieldsOf(

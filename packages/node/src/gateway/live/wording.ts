@@ -22,3 +22,16 @@ export function formatBytes(bytes: number): string {
   );
   return `${Number((bytes / 1_024 ** power).toFixed(1))} ${units[power]}`;
 }
+
+/** Formats bytes per second in Mbit/s, the unit in which links are sold. */
+export function formatRate(bytesPerSecond: number): string {
+  return `${shortNumber(bytesPerSecond / 125_000)} Mbit/s`;
+}
+
+export function formatMillis(millis: number): string {
+  return `${shortNumber(millis)} ms`;
+}
+
+function shortNumber(value: number): string {
+  return value.toFixed(value < 10 && value > 0 ? 1 : 0);
+}
