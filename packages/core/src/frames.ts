@@ -26,6 +26,11 @@ export const MESSAGES: readonly (MessageEntry | undefined)[] = entries;
  */
 export const SERVED_KINDS: readonly MessageKind[] = served;
 
+/** The proofs among {@link SERVED_KINDS}. */
+export const SERVED_PROOF_KINDS: readonly MessageKind[] = served.filter(
+  (kind) => MESSAGES[kind]?.log === "proof",
+);
+
 /** Kinds of which the log keeps one record per instance, under sequence number 0, whatever the watermark is. */
 export const STATE_KINDS: readonly MessageKind[] = states;
 

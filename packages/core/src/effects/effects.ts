@@ -115,6 +115,8 @@ export interface HistoryRequest {
   readonly to: ReplicaId;
   readonly first: SequenceNumber;
   readonly last: SequenceNumber;
+  /** False if the peer wants only the proofs, because it has the values or gets them from another replica. */
+  readonly values?: boolean;
 }
 
 /** A peer's request for pieces of a saved checkpoint. No answer is sent if the checkpoint is not on disk. */

@@ -66,8 +66,11 @@ export class Port {
   }
 
   /** Asks the driver to send a peer the logged records of the slots `first` to `last`. */
-  serveHistory(to: ReplicaId, first: SequenceNumber, last: SequenceNumber): void {
-    this.#outbox.push({ type: "serve-history", request: { instance: this.#instance, to, first, last } });
+  serveHistory(to: ReplicaId, first: SequenceNumber, last: SequenceNumber, values = true): void {
+    this.#outbox.push({
+      type: "serve-history",
+      request: { instance: this.#instance, to, first, last, values },
+    });
   }
 
   /** Asks the driver to send a peer the requested part of a checkpoint's state. */

@@ -117,7 +117,7 @@ export class Checkpointer {
   #orphanIds: readonly number[];
 
   constructor(options: CheckpointerOptions) {
-    const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard } = options;
+    const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard, transit } = options;
     this.#options = options;
     this.#orphanIds = options.nodes.left;
     this.#nodes = new HotNodes(hash, options.nodes);
@@ -127,10 +127,10 @@ export class Checkpointer {
     const { orderWindow: window, checkpointPeriod: period } = parameters;
     this.#checkpoints = new Checkpoints({ self, faults, port, jobs, window, period, unheard, proven });
     const newest = (): Anchor | null => this.#anchors.newest;
-    this.#snapshots = new Snapshots({ port, newest, later: () => this.#setTimer() });
-    this.#trigger = new TransferTrigger(window, options.transit);
+    this.#snapshots = new Snapshots({ port, newest, links: transit?.links, later: () => this.#setTimer() });
+    this.#trigger = new TransferTrigger(window, transit);
     this.#transfer = new StateTransfer({
-      ...{ self, n: faults.n, port, timer, newest, transit: options.transit },
+      ...{ self, n: faults.n, port, timer, newest, transit },
       delay: parameters.pullDelay,
       executed: () => orderer().executed,
       abandon: ({ written }) => {

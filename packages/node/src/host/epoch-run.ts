@@ -317,7 +317,7 @@ export class EpochRun {
       parameters: parametersOf(epoch),
       leavers: this.#leavers,
     };
-    return (outbox) => new Learner({ ...options, outbox });
+    return (outbox) => new Learner({ ...options, outbox, links: this.links });
   }
 
   #createDriver(

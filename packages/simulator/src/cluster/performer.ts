@@ -1,5 +1,5 @@
 import type { Effect, HistoryRequest, JobResult, StateRequest } from "@destiny/core/effects/effects";
-import { SERVED_KINDS } from "@destiny/core/frames";
+import { SERVED_KINDS, SERVED_PROOF_KINDS } from "@destiny/core/frames";
 import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { EffectGate } from "@destiny/core/log/effect-gate";
@@ -163,9 +163,9 @@ export class Performer {
     errands.done(end, effect.job, result);
   }
 
-  #serveHistory({ instance, to, first, last }: HistoryRequest): void {
+  #serveHistory({ instance, to, first, last, values = true }: HistoryRequest): void {
     for (const { message } of this.#options.disk.history(instance, first, last)) {
-      if (!SERVED_KINDS.includes(message.kind)) continue;
+      if (!(values ? SERVED_KINDS : SERVED_PROOF_KINDS).includes(message.kind)) continue;
       if (!(message instanceof Proposal) || message.certificate.length > 0)
         this.#send(to, instance, message, "history");
     }

@@ -10,6 +10,8 @@ import {
   type TimerId,
 } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { PeerLinks } from "../../kernel/peer-links.ts";
+import { Transit } from "../../kernel/transit.ts";
 import type { Parameters } from "../../parameters.ts";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import type { Branch } from "../../state-tree/node.ts";
@@ -57,6 +59,8 @@ export interface LearnerOptions {
   readonly parameters: Parameters;
   readonly hash: Hash;
   readonly outbox: Outbox;
+  /** The driver's measurements of its links; absent if it makes none. */
+  readonly links?: PeerLinks | undefined;
   /** The digest of the tree with which the epoch began; null if the epoch began without a state. */
   readonly firstState: Digest | null;
   /** The number of machines that have left with the previous epoch. Their ids follow those of the members. */
@@ -107,7 +111,7 @@ export class Learner implements Driven {
   #isDone = false;
 
   constructor(options: LearnerOptions) {
-    const { self, role, faults, parameters, hash, outbox, firstState, leavers } = options;
+    const { self, role, faults, parameters, hash, outbox, firstState, leavers, links } = options;
     this.#options = options;
     const port = new Port(outbox, ROOT);
     this.#port = port;
@@ -116,9 +120,10 @@ export class Learner implements Driven {
     this.#nodes = new HotNodes(hash, this.#store);
     this.#newest = firstState === null ? null : firstAnchor(firstState);
     // The first anchor has no certificate, so it must not be offered to peers.
-    this.#snapshots = new Snapshots({ port, newest: () => null });
+    this.#snapshots = new Snapshots({ port, links, newest: () => null });
     this.#transfer = new StateTransfer({
       ...{ self, port, timer: TRANSFER_TIMER, delay: parameters.pullDelay },
+      transit: links && new Transit(self, faults, links),
       // Only members can fetch from the machines that have left, because guests have links to members only.
       n: faults.n + (role === "member" ? leavers : 0),
       executed: () => this.#savedSeq,

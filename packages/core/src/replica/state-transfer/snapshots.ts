@@ -1,6 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { type FetchNodes, type FetchState, StateDigests } from "../../wire/state-transfer.ts";
 import { type Answering, PendingAnswers } from "./pending-answers.ts";
@@ -12,6 +13,8 @@ import { type Answering, PendingAnswers } from "./pending-answers.ts";
 export const REQUESTS_MAX = 128;
 /** A pin ends after this many status periods without a request for the pinned checkpoint. */
 const IDLE_PERIODS_MAX = 5;
+/** A period does not count as idle while bytes for a fetching peer have waited this long. */
+const ANSWERING_MICROS = 1_000_000;
 /**
  * The number of status periods for which a pin lasts while peers keep fetching, before the allowance for
  * size.
@@ -59,6 +62,7 @@ export interface SnapshotsOptions {
   readonly newest: () => Anchor | null;
   /** Arranges a call of `proceed` in a later event. If absent, each request is answered at once. */
   readonly later?: () => void;
+  readonly links?: PeerLinks | undefined;
 }
 
 /**
@@ -142,7 +146,11 @@ export class Snapshots {
       if (this.#unpinnedPeriods > IDLE_PERIODS_MAX) this.#waiting.clear();
       return;
     }
-    this.#pin.idlePeriods += 1;
+    // A peer asks for more only when the last answers have reached it.
+    const isAnswering = [...this.#pin.users].some(
+      (user) => (this.#options.links?.of(user).queueDelay ?? 0) > ANSWERING_MICROS,
+    );
+    if (!isAnswering) this.#pin.idlePeriods += 1;
     this.#pin.periodsLeft -= 1;
     if (this.#pin.idlePeriods > IDLE_PERIODS_MAX || this.#pin.periodsLeft <= 0) this.#pin = null;
     this.#unpinnedPeriods = 0;

@@ -1,5 +1,5 @@
 import type { HistoryRequest, LogRecord, Watermark } from "@destiny/core/effects/effects";
-import { decodeFrame, encodeFrame, SERVED_KINDS } from "@destiny/core/frames";
+import { decodeFrame, encodeFrame, SERVED_KINDS, SERVED_PROOF_KINDS } from "@destiny/core/frames";
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { type Traffic, trafficOfHistory } from "@destiny/core/link/traffic";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/messages";
@@ -60,8 +60,13 @@ export class MessageLog {
   }
 
   /** The frames that tell a peer the decisions of these slots, without those that the disk cannot read. */
-  *history({ instance, first, last }: HistoryRequest): Generator<{ frame: Uint8Array; traffic: Traffic }> {
-    for (const kind of SERVED_KINDS) {
+  *history({
+    instance,
+    first,
+    last,
+    values = true,
+  }: HistoryRequest): Generator<{ frame: Uint8Array; traffic: Traffic }> {
+    for (const kind of values ? SERVED_KINDS : SERVED_PROOF_KINDS) {
       const records = this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX);
       const certificates = this.#certificates(instance, first, kind === MessageKind.Prepare ? last : -1);
       for (const { seq, value } of records) {
