@@ -16,7 +16,8 @@ export interface ConnectOptions {
    * The replica that proposes this client's commands: `"nearest"` by round-trip time, a replica id, or
    * `"assigned"`, the replica that the cluster derives from this key. The default is `"nearest"`, or
    * `"assigned"` if `links` is given. A client always leaves a coordinator that fails. Unless this option is
-   * set to `"assigned"`, the client also leaves a slow coordinator for a faster one. The option has no effect
+   * set to `"assigned"`, the client also leaves a slow coordinator for a faster one. Without the option, or with
+   * `"nearest"`, it follows the advice of a coordinator whose links are saturated. The option has no effect
    * in protocols in which one replica proposes all commands.
    */
   readonly coordinator?: ReplicaId | "nearest" | "assigned";
@@ -69,6 +70,8 @@ export interface FullOptions
   extends Required<Pick<ConnectOptions, keyof typeof CONNECT_DEFAULTS | "coordinator">> {
   /** Whether the client leaves a working coordinator if another one is faster. */
   readonly leavesSlow: boolean;
+  /** Whether the client moves where its coordinator advises. */
+  readonly followsAdvice: boolean;
 }
 
 /** The defaults of the numeric options. */
@@ -92,6 +95,7 @@ export function withDefaults(options: ConnectOptions): FullOptions {
   const { coordinator = options.links === undefined ? "nearest" : "assigned" } = options;
   return {
     leavesSlow: options.coordinator !== "assigned",
+    followsAdvice: (options.coordinator ?? "nearest") === "nearest",
     coordinator: checkCoordinator(coordinator, options.cluster.replicas.length),
     deadlineMillis: wholeNumberOption(options, "deadlineMillis"),
     connectMillis: wholeNumberOption(options, "connectMillis"),

@@ -28,6 +28,7 @@ export function sessionOptionsOf(
     namesPredecessors: rulesOf(cluster).predecessors,
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,
+    followsAdvice: options.followsAdvice,
     pipeline: Math.min(options.pipeline, pipeline),
     queueMax: options.queueMax,
     retryMicros: options.retryMillis * 1000,

@@ -1,25 +1,45 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import type { Coordination } from "./coordination.ts";
+import { Gathering } from "./gathering.ts";
 import type { Links } from "./links.ts";
+import type { SendWindow } from "./send-window.ts";
+import type { SessionOptions } from "./session-port.ts";
 
 /** How long links stay open for a trial of another coordinator, which begins with the next timed reply. */
 const SEEK_MICROS: Micros = 10_000_000;
+/** A client follows advice at most once in this time, and tries as long to reach the advised replica. */
+const ADVICE_MICROS: Micros = 3_000_000;
+
+interface ChoiceOptions extends Pick<SessionOptions, "faults" | "leavesSlow" | "followsAdvice"> {
+  /** A byte that differs among clients. */
+  readonly seed: number;
+  readonly window: Pick<SendWindow, "servedBytes">;
+}
 
 /**
- * Decides when a client leaves a working coordinator: for a replica given to `prefer`, or for a faster one.
+ * Decides when a client leaves a working coordinator: for a replica given to `prefer`, for a faster one, or on the coordinator's advice.
  */
 export class CoordinatorChoice {
+  /** Whether the last preference came from the coordinator, which then stops proposing the client's requests. */
+  isAdvisedMove = false;
   readonly #coordination: Coordination;
   readonly #links: Links;
+  readonly #options: ChoiceOptions;
   readonly #comparison: LatencyComparison | null;
+  readonly #gathering: Gathering;
   #preferredReplica: ReplicaId | null = null;
   #keepsLinksUntil: Micros = 0;
+  /** The replica to which the client returns once links are no longer the limit; null unless it has left on advice. */
+  #home: ReplicaId | null = null;
+  #followedAt: Micros = Number.NEGATIVE_INFINITY;
 
-  constructor(coordination: Coordination, links: Links, comparison: LatencyComparison | null) {
+  constructor(coordination: Coordination, links: Links, options: ChoiceOptions) {
     this.#coordination = coordination;
     this.#links = links;
-    this.#comparison = comparison;
+    this.#options = options;
+    this.#comparison = options.leavesSlow ? new LatencyComparison(options.seed) : null;
+    this.#gathering = new Gathering(options.seed);
   }
 
   /**
@@ -30,9 +50,25 @@ export class CoordinatorChoice {
     return this.#preferredReplica !== null || now < this.#keepsLinksUntil;
   }
 
+  /** Moves to this replica: now, or when the client gathers if it has followed advice. */
   prefer(replica: ReplicaId): void {
-    this.#preferredReplica = replica;
-    this.#links.dial(replica);
+    if (this.#home === null) this.#aimAt(replica);
+    else this.#home = replica;
+  }
+
+  /** Takes the advice of a coordinator whose links are the limit. The coordinator names itself if the client should stay. */
+  advised(replica: ReplicaId, now: Micros): void {
+    const { coordinator } = this.#coordination;
+    const { faults, followsAdvice = true } = this.#options;
+    this.#comparison?.postpone(now);
+    this.#gathering.onAdvice(now);
+    if (!followsAdvice || replica === coordinator || replica >= faults.n) return;
+    if (now - this.#followedAt < ADVICE_MICROS) return;
+
+    this.#followedAt = now;
+    this.#home ??= coordinator;
+    this.#aimAt(replica);
+    this.isAdvisedMove = true;
   }
 
   /** Called when the coordinator reports high load. */
@@ -40,14 +76,15 @@ export class CoordinatorChoice {
     this.#comparison?.crowded();
   }
 
-  /** Records a reply to a request that was sent at `sentAt`, and acts on the comparison's advice. */
+  /** Records a reply to a request that was sent at `sentAt`, and acts on the comparison's verdict. */
   answered(sentAt: Micros, now: Micros): void {
     const { coordinator } = this.#coordination;
+    if (this.#home !== null) this.#reviewAdvice(this.#home, now);
     if (coordinator === null || this.#comparison === null) return;
-    const advice = this.#comparison.answered(coordinator, sentAt, now);
-    if (advice === "another") this.#keepsLinksUntil = now + SEEK_MICROS;
-    if (advice === "another") this.#tryAnother(this.#comparison);
-    else if (advice !== null) this.prefer(advice);
+    const verdict = this.#comparison.answered(coordinator, sentAt, now);
+    if (verdict === "another") this.#keepsLinksUntil = now + SEEK_MICROS;
+    if (verdict === "another") this.#tryAnother(this.#comparison);
+    else if (verdict !== null) this.#aimAt(verdict);
   }
 
   /** Returns the replica to move to now, or null to stay. Each preference is returned at most once. */
@@ -59,6 +96,19 @@ export class CoordinatorChoice {
     return next === coordinator || !this.#coordination.mayChoose(next) ? null : next;
   }
 
+  #aimAt(replica: ReplicaId): void {
+    this.isAdvisedMove = false;
+    this.#preferredReplica = replica;
+    this.#links.dial(replica);
+  }
+
+  #reviewAdvice(home: ReplicaId, now: Micros): void {
+    if (this.isAdvisedMove && now - this.#followedAt > ADVICE_MICROS) this.#preferredReplica = null;
+    if (!this.#gathering.check(this.#options.window.servedBytes, now)) return;
+    this.#home = null;
+    this.#aimAt(home);
+  }
+
   #tryAnother(comparison: LatencyComparison): void {
     const may = (replica: ReplicaId): boolean => {
       return this.#links.isUp(replica) && this.#coordination.mayChoose(replica);
@@ -67,7 +117,7 @@ export class CoordinatorChoice {
     // Keep the current coordinator until a link to another replica is up.
     if (next === undefined) return this.#links.dialAll();
     comparison.try(next);
-    this.#preferredReplica = next;
+    this.#aimAt(next);
   }
 }
 
@@ -86,6 +136,8 @@ const SAMPLE_COUNT = 3;
  */
 const TRIAL_INTERVAL_MIN: Micros = 30_000_000;
 const TRIAL_INTERVAL_MAX: Micros = 3_600_000_000;
+/** The least time by which advice postpones a trial. */
+const POSTPONED_MICROS: Micros = 120_000_000;
 /**
  * A new coordinator is kept only if its latency is below this fraction of the former coordinator's latency.
  */
@@ -95,7 +147,7 @@ const FASTER_RATIO = 0.75;
  * The result of a comparison: the id of the former coordinator to return to, `"another"` to try a new
  * coordinator, or null to stay.
  */
-export type Advice = ReplicaId | "another" | null;
+type Verdict = ReplicaId | "another" | null;
 
 /**
  * Compares coordinators by reply latency (DQBFT 3.2.5, 3.2.6). If the coordinator answers slowly, the client
@@ -116,6 +168,7 @@ export class LatencyComparison {
   #trialInterval: Micros = TRIAL_INTERVAL_MIN;
   #nextTrialAt: Micros = 0;
   #crowded = false;
+  #mayPostpone = true;
 
   /**
    * The seed randomises the intervals, so that different clients do not make their trials at the same time.
@@ -137,6 +190,19 @@ export class LatencyComparison {
     this.#lastTried = next;
   }
 
+  /**
+   * Postpones the next trial, because saturated links make all coordinators slow. This works once until replies are fast or a trial
+   * has ended, so a slow coordinator cannot keep its clients by advice.
+   */
+  postpone(now: Micros): void {
+    if (!this.#mayPostpone) return;
+    this.#mayPostpone = false;
+    this.#nextTrialAt = Math.max(
+      this.#nextTrialAt,
+      now + POSTPONED_MICROS + this.#random.below(POSTPONED_MICROS),
+    );
+  }
+
   /** Records that the coordinator reports high load, which allows a trial even if its latency is low. */
   crowded(): void {
     this.#crowded = true;
@@ -145,16 +211,16 @@ export class LatencyComparison {
   /**
    * Records a reply to a request that was sent at `sentAt`, and advises whether to change the coordinator.
    */
-  answered(coordinator: ReplicaId, sentAt: Micros, now: Micros): Advice {
+  answered(coordinator: ReplicaId, sentAt: Micros, now: Micros): Verdict {
     if (coordinator !== this.#coordinator) return this.#startSampling(coordinator, now);
     if (sentAt < this.#sampleFrom) return null;
     this.#sampleFrom = now;
     this.#samples.push(now - sentAt);
     if (this.#samples.length < SAMPLE_COUNT) return null;
-    const advice = this.#judge(now);
+    const verdict = this.#judge(now);
     // Keep a sliding window of samples until another coordinator is available for a trial.
-    this.#samples = advice === "another" ? this.#samples.slice(1) : [];
-    return advice;
+    this.#samples = verdict === "another" ? this.#samples.slice(1) : [];
+    return verdict;
   }
 
   /**
@@ -170,9 +236,10 @@ export class LatencyComparison {
     return null;
   }
 
-  #judge(now: Micros): Advice {
+  #judge(now: Micros): Verdict {
     const latency = this.#medianLatency();
     const former = this.#formerCoordinator;
+    if (former !== null || latency <= SLOW_LATENCY) this.#mayPostpone = true;
     if (former === null)
       return (latency > SLOW_LATENCY || this.#crowded) && now >= this.#nextTrialAt ? "another" : null;
     this.#formerCoordinator = null;

@@ -61,6 +61,8 @@ export interface SessionOptions {
   readonly firstReplica: ReplicaId;
   /** Whether the client leaves a working coordinator if another one is faster. */
   readonly leavesSlow: boolean;
+  /** Whether the client moves where its coordinator advises; true by default. */
+  readonly followsAdvice?: boolean;
   /**
    * Maximum number of requests in flight, counted from the oldest unanswered request. Must not exceed the
    * number of replies that replicas keep for a client.

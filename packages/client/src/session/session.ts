@@ -17,7 +17,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { ClosedError, SupersededError } from "../client-errors.ts";
 import { type ReplyProof, toVerifiedReply } from "../proofs/verified-reply.ts";
 import { Coordination } from "./coordination.ts";
-import { CoordinatorChoice, LatencyComparison } from "./coordinator-choice.ts";
+import { CoordinatorChoice } from "./coordinator-choice.ts";
 import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
 import { errorOfRefusal } from "./refusal-error.ts";
@@ -80,8 +80,8 @@ export class Session {
     this.#sender = new RequestSender(parts);
     this.#retries = new Retries({ ...parts, sender: this.#sender });
     this.#pastTimestamps = new PastTimestamps(options.faults);
-    const comparison = options.leavesSlow ? new LatencyComparison(seed) : null;
-    this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, comparison);
+    const choice = { ...options, seed, window: this.window };
+    this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
   }
 
   /** The replica that this client believes to be its coordinator; null until a replica has named one. */

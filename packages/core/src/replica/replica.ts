@@ -23,6 +23,7 @@ import { type AssignRequest, type Message, Status } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
 import type { Request } from "../wire/request.ts";
 import { Roster } from "../wire/roster.ts";
+import { ClientBalancer } from "./balance/client-balancer.ts";
 import { BatchSource } from "./batch-source.ts";
 import { CheckpointWork } from "./checkpoint-work.ts";
 import { Checkpointer, type CheckpointerOptions, type RestoredCheckpoint } from "./checkpointer.ts";
@@ -94,6 +95,7 @@ export class Replica {
   readonly #handler: RequestHandler;
   readonly #status: StatusExchange;
   readonly #batches: BatchSource;
+  readonly #balancer: ClientBalancer | undefined;
   readonly #pump: Pump;
   /** The handlers of messages that are addressed to the replica itself and not to an instance. */
   readonly #handlers: RootHandlers;
@@ -150,6 +152,7 @@ export class Replica {
     this.reads = new CertifiedReads({ ...options, ...common }, state.sources);
     this.queries = new StateQueries({ ...options, port: this.#port, state, orderer, checkpointer });
     this.#handlers = { proofs, status: this.#status, handler, reads: this.reads, polls: this.queries.polls };
+    this.#balancer = this.#createBalancer(silence);
     this.#pump = this.#createPump();
     const parts: SuperiorParts = this.#superiorParts();
   }
@@ -198,8 +201,10 @@ export class Replica {
 
   /** Handles a client's request for another coordinator, whose signature the driver has checked. */
   reassign(request: AssignRequest): void {
-    if (request.valid === true && this.#state.executor.wants(request))
+    if (request.valid === true && this.#state.executor.wants(request)) {
+      this.#balancer?.onLeaving(request);
       this.#orderer.routing.reassign(request);
+    }
     this.#pump.run();
   }
 
@@ -324,6 +329,15 @@ export class Replica {
     });
   }
 
+  #createBalancer({ unheard }: Silence): ClientBalancer | undefined {
+    const { self, faults, links } = this.#options;
+    if (links === undefined || !this.assigns) return undefined;
+    return new ClientBalancer({
+      ...{ self, faults, links, unheard, orderer: this.#orderer, status: this.#status },
+      ...{ notices: this.notices, handler: this.#handler, queue: this.#handler.queue },
+    });
+  }
+
   #createPump(): Pump {
     return new Pump({
       ...{ port: this.#port, helpDelay: this.#options.parameters.pullDelay, history: this.#history },
@@ -338,7 +352,7 @@ export class Replica {
       ...{ options: this.#options, state: this.#state, orderer: this.#orderer, history: this.#history },
       ...{ handler: this.#handler, window: this.#batches.window, proofs: this.#proofs, pump: this.#pump },
       ...{ checkpointer: this.#checkpointer, work: this.#work, reads: this.reads, queries: this.queries },
-      notices: this.notices,
+      ...{ notices: this.notices, balancer: this.#balancer },
     };
   }
 
@@ -367,6 +381,7 @@ export class Replica {
       this.#status.renew();
       this.#handler.renew();
       this.notices.renew();
+      this.#balancer?.renew();
       this.#batches.window?.forget();
       this.#checkpointer.renew();
       this.#readmission.tick();

@@ -126,6 +126,10 @@ export class RequestHandler {
     else if (coordinator !== this.#options.self) this.#refuse(request, RefusalCode.NotCoordinator);
   }
 
+  get queue(): Pick<RequestQueue, "held" | "yield" | "adoptParked"> {
+    return this.#queue;
+  }
+
   /** The queued, parked or proposed request with this timestamp. */
   held(client: Digest, timestamp: number): Request | undefined {
     return this.#queue.get(client, timestamp);

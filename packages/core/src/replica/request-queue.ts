@@ -161,6 +161,11 @@ export class RequestQueue {
     }
   }
 
+  /** All queued, parked and proposed requests. */
+  *held(): Iterable<Request> {
+    for (const ofClient of this.#heldRequests.values()) yield* ofClient.values();
+  }
+
   /** The parked requests, oldest first. */
   parked(): Iterable<Request> {
     return this.#parkedRequests;

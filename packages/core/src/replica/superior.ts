@@ -1,5 +1,6 @@
 import type { Delivery, Orderer, OrdererSuperior } from "../ordering/orderer.ts";
 import { requestsOf } from "../wire/batch.ts";
+import { type ClientBalancer, COUNTED_BATCH_BYTES_MIN } from "./balance/client-balancer.ts";
 import type { CheckpointWork } from "./checkpoint-work.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import type { ClientNotices } from "./client-notices.ts";
@@ -24,6 +25,7 @@ export interface SuperiorParts {
   readonly window: ProposalWindow | undefined;
   readonly proofs: ExecutionProofs;
   readonly notices: ClientNotices;
+  readonly balancer: ClientBalancer | undefined;
   readonly pump: Pump;
   readonly checkpointer: Checkpointer;
   readonly work: CheckpointWork;
@@ -36,10 +38,12 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
   return {
     execute: (delivery) => execute(delivery, partsOf()),
     assign: (request) => {
-      const { state, history, orderer, handler } = partsOf();
+      const { state, history, orderer, handler, balancer } = partsOf();
       if (state.members.hasEnded) return;
       history?.onAssigned(orderer.executed + 1, request);
-      if (state.executor.assign(request)) handler.onAssigned(request.client);
+      if (!state.executor.assign(request)) return;
+      handler.onAssigned(request.client);
+      balancer?.onAssigned(request.client);
     },
     wants: (request) => partsOf().state.executor.wants(request),
     outrun: (anchor) => partsOf().checkpointer.onOutrun(anchor),
@@ -87,6 +91,8 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   }
   parts.reads.onExecuted();
   parts.queries.onExecuted(delivery);
+  if (delivery.value.bytes.length >= COUNTED_BATCH_BYTES_MIN)
+    parts.balancer?.onExecuted(delivery.coordinator, requestsOf(delivery.value, options.hash));
   if (delivery.coordinator !== options.self) return;
   const requests = requestsOf(delivery.value, options.hash);
   handler.onDelivered(requests);

@@ -1,0 +1,49 @@
+import type { Micros } from "@destiny/core/kernel/ids";
+
+/** The period over which a rate is measured. A coordinator whose links are saturated gives advice several times in it. */
+const PERIOD_MICROS: Micros = 5_000_000;
+/** The time without advice after which a client gathers although its rate has not fallen. It doubles whenever that was wrong. */
+const PATIENCE_MICROS_MIN: Micros = 60_000_000;
+const PATIENCE_MICROS_MAX: Micros = 960_000_000;
+
+/**
+ * Decides when a client that has spread out returns to its first coordinator. The end of advice is not enough, because the spreading
+ * itself may have ended the saturation.
+ */
+export class Gathering {
+  readonly #jitter: number;
+  #patience: Micros = PATIENCE_MICROS_MIN;
+  #advisedAt: Micros = 0;
+  #gatheredAt: Micros = Number.NEGATIVE_INFINITY;
+  #period: { readonly start: Micros; readonly servedBytes: number } | null = null;
+  #peakRate = 0;
+
+  /** `seed` is a byte that differs among clients, so that they return one by one. */
+  constructor(seed: number) {
+    this.#jitter = 1 + seed / 256;
+  }
+
+  /** Called when a coordinator says that links are the limit. */
+  onAdvice(now: Micros): void {
+    if (now - this.#gatheredAt < PATIENCE_MICROS_MIN)
+      this.#patience = Math.min(2 * this.#patience, PATIENCE_MICROS_MAX);
+    this.#gatheredAt = Number.NEGATIVE_INFINITY;
+    this.#advisedAt = now;
+  }
+
+  /** Takes the client's total of served bytes, and returns true when it should gather. */
+  check(servedBytes: number, now: Micros): boolean {
+    this.#period ??= { start: now, servedBytes };
+    const elapsed = now - this.#period.start;
+    if (elapsed < PERIOD_MICROS) return false;
+    const rate = (servedBytes - this.#period.servedBytes) / elapsed;
+    this.#period = { start: now, servedBytes };
+    this.#peakRate = Math.max(this.#peakRate, rate);
+    const wait = rate <= this.#peakRate / 2 ? PERIOD_MICROS : this.#patience * this.#jitter;
+    if (now - this.#advisedAt < wait) return false;
+    this.#period = null;
+    this.#peakRate = 0;
+    this.#gatheredAt = now;
+    return true;
+  }
+}
