@@ -5,6 +5,11 @@
 export interface CommonOptions {
   /** Number of the replica that is to propose this client's commands. Without it, the nearest one does. */
   readonly coordinator?: number;
+  /**
+   * Whether calls that are under way together execute in the order in which they were made: true. With false, and without
+   * `coordinator`, the connection uses all coordinators at once while the links between the replicas are the limit.
+   */
+  readonly ordered?: boolean;
   /** How long a call may take: 30,000. */
   readonly timeoutMillis?: number;
   /** How long to try to reach the cluster at first: 10,000. */

@@ -1,6 +1,7 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import type { ConnectOptions as ClientOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
+import { SessionGroup } from "@destiny/client/calls/session-group";
 import { RefusedError } from "@destiny/client/client-errors";
 import { EventStream } from "@destiny/client/events/event-stream";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
@@ -16,6 +17,7 @@ export const CONNECT_OPTIONS: OptionNames<
   CommonOptions | { key: unknown; gateways: unknown; token: unknown }
 > = {
   coordinator: true,
+  ordered: true,
   timeoutMillis: true,
   connectTimeoutMillis: true,
   onEpoch: true,
@@ -44,7 +46,9 @@ export async function openConnection(
       ...(coordinator !== undefined && { coordinator }),
       ...(connectTimeoutMillis !== undefined && { connectMillis: connectTimeoutMillis }),
     });
-    const bundler = new Bundler(client);
+    const bundler = new Bundler(
+      options.ordered === false && coordinator === undefined ? new SessionGroup(client) : client,
+    );
     return new Connection({
       id: toHex(client.id),
       events: {
@@ -86,6 +90,8 @@ export function checkConnectOptions<Options extends CommonOptions>(
 ): void {
   const errorOf = (message: string): Error => new DestinyError("BAD_CONFIGURATION", message);
   checkOptionNames(options, known, errorOf);
+  if (options?.ordered !== undefined && typeof options.ordered !== "boolean")
+    throw errorOf("ordered must be true or false");
   if (options?.onWarning !== undefined && typeof options.onWarning !== "function")
     throw errorOf("onWarning must be a function, which is called with the text of a warning");
 }

@@ -5,26 +5,25 @@ import type { ClientId } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Countdown, runningMillis } from "@destiny/system/time/running-time";
 import { ConnectError, RefusedError, RemovedError, UnlistedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
-import { notifyEpoch, type OnEpoch } from "../epochs/on-epoch.ts";
+import { notifyEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
 import { UNLISTED_REASON } from "../links/connection-limits.ts";
-import { LinkPool, type LinkSource } from "../links/link-pool.ts";
-import type { LocalLink, OpenLocalLink } from "../links/local-links.ts";
+import { LinkPool } from "../links/link-pool.ts";
+import type { LocalLink } from "../links/local-links.ts";
 import type { LinkEvents } from "../links/replica-link.ts";
 import { SharedLinks } from "../links/shared-links.ts";
-import type { ProofVerifier } from "../proof-verifier.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
 import { Session } from "../session/session.ts";
 import type { ProofJob, SessionPort, Settlement } from "../session/session-port.ts";
 import { Submission } from "../session/submission.ts";
-import { checkMillis, type FullOptions, type SubmitOptions } from "./connect-options.ts";
+import { type ClientListener, type ClientParts, furtherParts } from "./client-parts.ts";
+import { checkMillis, type SubmitOptions } from "./connect-options.ts";
 import { keepNearest } from "./nearest.ts";
 import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
 
@@ -37,28 +36,6 @@ interface PendingSubmission {
   readonly release: () => void;
 }
 
-/** The dependencies that `openClient` creates for a client. */
-interface ClientParts {
-  readonly cluster: ClusterDescription;
-  readonly options: FullOptions;
-  readonly key: Ed25519Key;
-  /** Whether the key was made for this client, so that no other connection has it. */
-  readonly hasNewKey: boolean;
-  /** The replica at which the client session begins, if one was chosen. */
-  readonly first: ReplicaId | undefined;
-  readonly proofs: ProofVerifier | null;
-  readonly pool: LinkSource;
-  readonly openLocalLink?: OpenLocalLink | undefined;
-  readonly onEpoch: OnEpoch | undefined;
-  /**
-   * Whether other clients may use the same connections. Unneeded links then stay open, because closing a link
-   * to a shared connection frees nothing at the replica.
-   */
-  readonly sharesLinks: boolean;
-  /** Releases the resources that were opened for this client alone. */
-  readonly release: () => Promise<void>;
-}
-
 /**
  * A client of a cluster, created by `openClient`. Each submission executes at most once, and from feature level 4
  * never after a later one. Every promise settles by its deadline. The protocol is in {@link
@@ -68,6 +45,7 @@ export class Client {
   /** The client's public key: its identity for the service, for access rules and in the cluster's list. */
   readonly id: Digest;
   readonly window: Session["window"];
+  listener: ClientListener | undefined;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
   readonly #proofs: EpochVerifiers;
@@ -110,7 +88,11 @@ export class Client {
     this.#proofs = new EpochVerifiers(cluster, parts.proofs);
     this.#proofs.enter(this.#cluster);
     this.#chosenCoordinator = positionIn(this.#cluster, cluster, options.coordinator);
-    const first = this.#chosenCoordinator ?? positionIn(this.#cluster, cluster, parts.first) ?? this.id;
+    const first =
+      parts.furtherAt ??
+      this.#chosenCoordinator ??
+      positionIn(this.#cluster, cluster, parts.first) ??
+      this.id;
     const signer = createSigner(parts, this.#cluster, first);
     this.#clientId = signer.client;
     const session = sessionOptionsOf(this.#cluster, options, first);
@@ -145,6 +127,18 @@ export class Client {
     });
     if (this.#lifetime.signal.aborted) void this.#reader.close();
     return this.#reader;
+  }
+
+  /** Whether the link to the coordinator is up. */
+  get isLinked(): boolean {
+    return this.#links.get(this.coordinator ?? -1)?.up === true;
+  }
+
+  /** Starts a further client session of this key at a coordinator. The caller closes it no later than this client. */
+  openSession(first: ReplicaId): Client {
+    const client = new Client(furtherParts(this.#parts, first));
+    client.start();
+    return client;
   }
 
   /** Number of protocol violations seen from each replica. */
@@ -283,6 +277,8 @@ export class Client {
 
   async #close(): Promise<void> {
     this.#lifetime.abort();
+    this.listener?.closing?.();
+    this.listener = undefined;
     this.#stopFollowing?.();
     void this.#reader?.close();
     this.#session.close();
@@ -332,7 +328,11 @@ export class Client {
         this.#session.linkUp(replica, coordinator, now());
         this.#checkReached();
       },
-      notice: (replica, notice) => this.#session.notice(replica, notice, now()),
+      notice: (replica, notice) => {
+        if (notice.moveTo !== undefined && replica === this.coordinator)
+          this.listener?.advised(this.#parts.options.followsAdvice ? notice.moveTo : replica);
+        this.#session.notice(replica, notice, now());
+      },
       down: (replica, reason) => {
         this.#linkErrors.set(replica, reason.message);
         this.#session.linkDown(replica, now());

@@ -22,6 +22,7 @@ afterEach(async () => {
 async function replicasAt(
   millis: readonly number[],
   crowded: readonly number[] = [],
+  assigns = true,
 ): Promise<ClusterDescription> {
   const fakes = await Promise.all(millis.map((_, id) => FakeReplica.listen(id)));
   open.push(...fakes);
@@ -30,7 +31,7 @@ async function replicasAt(
       if (message.type !== "hello") return;
       const { client } = message;
       const coordinator = defaultCoordinatorOf(client, fakes.length);
-      const notice = { client, latest: 0, assigns: true, crowded: crowded.includes(id) };
+      const notice = { client, latest: 0, assigns, crowded: crowded.includes(id) };
       send(encodeFrame(encodeNotice(notice)));
       setTimeout(() => send({ type: "welcome", replica: id, coordinator }), millis[id]);
     };
@@ -89,4 +90,12 @@ test("if no replica answers, none is the nearest, and nobody waits for long", as
   expect(await drawNearest(cluster, AbortSignal.timeout(60_000))).toBeUndefined();
   const silent = await replicasAt([100_000, 100_000, 100_000]);
   expect(await drawNearest(silent, AbortSignal.timeout(50))).toBeUndefined();
+});
+
+test("where a client's id selects its leader, new clients take the leaders in turn", async () => {
+  const cluster = { ...(await replicasAt([0, 0, 0], [], false)), featureLevel: 5 };
+  const draw = (): Promise<unknown> => drawNearest(cluster, AbortSignal.timeout(30_000));
+  await expect
+    .poll(async () => new Set([await draw(), await draw(), await draw()]).size, { timeout: 20_000 })
+    .toBe(3);
 });

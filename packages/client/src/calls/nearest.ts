@@ -33,6 +33,9 @@ const SEEK_MILLIS = 3_000;
  */
 const SEEK_AGAIN_MILLIS = 600_000;
 
+/** The clients of one process take the buckets in turn. */
+let lastBucket: number | undefined;
+
 /** The replica at which a new client should begin, if the options prefer one. `client` is a key that the cluster admits. */
 export async function firstCoordinator(
   cluster: ClusterDescription,
@@ -98,9 +101,11 @@ export async function drawNearest(
   client: Digest = toDigest(randomBytes(DIGEST_BYTES)),
 ): Promise<ReplicaId | undefined> {
   const replicas = sampleReplicas(cluster);
-  return chooseFrom(
-    await measureRoundTrips({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS }),
-  );
+  const answers = await measureRoundTrips({ cluster, client, replicas, signal, graceMillis: GRACE_MILLIS });
+  if (answers.hasBuckets !== true) return chooseFrom(answers);
+  // Buckets rotate among the leaders, so none is near, and a client cannot move later.
+  lastBucket = (lastBucket ?? randomInt(cluster.faults.n)) + 1;
+  return lastBucket % cluster.faults.n;
 }
 
 /**
@@ -168,16 +173,18 @@ export interface Answers {
   readonly trips: ReadonlyMap<ReplicaId, Micros>;
   /** The replicas that report high load. */
   readonly crowded: ReadonlySet<ReplicaId>;
+  /** Whether several replicas propose, and a client's id alone selects its proposer, as in MirBFT. */
+  readonly hasBuckets?: boolean;
 }
 
 /** Sends a hello to each replica over a new connection, and measures the round-trip times. */
 async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
   const { cluster, replicas, signal, graceMillis } = survey;
-  const client = drawClientId(cluster, survey.client);
-  const hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client });
   const pool = new LinkPool(cluster);
   const trips = new Map<ReplicaId, Micros>();
   const crowded = new Set<ReplicaId>();
+  const proposers = new Set<ReplicaId>();
+  let assigns = false;
   let links: readonly (Link | null)[] = [];
   let grace: NodeJS.Timeout | undefined;
   await new Promise<void>((resolve) => {
@@ -186,7 +193,8 @@ async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
       waiting.delete(replica);
       if (waiting.size === 0) resolve();
     };
-    const up = (replica: ReplicaId, _: ReplicaId, trip: Micros): void => {
+    const up = (replica: ReplicaId, proposer: ReplicaId, trip: Micros): void => {
+      proposers.add(proposer);
       if (waiting.has(replica)) trips.set(replica, trip);
       if (graceMillis !== undefined) grace ??= setTimeout(resolve, graceMillis);
       settle(replica);
@@ -194,12 +202,17 @@ async function measureRoundTrips(survey: RoundTripSurvey): Promise<Answers> {
     signal.addEventListener("abort", () => resolve(), { once: true });
     if (signal.aborted || waiting.size === 0) return resolve();
     const notice = (replica: ReplicaId, it: Notice): void => {
+      assigns ||= it.assigns;
       if (it.crowded) crowded.add(replica);
     };
     const events = { up, down: settle, message: () => undefined, notice };
-    links = replicas.map((replica) => pool.open(replica, { client, hello, events }));
+    links = replicas.map((replica) => {
+      const client = drawClientId(cluster, survey.client, replica);
+      const hello = encodeClientMessage({ type: "hello", cluster: cluster.cluster, client });
+      return pool.open(replica, { client, hello, events });
+    });
   });
   clearTimeout(grace);
   for (const link of links) link?.close();
-  return { trips, crowded };
+  return { trips, crowded, hasBuckets: !assigns && proposers.size > 1 };
 }

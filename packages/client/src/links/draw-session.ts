@@ -20,6 +20,10 @@ export function drawSession(
 }
 
 /** The id for a connection that sends no requests. It has a session where that is possible, as replicas limit the connections of one id. */
-export function drawClientId(cluster: ClusterDescription, identity: Digest): ClientId {
-  return rulesOf(cluster).clientSessions ? clientIdOf(identity, drawSession(identity)) : identity;
+export function drawClientId(
+  cluster: ClusterDescription,
+  identity: Digest,
+  first: ReplicaId | Digest = identity,
+): ClientId {
+  return rulesOf(cluster).clientSessions ? clientIdOf(identity, drawSession(first)) : identity;
 }

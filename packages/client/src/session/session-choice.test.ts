@@ -111,3 +111,47 @@ test("a new coordinator gets the requests in flight before any later request", (
     [3, 3],
   ]);
 });
+
+function advise(
+  stage: SessionStage,
+  moveTo: ReplicaId,
+  from = stage.session.coordinator ?? 0,
+): ReplicaId | null {
+  stage.session.notice(
+    from,
+    { client: stage.client, latest: 0, assigns: true, crowded: false, moveTo },
+    stage.now,
+  );
+  stage.takeSent();
+  return stage.session.coordinator;
+}
+
+test("a client follows only its coordinator's advice, only to a replica, and at most once in three seconds", () => {
+  const stage = begin();
+  expect([advise(stage, 2, 1), advise(stage, 4), advise(stage, 2), advise(stage, 3)]).toEqual([0, 0, 2, 2]);
+  serve(stage, 30, () => 100);
+  expect(advise(stage, 3)).toBe(3);
+});
+
+test("an advised client stays while its rate holds, and returns when the rate has fallen", () => {
+  const stage = begin();
+  advise(stage, 2);
+  expect(serve(stage, 300, () => 100)).toEqual([]);
+  expect(serve(stage, 30, () => 400)).toEqual([0]);
+});
+
+test("an advised client moves to a nearer replica only after the advice has long ended", () => {
+  const stage = begin();
+  advise(stage, 2);
+  stage.session.prefer(1, stage.now);
+  for (let i = 0; i < 20; i += 1) expect([advise(stage, 2), serve(stage, 25, () => 400)]).toEqual([2, []]);
+  expect(serve(stage, 320, () => 400)).toEqual([1]);
+});
+
+test("advice to stay keeps a client at a slow coordinator for two to four minutes", () => {
+  const stage = begin();
+  let seconds = 0;
+  for (; seconds < 300 && advise(stage, 0, 0) === 0; seconds += 1) serve(stage, 1, () => 1_000);
+  expect(seconds).toBeGreaterThanOrEqual(120);
+  expect(seconds).toBeLessThan(250);
+});

@@ -3,6 +3,7 @@ import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
+import { SessionGroup } from "@destiny/client/calls/session-group";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import type { OpenLocalLink } from "@destiny/client/links/local-links";
@@ -171,7 +172,7 @@ function createBackend(
 ): ReplicaBackend {
   const { replica, services, live, own, log } = parts;
   const { limits, genesis } = replica.configuration;
-  const bundler = new Bundler(client, { waitMillisMax: limits.httpDeadlineMillis / 4 });
+  const bundler = new Bundler(new SessionGroup(client), { waitMillisMax: limits.httpDeadlineMillis / 4 });
   const status = (): StatusReport => present(own.status(), "a gateway opens once its replica runs");
   const reads = new GatewayReads({
     ...{ caller: client.id, cluster: client.cluster.cluster, deadlineMillis: limits.httpDeadlineMillis },

@@ -2,6 +2,7 @@ import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
 import { openClient } from "@destiny/client/calls/open-client";
+import { SessionGroup } from "@destiny/client/calls/session-group";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Logger } from "pino";
@@ -144,6 +145,7 @@ export class StandaloneGateway {
   }
 
   #createBackend({
+    client: { coordinator = "nearest" },
     token,
     idempotency,
     deadlineMillis,
@@ -153,7 +155,8 @@ export class StandaloneGateway {
     const client = this.#client;
     const { cluster } = client.cluster;
     const queueing = { waitMillisMax: deadlineMillis / 4 };
-    const bundler = new Bundler(client, queueing);
+    const isPinned = coordinator !== "nearest";
+    const bundler = new Bundler(isPinned ? client : new SessionGroup(client), queueing);
     const warn = (message: string): void => logger.warn(message);
     return {
       isStandalone: true,

@@ -1,0 +1,50 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import type { ClusterDescription } from "../cluster-description.ts";
+import type { OnEpoch } from "../epochs/on-epoch.ts";
+import type { LinkSource } from "../links/link-pool.ts";
+import type { OpenLocalLink } from "../links/local-links.ts";
+import type { ProofVerifier } from "../proof-verifier.ts";
+import type { FullOptions } from "./connect-options.ts";
+
+/** The dependencies that `openClient` creates for a client. */
+export interface ClientParts {
+  readonly cluster: ClusterDescription;
+  readonly options: FullOptions;
+  readonly key: Ed25519Key;
+  /** Whether the key was made for this client, so that no other connection has it. */
+  readonly hasNewKey: boolean;
+  /** The replica at which the client session begins, if one was chosen. */
+  readonly first: ReplicaId | undefined;
+  readonly proofs: ProofVerifier | null;
+  readonly pool: LinkSource;
+  readonly openLocalLink?: OpenLocalLink | undefined;
+  readonly onEpoch: OnEpoch | undefined;
+  /**
+   * Whether other clients may use the same connections. Unneeded links then stay open, because closing a link
+   * to a shared connection frees nothing at the replica.
+   */
+  readonly sharesLinks: boolean;
+  /** Releases the resources that were opened for this client alone. */
+  readonly release: () => Promise<void>;
+  /** For a further session of another client: its first coordinator in the newest epoch. */
+  readonly furtherAt?: ReplicaId;
+}
+
+/** Follows the events of a client that concern its further sessions. */
+export interface ClientListener {
+  /** Called when the coordinator says that links are the limit, with the coordinator that the client will have. */
+  advised(coordinator: ReplicaId): void;
+  closing?(): void;
+}
+
+/** The parts of a further session. It shares the key, the connections and the verifiers, and goes where it is advised. */
+export function furtherParts(parts: ClientParts, first: ReplicaId): ClientParts {
+  const options: FullOptions = {
+    ...parts.options,
+    coordinator: "assigned",
+    followsAdvice: true,
+    leavesSlow: false,
+  };
+  return { ...parts, options, onEpoch: undefined, furtherAt: first, release: async () => undefined };
+}

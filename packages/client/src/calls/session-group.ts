@@ -1,0 +1,112 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import { runningMillis } from "@destiny/system/time/running-time";
+import type { VerifiedReply } from "../proofs/verified-reply.ts";
+import { Gathering } from "../session/gathering.ts";
+import type { Client } from "./client.ts";
+import type { SubmitOptions } from "./connect-options.ts";
+
+/** In a larger cluster, a group uses this many of the coordinators. */
+const SESSIONS_MAX = 32;
+const REVIEW_MILLIS = 1_000;
+
+interface Member {
+  readonly client: Client;
+  bytesInFlight: number;
+}
+
+/**
+ * Submits requests that may execute in any order. It uses one client until a coordinator says that links are the limit, and then a
+ * client session of the same key at each coordinator. The further sessions need feature level 5, and close with the first client.
+ */
+export class SessionGroup {
+  /** The limits of all sessions together, for a bundler. */
+  readonly window = { bytes: 1, bundleBytes: 0, replyMicros: 0 };
+  /** The number of sessions that take requests. */
+  sessionCount = 1;
+  readonly #first: Member;
+  readonly #gathering: Gathering;
+  #others: Member[] = [];
+  #isSpread = false;
+  #servedBytes = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(client: Client) {
+    this.#first = { client, bytesInFlight: 0 };
+    this.#gathering = new Gathering(client.id.charCodeAt(0));
+    this.#addUpWindows([this.#first]);
+    client.listener = { advised: (to) => this.#onAdvice(to), closing: () => this.#closeOthers() };
+  }
+
+  /** Like `Client.submit`. */
+  submit(operations: Uint8Array | readonly Uint8Array[], options?: SubmitOptions): Promise<VerifiedReply> {
+    if (this.#isSpread) return this.#submitToLeastLoaded([operations].flat(), options);
+    const { client } = this.#first;
+    this.sessionCount = 1;
+    this.window.bytes = client.window.bytes;
+    this.window.bundleBytes = client.window.bundleBytes;
+    this.window.replyMicros = client.window.replyMicros;
+    return client.submit(operations, options);
+  }
+
+  async #submitToLeastLoaded(
+    operations: readonly Uint8Array[],
+    options?: SubmitOptions,
+  ): Promise<VerifiedReply> {
+    const linked = this.#linkedMembers();
+    const withRoom = linked.filter(({ client, bytesInFlight }) => bytesInFlight < client.window.bytes);
+    const member = (withRoom.length > 0 ? withRoom : linked).reduce((least, each) =>
+      each.bytesInFlight < least.bytesInFlight ? each : least,
+    );
+    const bytes = operations.reduce((sum, { length }) => sum + length, 0);
+    member.bytesInFlight += bytes;
+    try {
+      return await member.client.submit(operations, options);
+    } finally {
+      member.bytesInFlight -= bytes;
+      this.#servedBytes += bytes;
+      this.#addUpWindows(this.#linkedMembers());
+    }
+  }
+
+  /** The members that reach their coordinators, or else the first. */
+  #linkedMembers(): Member[] {
+    const linked = [this.#first, ...this.#others].filter(({ client }) => client.isLinked);
+    return linked.length > 0 ? linked : [this.#first];
+  }
+
+  #addUpWindows(members: readonly Member[]): void {
+    const windows = members.map(({ client }) => client.window);
+    this.sessionCount = windows.length;
+    this.window.bytes = windows.reduce((sum, { bytes }) => sum + bytes, 0);
+    this.window.bundleBytes = Math.min(...windows.map(({ bundleBytes }) => bundleBytes));
+    this.window.replyMicros = Math.max(...windows.map(({ replyMicros }) => replyMicros));
+  }
+
+  #onAdvice(coordinator: ReplicaId): void {
+    const { client } = this.#first;
+    if (!rulesOf(client.cluster).clientSessions) return;
+    this.#gathering.onAdvice(runningMillis() * 1000);
+    this.#isSpread = true;
+    this.#timer ??= setInterval(() => this.#review(), REVIEW_MILLIS).unref();
+    const { n } = client.cluster.faults;
+    for (let step = this.#others.length + 1; step < Math.min(n, SESSIONS_MAX); step += 1) {
+      const other = client.openSession((coordinator + step) % n);
+      other.listener = { advised: (to) => this.#onAdvice(to) };
+      this.#others.push({ client: other, bytesInFlight: 0 });
+    }
+  }
+
+  #review(): void {
+    if (this.#isSpread) this.#isSpread = !this.#gathering.check(this.#servedBytes, runningMillis() * 1000);
+    else if (this.#others.every(({ bytesInFlight }) => bytesInFlight === 0)) this.#closeOthers();
+  }
+
+  #closeOthers(): void {
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+    this.#isSpread = false;
+    for (const { client } of this.#others) void client.close();
+    this.#others = [];
+  }
+}
