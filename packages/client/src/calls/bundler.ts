@@ -26,6 +26,7 @@ const NO_LIMITS = { bytes: Number.POSITIVE_INFINITY, bundleBytes: Number.POSITIV
 /** The client of a bundler. Without a window, only the limits of a request apply. */
 interface Submitter extends Pick<Client, "submit"> {
   readonly window?: Readonly<typeof NO_LIMITS>;
+  readonly sessionCount?: number;
 }
 
 /** Options of one operation. */
@@ -223,7 +224,7 @@ export class Bundler {
   #hasRoom(): boolean {
     const isInWindow =
       this.#bytesInFlight < (this.#client.window ?? NO_LIMITS).bytes || this.#urgent.size > 0;
-    return isInWindow && this.#bundlesInFlight.size < BUNDLES_MAX;
+    return isInWindow && this.#bundlesInFlight.size < BUNDLES_MAX * (this.#client.sessionCount ?? 1);
   }
 
   #sendBundles(): void {

@@ -21,7 +21,7 @@ interface Member {
  */
 export class SessionGroup {
   /** The limits of all sessions together, for a bundler. */
-  readonly window = { bytes: 1, bundleBytes: 0, replyMicros: 0 };
+  window: Pick<Client["window"], "bytes" | "bundleBytes" | "replyMicros">;
   /** The number of sessions that take requests. */
   sessionCount = 1;
   readonly #first: Member;
@@ -34,7 +34,7 @@ export class SessionGroup {
   constructor(client: Client) {
     this.#first = { client, bytesInFlight: 0 };
     this.#gathering = new Gathering(client.id.charCodeAt(0));
-    this.#addUpWindows([this.#first]);
+    this.window = client.window;
     client.listener = { advised: (to) => this.#onAdvice(to), closing: () => this.#closeOthers() };
   }
 
@@ -43,9 +43,7 @@ export class SessionGroup {
     if (this.#isSpread) return this.#submitToLeastLoaded([operations].flat(), options);
     const { client } = this.#first;
     this.sessionCount = 1;
-    this.window.bytes = client.window.bytes;
-    this.window.bundleBytes = client.window.bundleBytes;
-    this.window.replyMicros = client.window.replyMicros;
+    this.window = client.window;
     return client.submit(operations, options);
   }
 
@@ -78,9 +76,11 @@ export class SessionGroup {
   #addUpWindows(members: readonly Member[]): void {
     const windows = members.map(({ client }) => client.window);
     this.sessionCount = windows.length;
-    this.window.bytes = windows.reduce((sum, { bytes }) => sum + bytes, 0);
-    this.window.bundleBytes = Math.min(...windows.map(({ bundleBytes }) => bundleBytes));
-    this.window.replyMicros = Math.max(...windows.map(({ replyMicros }) => replyMicros));
+    this.window = {
+      bytes: windows.reduce((sum, { bytes }) => sum + bytes, 0),
+      bundleBytes: Math.min(...windows.map(({ bundleBytes }) => bundleBytes)),
+      replyMicros: Math.max(...windows.map(({ replyMicros }) => replyMicros)),
+    };
   }
 
   #onAdvice(coordinator: ReplicaId): void {

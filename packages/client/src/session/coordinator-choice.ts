@@ -33,6 +33,7 @@ export class CoordinatorChoice {
   /** The replica to which the client returns once links are no longer the limit; null unless it has left on advice. */
   #home: ReplicaId | null = null;
   #followedAt: Micros = Number.NEGATIVE_INFINITY;
+  #answeredAt: Micros = 0;
 
   constructor(coordination: Coordination, links: Links, options: ChoiceOptions) {
     this.#coordination = coordination;
@@ -63,7 +64,8 @@ export class CoordinatorChoice {
     this.#comparison?.postpone(now);
     this.#gathering.onAdvice(now);
     if (!followsAdvice || replica === coordinator || replica >= faults.n) return;
-    if (now - this.#followedAt < ADVICE_MICROS) return;
+    // Two lying replicas must not pass a client back and forth without serving it.
+    if (now - this.#followedAt < ADVICE_MICROS || this.#answeredAt <= this.#followedAt) return;
 
     this.#followedAt = now;
     this.#home ??= coordinator;
@@ -79,6 +81,7 @@ export class CoordinatorChoice {
   /** Records a reply to a request that was sent at `sentAt`, and acts on the comparison's verdict. */
   answered(sentAt: Micros, now: Micros): void {
     const { coordinator } = this.#coordination;
+    this.#answeredAt = now;
     if (this.#home !== null) this.#reviewAdvice(this.#home, now);
     if (coordinator === null || this.#comparison === null) return;
     const verdict = this.#comparison.answered(coordinator, sentAt, now);

@@ -128,7 +128,9 @@ function advise(
 
 test("a client follows only its coordinator's advice, only to a replica, and at most once in three seconds", () => {
   const stage = begin();
-  expect([advise(stage, 2, 1), advise(stage, 4), advise(stage, 2), advise(stage, 3)]).toEqual([0, 0, 2, 2]);
+  expect([advise(stage, 2, 1), advise(stage, 4), advise(stage, 2)]).toEqual([0, 0, 2]);
+  serve(stage, 1, () => 100);
+  expect(advise(stage, 3)).toBe(2);
   serve(stage, 30, () => 100);
   expect(advise(stage, 3)).toBe(3);
 });
@@ -154,4 +156,11 @@ test("advice to stay keeps a client at a slow coordinator for two to four minute
   for (; seconds < 300 && advise(stage, 0, 0) === 0; seconds += 1) serve(stage, 1, () => 1_000);
   expect(seconds).toBeGreaterThanOrEqual(120);
   expect(seconds).toBeLessThan(250);
+});
+
+test("a client that has had no reply since it followed advice follows no more", () => {
+  const stage = begin();
+  advise(stage, 2);
+  stage.pass(10_000);
+  expect(advise(stage, 0)).toBe(2);
 });

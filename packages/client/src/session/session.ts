@@ -171,8 +171,9 @@ export class Session {
     this.#advance(now);
   }
 
-  #onCoordinatorNotice({ crowded, queue }: Notice, now: Micros): void {
+  #onCoordinatorNotice({ crowded, queue, moveTo }: Notice, now: Micros): void {
     if (crowded) this.#coordinatorChoice.crowded();
+    if (moveTo !== undefined) this.#coordinatorChoice.advised(moveTo, now);
     if (queue !== undefined) this.window.onReport(queue, now);
     if (queue?.isProgressing === true) this.#retries.onProgress(now);
   }
@@ -333,12 +334,14 @@ export class Session {
   /**
    * Moves from a working coordinator to a preferred one. The new coordinator gets the requests in flight, because
    * those that are ordered after the move execute only if it proposes them, and before any later request.
-   * Long requests would thus cross the links twice, so the move waits for their replies.
+   * Long requests would thus cross the links twice, so the move waits for their replies, unless the coordinator has advised it.
    */
-  #moveTo(next: ReplicaId): void {
+  #moveTo(next: ReplicaId, now: Micros): void {
+    const { isAdvisedMove } = this.#coordinatorChoice;
     const isPossible = next !== this.coordinator && this.#links.isUp(next);
-    this.#nextCoordinator = isPossible && this.#submissions.hasLongInFlight ? next : null;
+    this.#nextCoordinator = isPossible && !isAdvisedMove && this.#submissions.hasLongInFlight ? next : null;
     if (!isPossible || this.#nextCoordinator !== null) return;
+    if (isAdvisedMove) this.#retrySchedule.reset(now, this.window.replyMicros);
     this.#coordination.moveBy(this.#signer.assign(next));
     this.#sender.announce();
     this.#sender.sendRequestsTo(next);
@@ -359,9 +362,9 @@ export class Session {
     const signs = this.#mayNotSignUntil(now);
     const preferred =
       signs <= now && !this.#signer.timestamps.exhausted
-        ? (this.#nextCoordinator ?? this.#coordinatorChoice.take())
+        ? (this.#coordinatorChoice.take() ?? this.#nextCoordinator)
         : null;
-    if (preferred !== null) this.#moveTo(preferred);
+    if (preferred !== null) this.#moveTo(preferred, now);
     if (signs <= now) this.#signAndSend(now);
     this.#retrySchedule.run(this.#submissions.underWay, now);
     const { coordinator } = this.#coordination;
