@@ -311,6 +311,13 @@ test.each([
   expect(unexpected).toEqual(code === "internal" ? [error] : []);
 });
 
+test("a command that is refused behind a backlog of 6.2 s gets Retry-After: 7", async () => {
+  const execute = () => Promise.reject(new OverloadedError("full", 6_200_000));
+  const { url } = await open(Object.assign(new LocalBackend(), { execute }));
+  const response = await fetch(`${url}/kv/a`, { method: "PUT", body: "x" });
+  expect([response.status, response.headers.get("Retry-After")]).toEqual([503, "7"]);
+});
+
 test.each([
   [OutcomeCode.ServiceFailed, 500, "service-failed"],
   [OutcomeCode.Malformed, 400, "bad-operation"],
