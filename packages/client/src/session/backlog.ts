@@ -7,6 +7,7 @@ const BACKLOG_BYTES_MAX = 536_870_912;
 const INTERVAL_MICROS: Micros = 1_000_000;
 /** A queued item is refused if it would be late even at this multiple of the measured rate. */
 const SPEED_UP_MAX = 2;
+const MARGIN_MICROS_MAX: Micros = 1_000_000;
 
 /** The queue whose backlog is measured. */
 interface Queue<Item> {
@@ -64,7 +65,7 @@ export class Backlog<Item extends { readonly bytes: number }> {
       );
     if (this.#measured.length < 2) return null;
     const wait = this.waitOf(count);
-    return wait > Math.min(waitMax, left - 2 * this.#queue.replyMicros()) ? lateError(wait) : null;
+    return wait > Math.min(waitMax, left - this.#timeNeeded(2)) ? lateError(wait) : null;
   }
 
   /** Forgets the rate. Called when an item enters an empty queue, because the rate of a connection that had nothing to send is no limit. */
@@ -77,7 +78,7 @@ export class Backlog<Item extends { readonly bytes: number }> {
   onServed(served: Pick<Interval, "bytes" | "count">, queued: number, now: Micros): void {
     const checksAll = this.#measure(served, now);
     // Under lasting overload every item is sent at the last moment, so the margin is larger then.
-    const answeredAt = now + (this.#measured.length < 2 ? 1 : 1.5) * this.#queue.replyMicros();
+    const answeredAt = now + this.#timeNeeded(this.#measured.length < 2 ? 0 : 1);
     const wait = this.waitOf(queued);
     let [count, bytes] = [0, 0];
     for (const item of this.#queue.items()) {
@@ -86,6 +87,12 @@ export class Backlog<Item extends { readonly bytes: number }> {
       else if (checksAll) [count, bytes] = [count + 1, bytes + item.bytes];
       else return;
     }
+  }
+
+  /** The time that an item must have left when it is sent, with this many margins. */
+  #timeNeeded(margins: number): Micros {
+    const replyMicros = this.#queue.replyMicros();
+    return replyMicros + margins * Math.min(replyMicros / 2, MARGIN_MICROS_MAX);
   }
 
   /** Returns whether an interval has ended. */

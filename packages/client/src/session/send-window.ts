@@ -26,11 +26,11 @@ interface Answered {
  */
 export class SendWindow {
   /** No further request is sent while this many bytes are in flight. */
-  bytes: number = 2 * WINDOW_BYTES_MIN;
+  bytes: number = WINDOW_BYTES_MIN;
   /** The size at which a bundle is full. */
   bundleBytes: number = BUNDLE_BYTES_MIN;
   servedBytes = 0;
-  /** The time within which nearly every reply has recently come, computed as in RFC 6298; 0 before the first reply. */
+  /** The time within which nearly every reply has recently come: 1.5 to 2 times their mean latency; 0 before the first reply. */
   replyMicros: Micros = 0;
   readonly #pipeline: number;
   #latency: Micros = 0;
@@ -68,7 +68,8 @@ export class SendWindow {
     if (this.#latency === 0) this.#latency = latency;
     this.#deviation += (Math.abs(latency - this.#latency) - this.#deviation) / 4;
     this.#latency += (latency - this.#latency) / 8;
-    this.replyMicros = Math.ceil(this.#latency + Math.max(4 * this.#deviation, this.#latency / 2));
+    const spread = Math.min(Math.max(4 * this.#deviation, this.#latency / 2), this.#latency);
+    this.replyMicros = Math.ceil(this.#latency + spread);
     // A connection that begins under load never sees the latency of idle links.
     this.#leastLatency = Math.min(this.#leastLatency, latency, QUEUE_MICROS);
 

@@ -138,7 +138,7 @@ test("after replies of 1.5 s a client waits longer before it asks, and believes 
 test("long requests beyond the window wait unsigned", () => {
   const stage = new Stage();
   for (let i = 0; i < 8; i += 1) stage.submitAll([new Uint8Array(100_000)]);
-  expect(stage.takeRequests()).toHaveLength(3);
+  expect(stage.takeRequests()).toHaveLength(2);
 });
 
 test("at ten times the load the cluster stays in full use, and the excess is refused with the backlog's time", () => {
