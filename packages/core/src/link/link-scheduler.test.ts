@@ -12,6 +12,7 @@ const MIB = 1_048_576;
 class Uplink {
   now: Micros = 0;
   isBusy = false;
+  returnDelay: Micros = 0;
   roundTrip: Micros;
   readonly links = new ScheduledLinks<string>({ now: () => this.now, isBusy: () => this.isBusy });
   readonly #bytesPerMicro: number;
@@ -40,8 +41,7 @@ class Uplink {
     const result = { shares: {}, voteMillis: 0 };
     for (let step = 0; step < seconds * 1_000; step += 1) {
       this.now += 1_000;
-      while ((this.#acks[0]?.at ?? Number.POSITIVE_INFINITY) <= this.now)
-        this.#acks.shift()?.to.onAck({ chunks: 1, heldMicros: 0, isBusy: false });
+      this.#acknowledge();
       for (const source of this.#sources) {
         for (; source.waiting < 4; source.waiting += 1) source.to.push(source.name, 200_000, source.traffic);
         this.#send(source.to, result.shares, seconds);
@@ -49,6 +49,18 @@ class Uplink {
       result.voteMillis += Math.max(0, this.#freeAt - this.now) / 1e6 / seconds;
     }
     return result;
+  }
+
+  #acknowledge(): void {
+    for (
+      let ack = this.#acks[0];
+      ack !== undefined && ack.at + this.returnDelay <= this.now;
+      ack = this.#acks[0]
+    ) {
+      this.#acks.shift();
+      // The peers' clocks are ahead, and run faster.
+      ack.to.onAck({ chunks: 1, arrivedAt: 7e9 + 1.0005 * ack.at, heldMicros: 0, isBusy: false });
+    }
   }
 
   #send(to: LinkScheduler<string>, shares: Record<string, number>, seconds: number): void {
@@ -82,7 +94,7 @@ test.for([
   uplink.run(2);
   const { shares, voteMillis } = uplink.run(60);
   expect(shares["bulk"]).toBeGreaterThan(0.95);
-  expect(voteMillis).toBeLessThan(100 + link.millis / 2);
+  expect(voteMillis).toBeLessThan(120 + link.millis / 2);
 });
 
 test("a link whose round trip rises from 1 to 200 ms returns to its full rate, and reports both", () => {
@@ -93,6 +105,15 @@ test("a link whose round trip rises from 1 to 200 ms returns to its full rate, a
   uplink.run(10);
   expect(Math.abs(uplink.links.of(0).rate - 10e6)).toBeLessThan(1e6);
   expect(uplink.links.of(0).roundTrip / 1e6).toBeCloseTo(0.3, 1);
+});
+
+test("a queue on the way back does not lower the rate", () => {
+  const uplink = new Uplink(20, 1);
+  uplink.addPeer({ bulk: BULK });
+  uplink.run(1);
+  uplink.returnDelay = 200_000;
+  uplink.run(1.5);
+  expect(uplink.run(2).shares["bulk"]).toBeGreaterThan(0.9);
 });
 
 test("a delay at a busy processor neither lowers the rate nor saturates the links", () => {
@@ -138,7 +159,7 @@ test("an answer is dropped while the same one is queued or unacknowledged, and s
   answer("queued");
   expect(released(link)).toMatchObject([{ item: "first" }]);
   answer("unacknowledged");
-  link.onAck({ chunks: 1, heldMicros: 0, isBusy: false });
+  link.onAck({ chunks: 1, arrivedAt: 0, heldMicros: 0, isBusy: false });
   answer("later");
   expect(released(link)).toMatchObject([{ item: "later" }]);
 });
@@ -167,6 +188,6 @@ test("for a peer that acknowledges nothing, bulk is dropped above the limit and 
   uplink.now += 10e6;
   link.push("new", MIB, BULK);
   expect(link.state).toMatchObject({ queuedBytes: 5 * MIB, queueDelay: 10e6 });
-  link.onAck({ chunks, heldMicros: 0, isBusy: false });
+  link.onAck({ chunks, arrivedAt: 0, heldMicros: 0, isBusy: false });
   expect(link.next()?.item, "the message that is sent in part").toBe("0");
 });

@@ -3,11 +3,13 @@ import type { LinkState } from "../kernel/peer-links.ts";
 import type { BackgroundShare } from "./background-share.ts";
 import { count, LaneQueue, type QueuedMessage } from "./lane-queue.ts";
 import { LinkLoad } from "./link-load.ts";
-import { CHUNK_BYTES_MIN, LinkWindow, QUEUE_MICROS } from "./link-window.ts";
+import { CHUNK_BYTES_MIN, LinkWindow } from "./link-window.ts";
 import { Lane, type Traffic } from "./traffic.ts";
 
 /** The most messages in one lane, and the most unacknowledged chunks. */
 const MESSAGES_MAX = 16_384;
+/** Bulk is late if its acknowledgement takes this much longer than on the empty link. */
+const LATE_MICROS: Micros = 50_000;
 
 /** What the receiver learns with a chunk. A chunk of no bytes only announces `waitingBytes` and measures the round trip. */
 export interface ChunkHeader {
@@ -31,7 +33,8 @@ export interface Chunk<Item> extends ChunkHeader {
 /** Acknowledges the chunks that have arrived since the previous acknowledgement. */
 export interface Ack {
   readonly chunks: number;
-  /** The time since the last of them arrived. */
+  /** When the last of them arrived, by the receiver's clock, and the time since. */
+  readonly arrivedAt: Micros;
   readonly heldMicros: Micros;
   /** Whether the receiver's processor is busy. */
   readonly isBusy: boolean;
@@ -180,10 +183,12 @@ export class LinkScheduler<Item> {
     this.inFlightBytes -= ackedBytes;
     const isBusy = ack.isBusy || this.#host.isBusy();
     const roundTrip = Math.max(1, now - newest.sentAt - ack.heldMicros);
-    this.#window.onSample({ roundTrip, inFlightBytes: newest.inFlightBytes, ackedBytes, isBusy }, now);
+    const { sentAt, queuedAt, inFlightBytes } = newest;
+    const [oneWay, waited] = [ack.arrivedAt - sentAt, sentAt - queuedAt];
+    this.#window.onSample({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }, now);
     this.#load.onAcknowledged(ackedBytes, now);
     const age = now - bulkQueuedAt - ack.heldMicros;
-    if (!isBusy && age > this.#window.base + QUEUE_MICROS) this.#load.onLate(age, now);
+    if (!isBusy && age > this.#window.base + LATE_MICROS) this.#load.onLate(age, now);
     return true;
   }
 
@@ -199,7 +204,12 @@ export class LinkScheduler<Item> {
   takeAck(): Ack {
     const chunks = this.chunksToAck;
     this.chunksToAck = 0;
-    return { chunks, heldMicros: this.#host.now() - this.#receivedAt, isBusy: this.#host.isBusy() };
+    return {
+      chunks,
+      arrivedAt: this.#receivedAt,
+      heldMicros: this.#host.now() - this.#receivedAt,
+      isBusy: this.#host.isBusy(),
+    };
   }
 
   /** While both lanes have messages, each gets half of the link. */

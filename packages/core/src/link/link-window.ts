@@ -1,8 +1,10 @@
 import type { Micros } from "../kernel/ids.ts";
 
-/** The time for which sent bytes may wait in the kernel and the network, beyond {@link BASE_FACTOR} base round trips. */
-export const QUEUE_MICROS: Micros = 50_000;
-const BASE_FACTOR = 1.25;
+/** The time for which sent bytes may wait in the kernel and the network, beyond {@link BASE_SHARE} of the base round trip. */
+const QUEUE_MICROS: Micros = 30_000;
+const BASE_SHARE = 0.25;
+/** That time grows by a share of the wait for the window, so that a link that lags gains on those that share its bottleneck. */
+const LAG = { share: 1 / 16, microsMax: 50_000 };
 /** Takes the place of {@link QUEUE_MICROS} while a processor is busy: a smaller window would not shorten that delay. */
 const BUSY_QUEUE_MICROS: Micros = 300_000;
 /** Smaller chunks would spend too much of a link on headers and acknowledgements. */
@@ -19,10 +21,15 @@ const CAUTIOUS = { growth: 1.25, micros: 1_000_000 };
 const BASE_TOLERANCE_MICROS: Micros = 10_000;
 /** How often an unconfirmed base is measured again. That costs up to three round trips, so a distant peer has a longer period. */
 const BASE_PERIOD_MICROS = { near: 5_000_000, distant: 15_000_000 };
+const DISTANT_MICROS: Micros = 50_000;
 
 /** What one acknowledgement shows about the newest chunk that it covers. */
 export interface WindowSample {
   readonly roundTrip: Micros;
+  /** The time on the way to the peer, plus the unknown difference between the two clocks. */
+  readonly oneWay: Micros;
+  /** How long the chunk had waited for the window. */
+  readonly waited: Micros;
   /** The unacknowledged bytes just after the chunk was sent. */
   readonly inFlightBytes: number;
   /** The bytes of all chunks that the acknowledgement covers. */
@@ -31,7 +38,10 @@ export interface WindowSample {
   readonly isBusy: boolean;
 }
 
-/** The limit on a link's unacknowledged bytes. It follows the delay, so that the link is full and its buffers hold little. */
+/**
+ * The limit on a link's unacknowledged bytes. It follows the delay on the way to the peer, so that the link is full and its buffers
+ * hold little. The delay on the way back is due to other traffic.
+ */
 export class LinkWindow {
   bytes: number = FIRST_WINDOW_BYTES;
   /** The round trip without any queue of this link's own bytes. */
@@ -40,9 +50,10 @@ export class LinkWindow {
   baseExpiresAt: Micros = Number.POSITIVE_INFINITY;
   /** The smoothed round trip; 0 if unknown. */
   roundTrip: Micros = 0;
+  #leastOneWay: Micros = Number.POSITIVE_INFINITY;
   /** Null unless the base is being measured again. */
   #measuresUntil: Micros | null = null;
-  /** When a round trip last exceeded its aim. */
+  /** When a chunk last waited longer than it may. */
   #exceededAt: Micros = Number.NEGATIVE_INFINITY;
 
   get chunkBytes(): number {
@@ -53,20 +64,23 @@ export class LinkWindow {
   onMeasuring(): void {
     if (this.#measuresUntil !== null) return;
     this.base = Number.POSITIVE_INFINITY;
+    this.#leastOneWay = Number.POSITIVE_INFINITY;
     // The replica's other links need one round trip to become empty, and one to measure.
     this.#measuresUntil = this.baseExpiresAt + 2 * this.roundTrip;
   }
 
   onSample(sample: WindowSample, now: Micros): void {
-    const { roundTrip } = sample;
+    const { roundTrip, oneWay } = sample;
     this.roundTrip += Math.round((roundTrip - this.roundTrip) / (this.roundTrip === 0 ? 1 : 4));
     this.base = Math.min(this.base, roundTrip);
+    // The wait on one way is at most that on both, which corrects a drift of the clocks.
+    this.#leastOneWay = Math.max(Math.min(this.#leastOneWay, oneWay), oneWay - (roundTrip - this.base));
     if (
       this.#measuresUntil === null
         ? roundTrip < this.base + BASE_TOLERANCE_MICROS
         : now >= this.#measuresUntil
     ) {
-      const period = this.base < QUEUE_MICROS ? BASE_PERIOD_MICROS.near : BASE_PERIOD_MICROS.distant;
+      const period = this.base < DISTANT_MICROS ? BASE_PERIOD_MICROS.near : BASE_PERIOD_MICROS.distant;
       // A replica's links measure at the same moments. Otherwise each would take the others' queue in their uplink for its base.
       this.baseExpiresAt = Math.ceil(now / period + 0.5) * period;
       this.#measuresUntil = null;
@@ -74,12 +88,14 @@ export class LinkWindow {
     this.#resize(sample, now);
   }
 
-  #resize({ roundTrip, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
-    const factor = (BASE_FACTOR * this.base + (isBusy ? BUSY_QUEUE_MICROS : QUEUE_MICROS)) / roundTrip;
+  #resize({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
+    const queued = oneWay - this.#leastOneWay;
+    const allowed = isBusy ? BUSY_QUEUE_MICROS : QUEUE_MICROS + Math.min(LAG.share * waited, LAG.microsMax);
+    const factor = 1 + (BASE_SHARE * this.base + allowed - queued) / roundTrip;
     if (factor < 1) this.#exceededAt = now;
     const isCautious = now - this.#exceededAt < CAUTIOUS.micros;
     // A link without a queue may be far from full, however long its round trip is.
-    const isEmpty = roundTrip < this.base + BASE_TOLERANCE_MICROS;
+    const isEmpty = queued < BASE_TOLERANCE_MICROS;
     const growth = isEmpty ? GROWTH_MAX : Math.min(factor, GROWTH_MAX);
     // The constant term makes links that share a bottleneck converge to equal windows.
     const fitting = Math.min(inFlightBytes, this.bytes) * growth + CHUNK_BYTES_MIN;

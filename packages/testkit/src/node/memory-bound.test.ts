@@ -46,7 +46,7 @@ test("every term is what a part of the code enforces", () => {
   const slots =
     n * parameters.disseminationWindow * LIMITS.valueBytesMax + parameters.orderWindow * LIMITS.frameBytesMax;
   const views = (n + 1) * NEW_VIEWS_MAX * LIMITS.frameBytesMax;
-  const peer = UNVERIFIED_BYTES_MAX + 2 * LIMITS.frameBytesMax + limits.meshBacklogBytesMax;
+  const peer = UNVERIFIED_BYTES_MAX + 4 * LIMITS.frameBytesMax + limits.meshBacklogBytesMax;
   const store = 2 * (GROUP_BYTES_MAX + LIMITS.frameBytesMax);
   const engine = 512 * 1_048_576;
   const clientBuffers = (256 + 64 + 64) * 1_048_576;

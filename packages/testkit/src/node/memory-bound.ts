@@ -23,8 +23,8 @@ const MEBIBYTE = 1_048_576;
 
 /** The program, the engine and its young generation, threads, and pages of the store that were not given back yet. */
 const ENGINE_BYTES = 512 * MEBIBYTE;
-/** Of one peer: frames that wait for verification, the one that crosses that, and one that is being read. */
-const INGRESS_BYTES: number = UNVERIFIED_BYTES_MAX + 2 * LIMITS.frameBytesMax;
+/** Of one peer: frames that wait for verification, the one that crosses that, one that is being read, and one of each lane. */
+const INGRESS_BYTES: number = UNVERIFIED_BYTES_MAX + 4 * LIMITS.frameBytesMax;
 /** The group that is being written to the disk and the one that waits, and what crosses that. */
 const STORE_BYTES: number = 2 * (GROUP_BYTES_MAX + LIMITS.frameBytesMax);
 /** Of one client connection: TLS, buffers of the socket, and a small incomplete frame. */

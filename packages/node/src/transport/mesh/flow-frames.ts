@@ -3,8 +3,8 @@ import { Lane } from "@destiny/core/link/traffic";
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 
-/** A frame of flow control has this length: its tag, a byte of flags and two numbers of 32 bits. */
-export const FLOW_FRAME_BYTES = 10;
+/** A frame of flow control has this length: its tag, a byte of flags, two numbers of 32 bits and a time of 48. */
+export const FLOW_FRAME_BYTES = 16;
 /** No message begins with this byte, because messages begin with the protocol's version. */
 export const FLOW_FRAME_TAG = 0xff;
 
@@ -32,8 +32,8 @@ export function encodeChunkStart({
 }
 
 /** Encodes an acknowledgement. */
-export function encodeAck({ chunks, heldMicros, isBusy }: Ack): Uint8Array {
-  return encode(Flag.Ack | (isBusy ? Flag.Busy : 0), chunks, Math.round(heldMicros));
+export function encodeAck({ chunks, arrivedAt, heldMicros, isBusy }: Ack): Uint8Array {
+  return encode(Flag.Ack | (isBusy ? Flag.Busy : 0), chunks, Math.round(heldMicros), Math.round(arrivedAt));
 }
 
 /** Decodes any frame that has the length and the tag of flow control. */
@@ -41,7 +41,7 @@ export function decodeFlowFrame(frame: Uint8Array): Ack | ChunkStart {
   const input = new Reader(frame);
   const [, flags, first, second] = [input.u8(), input.u8(), input.u32(), input.u32()];
   if ((flags & Flag.Ack) !== 0)
-    return { chunks: first, heldMicros: second, isBusy: (flags & Flag.Busy) !== 0 };
+    return { chunks: first, heldMicros: second, arrivedAt: input.u48(), isBusy: (flags & Flag.Busy) !== 0 };
   return {
     lane: (flags & Flag.Background) === 0 ? Lane.Bulk : Lane.Background,
     hasBytes: (flags & Flag.HasBytes) !== 0,
@@ -51,7 +51,11 @@ export function decodeFlowFrame(frame: Uint8Array): Ack | ChunkStart {
   };
 }
 
-function encode(flags: number, first: number, second: number): Uint8Array {
+function encode(flags: number, first: number, second: number, time = 0): Uint8Array {
   const out = new Writer(FLOW_FRAME_BYTES).u8(FLOW_FRAME_TAG).u8(flags);
-  return out.u32(Math.min(first, NUMBER_MAX)).u32(Math.min(second, NUMBER_MAX)).finish();
+  return out
+    .u32(Math.min(first, NUMBER_MAX))
+    .u32(Math.min(second, NUMBER_MAX))
+    .u48(time % 2 ** 48)
+    .finish();
 }

@@ -4,7 +4,7 @@ import { Lane, type Traffic } from "@destiny/core/link/traffic";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { certify, framed, helloFrame, TestBed, until } from "@destiny/testkit/node/mesh-test-bed";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { encodeAck, encodeChunkStart } from "./flow-frames.ts";
+import { encodeAck, encodeChunkStart, FLOW_FRAME_BYTES } from "./flow-frames.ts";
 import { HELLO_BYTES } from "./hello.ts";
 import { processLinks } from "./process-links.ts";
 import { FLOW_PROTOCOL, HEARTBEAT_PROTOCOL } from "./tls.ts";
@@ -34,7 +34,7 @@ test("frames of both lanes arrive whole and in order, and are all acknowledged",
   const [zero, one] = [await bed.open(0, {}, { links }), await bed.open(1)];
   await until(() => links.of(1).roundTrip > 0);
   // One frame has the form of an acknowledgement.
-  const bulk = [randomBytes(1_500_000), Buffer.alloc(10, 0xff), randomBytes(5_000)];
+  const bulk = [randomBytes(1_500_000), Buffer.alloc(FLOW_FRAME_BYTES, 0xff), randomBytes(5_000)];
   const background = [randomBytes(300_001), randomBytes(1)];
   for (const frame of bulk) zero.mesh.send(1, frame, BULK);
   for (const frame of background) zero.mesh.send(1, frame, { ...BULK, lane: Lane.Background });
@@ -79,8 +79,11 @@ test("an older peer gets whole frames in order, and no flow control", async () =
 });
 
 test.each([
-  ["an acknowledgement of no chunk", [encodeAck({ chunks: 0, heldMicros: 0, isBusy: false })]],
-  ["an acknowledgement of unsent chunks", [encodeAck({ chunks: 9, heldMicros: 0, isBusy: false })]],
+  ["an acknowledgement of no chunk", [encodeAck({ chunks: 0, arrivedAt: 0, heldMicros: 0, isBusy: false })]],
+  [
+    "an acknowledgement of unsent chunks",
+    [encodeAck({ chunks: 9, arrivedAt: 0, heldMicros: 0, isBusy: false })],
+  ],
   ["a chunk of a frame above the limit", chunk(1, 16 << 20)],
   ["a chunk that lengthens its frame", [...chunk(5, 5), ...chunk(6, 0)]],
 ])("%s closes the link", async (_, frames) => {
