@@ -1,8 +1,8 @@
 import type { Micros } from "../kernel/ids.ts";
 
-/** The time for which sent bytes may wait in the kernel and the network, beyond {@link BASE_SHARE} of the base round trip. */
+/** The time for which sent bytes may wait in the kernel and the network, beyond {@link ROUND_TRIP_SHARE} of the rest of the round trip. */
 const QUEUE_MICROS: Micros = 30_000;
-const BASE_SHARE = 0.25;
+const ROUND_TRIP_SHARE = 0.25;
 /** That time grows by a share of the wait for the window, so that a link that lags gains on those that share its bottleneck. */
 const LAG = { share: 1 / 16, microsMax: 50_000 };
 /** Takes the place of {@link QUEUE_MICROS} while a processor is busy: a smaller window would not shorten that delay. */
@@ -20,7 +20,7 @@ const CAUTIOUS = { growth: 1.25, micros: 1_000_000 };
 /** A round trip that exceeds the base by less than this confirms the base. */
 const BASE_TOLERANCE_MICROS: Micros = 10_000;
 /** How often an unconfirmed base is measured again. That costs up to three round trips, so a distant peer has a longer period. */
-const BASE_PERIOD_MICROS = { near: 5_000_000, distant: 15_000_000 };
+const BASE_PERIOD_MICROS = { near: 5_000_000, distant: 30_000_000 };
 const DISTANT_MICROS: Micros = 50_000;
 
 /** What one acknowledgement shows about the newest chunk that it covers. */
@@ -57,7 +57,9 @@ export class LinkWindow {
   #exceededAt: Micros = Number.NEGATIVE_INFINITY;
 
   get chunkBytes(): number {
-    return Math.min(Math.max(Math.floor(this.bytes / 3), CHUNK_BYTES_MIN), CHUNK_BYTES_MAX);
+    // The time that a chunk takes to send counts as waiting, so it must not exceed the time that is allowed.
+    const chunks = Math.max(3, this.roundTrip / QUEUE_MICROS);
+    return Math.min(Math.max(Math.floor(this.bytes / chunks), CHUNK_BYTES_MIN), CHUNK_BYTES_MAX);
   }
 
   /** Notes a short chunk on the empty link. The route may have changed, or other programs may keep a queue on it. */
@@ -91,7 +93,7 @@ export class LinkWindow {
   #resize({ roundTrip, oneWay, waited, inFlightBytes, ackedBytes, isBusy }: WindowSample, now: Micros): void {
     const queued = oneWay - this.#leastOneWay;
     const allowed = isBusy ? BUSY_QUEUE_MICROS : QUEUE_MICROS + Math.min(LAG.share * waited, LAG.microsMax);
-    const factor = 1 + (BASE_SHARE * this.base + allowed - queued) / roundTrip;
+    const factor = 1 + (ROUND_TRIP_SHARE * (roundTrip - queued) + allowed - queued) / roundTrip;
     if (factor < 1) this.#exceededAt = now;
     const isCautious = now - this.#exceededAt < CAUTIOUS.micros;
     // A link without a queue may be far from full, however long its round trip is.

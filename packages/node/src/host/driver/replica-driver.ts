@@ -200,6 +200,11 @@ export class ReplicaDriver<R extends Driven> {
     if (this.#started) this.#step(() => this.replica.announce());
   }
 
+  /** Called when the link to a member has closed. */
+  onLinkDown(peer: ReplicaId): void {
+    if (this.#started) this.#step(() => this.replica.onLinkDown?.(peer));
+  }
+
   /**
    * Takes a frame from an authenticated peer. Frames are dropped before {@link start} and after {@link stop}.
    */

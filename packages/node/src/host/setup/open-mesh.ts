@@ -62,8 +62,9 @@ export function openMesh(options: EpochMeshOptions): Promise<Mesh> {
     onFrame: driver.onFrame.bind(driver),
     onLink: (peer, up) => {
       log("info", up ? "link up" : "link down", peer < epoch.replicas.length ? { peer } : { guest: peer });
-      if (up) driver.onLink();
-      else onEpochMismatch();
+      if (up) return driver.onLink();
+      if (peer < epoch.replicas.length) driver.onLinkDown(peer);
+      onEpochMismatch();
     },
     report: (peer, fault) => {
       if (fault === "cluster") onEpochMismatch();
