@@ -5,9 +5,9 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { TestCluster } from "./test-cluster.ts";
 import { until } from "./until.ts";
 
-/** All together more than what the system's buffers hold between two processes. */
-const CLIENTS = 12;
-const PUTS_EACH = 8;
+/** All together more than a coordinator proposes, and than a link sends, without an answer. */
+const CLIENTS = 4;
+const PUTS_EACH = 4;
 const VALUE_BYTES = 200_000;
 
 /**
@@ -36,7 +36,7 @@ export async function whileUndisseminated(
       const [ordering, disseminating] = [instances.at(-1), instances[coordinator]];
       if (ordering === undefined || disseminating === undefined) return false;
       const undecided = disseminating.known - disseminating.decided;
-      if (undecided >= CLIENTS && ordering.known > ordering.decided) return true;
+      if (undecided >= 2 && ordering.known > ordering.decided) return true;
       throw new Error(JSON.stringify(instances));
     });
     await strike();
