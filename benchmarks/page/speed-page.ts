@@ -2,13 +2,19 @@
 import { existsSync, readFileSync } from "node:fs";
 import { numberText } from "../cluster/statistics.ts";
 import type { CountsRecord } from "../counts/counted-cluster.ts";
+import type { Run } from "../links/record.ts";
+import { conditionsOf, scenarioTexts, throughputTable } from "../links/report.ts";
 import { type PeersRecord, ratiosTable, speedTable, type Table } from "../peers/record.ts";
 
 export const PAGE: URL = new URL("../../docs/performance.md", import.meta.url);
 
 /** The page with its generated parts written anew. Each part stands between `<!-- NAME -->` and `<!-- /NAME -->`. */
 export function renewedPage(): string {
-  const parts = { peers: partOf("peers", peersPart), counts: partOf("counts", countsPart) };
+  const parts = {
+    links: partOf("links", linksPart),
+    peers: partOf("peers", peersPart),
+    counts: partOf("counts", countsPart),
+  };
   let page = readFileSync(PAGE, "utf8");
   for (const [name, text] of Object.entries(parts)) {
     const place = new RegExp(`(?<=<!-- ${name} -->).*(?=<!-- /${name} -->)`, "s");
@@ -22,6 +28,12 @@ function partOf<T>(name: string, describe: (record: T) => string[]): string {
   const file = new URL(`../results/${name}.json`, import.meta.url);
   if (!existsSync(file)) return "No run is recorded for this version.";
   return describe(JSON.parse(readFileSync(file, "utf8")) as T).join("\n\n");
+}
+
+function linksPart(runs: readonly Run[]): string[] {
+  const points = runs.filter(({ scenario }) => scenario === "throughput");
+  const throughput = points.length === 0 ? [] : [conditionsOf(points), markdownOf(throughputTable(points))];
+  return [...throughput, ...scenarioTexts(runs)];
 }
 
 function peersPart(record: PeersRecord): string[] {

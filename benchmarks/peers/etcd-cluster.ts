@@ -88,7 +88,7 @@ function launch(path: string, args: readonly string[]): ChildProcess {
 }
 
 /** Waits until all members answer and one of them leads. */
-async function leaderOf(urls: readonly string[]): Promise<string> {
+export async function leaderOf(urls: readonly string[]): Promise<string> {
   for (const end = performance.now() + START_MILLIS; performance.now() < end; await sleep(100)) {
     const statuses = await Promise.all(urls.map(statusOf)).catch((): Status[] => []);
     const leader = urls[statuses.findIndex((status) => status.leader === status.header.member_id)];

@@ -1,0 +1,88 @@
+// The recorded runs as text.
+import { shownAs } from "@destiny/experiments/experiments/protocols";
+import { numberText, sumOf } from "../cluster/statistics.ts";
+import type { Table } from "../peers/record.ts";
+import { limitOf, nameOf, OVERLOAD_FACTOR, type Run, SYSTEMS, VALUE_BYTES } from "./record.ts";
+
+/** Above this share, a run may show the limit of the processors and not that of the links. */
+const BUSY_SHARE_MAX = 0.9;
+
+/** A system's name, colour and symbol in the figures of the experiments. */
+export function styleOf(system: string): ReturnType<typeof shownAs> {
+  return shownAs(system === "mirbft" ? "mirbft-static" : system);
+}
+
+/** The systems and the sizes of which there are runs. */
+export function axesOf(runs: readonly Run[]): { systems: string[]; sizes: number[] } {
+  const present = runs.map(({ system }) => system);
+  return {
+    systems: [...new Set([...SYSTEMS, ...present])].filter((system) => present.includes(system)),
+    sizes: [...new Set(runs.map(({ replicas }) => replicas))].sort((a, b) => a - b),
+  };
+}
+
+/** One run, for the terminal. */
+export function lineOf(run: Run): string {
+  const { scenario, perSecond, mbit, busyShare, viewChanges, failures, medianMillis } = run;
+  const rest =
+    scenario === "gateway"
+      ? ""
+      : `, ${(perSecond / limitOf(mbit)).toFixed(2)} of the limit, median ${medianMillis} ms, failed ${JSON.stringify(failures)}`;
+  const line = `${nameOf(run)}: ${perSecond} puts/s${rest}, ${viewChanges} view changes, uplinks ${Math.min(...run.uplinksMbit)} to ${Math.max(...run.uplinksMbit)} Mbit/s, processors ${percent(busyShare)} busy`;
+  return [line, ...overloadText(run)].join("\n");
+}
+
+/** How the points of the plot were measured, and which of them may not show the links' limit. */
+export function conditionsOf(points: readonly Run[]): string {
+  const all = (read: (run: Run) => string | number): string => [...new Set(points.map(read))].join(" and ");
+  const busy = points
+    .filter(({ busyShare }) => busyShare > BUSY_SHARE_MAX)
+    .map(({ system, replicas }) => `${styleOf(system).label} at ${replicas}`);
+  const failed = sumOf(points.flatMap(({ failures = {} }) => Object.values(failures)));
+  return [
+    `Accepted puts of ${VALUE_BYTES / 1_024} KiB per second on links of ${all(({ mbit }) => mbit)} Mbit/s, one run each.`,
+    `All processes shared ${all(({ machine }) => machine)}, which were at most ${percent(Math.max(...points.map(({ busyShare }) => busyShare)))} busy.`,
+    ...(busy.length > 0 ? [`Processors may have limited ${busy.join(", ")}.`] : []),
+    ...(failed > 0 ? [`Failed puts, warm-ups included: ${failed}.`] : []),
+  ].join(" ");
+}
+
+export function throughputTable(points: readonly Run[]): Table {
+  const { systems, sizes } = axesOf(points);
+  const cellOf = (system: string, size: number): string =>
+    numberText(points.find((run) => run.system === system && run.replicas === size)?.perSecond ?? Number.NaN);
+  return [
+    ["Replicas", ...systems.map((system) => styleOf(system).label)],
+    sizes.map((size) => [`${size}`, ...systems.map((system) => cellOf(system, size))]),
+  ];
+}
+
+/** A paragraph for each recorded comparison through the gateway, and for each overload. */
+export function scenarioTexts(runs: readonly Run[]): string[] {
+  const compared = runs.flatMap((run) => {
+    const etcd = runs.find((other) => nameOf(other) === nameOf({ ...run, system: "etcd" }));
+    if (run.scenario !== "gateway" || etcd === undefined || etcd === run) return [];
+    return (
+      `With ${run.replicas} replicas, \`etcdctl check perf --load l\` gets ${run.perSecond} puts per second from \`${run.system}\` through one verifying gateway: ` +
+      `${(run.perSecond / etcd.perSecond).toFixed(1)} times the ${etcd.perSecond} from etcd ${etcd.version}.`
+    );
+  });
+  return [...compared, ...runs.flatMap(overloadText)];
+}
+
+function overloadText({ overload, system, replicas, seconds, perSecond }: Run): string[] {
+  if (overload === undefined) return [];
+  const { peakPerSecond, replicaMegabytes, clientMegabytes, backlogSeconds, recoverySeconds } = overload;
+  const growth = (megabytes: readonly number[]): string => `from ${megabytes[0]} to ${megabytes.at(-1)} MB`;
+  const recovery =
+    recoverySeconds === null ? "not normal a minute" : `normal ${recoverySeconds.toFixed(1)} s`;
+  return [
+    `Offered ${OVERLOAD_FACTOR} times the links' rate for ${seconds} s, ${replicas} replicas of \`${system}\` keep ${(perSecond / peakPerSecond).toFixed(2)} of their peak throughput. ` +
+      `A replica's memory grows ${growth(replicaMegabytes)}, and the clients' ${growth(clientMegabytes)}. ` +
+      `The backlog takes ${backlogSeconds.toFixed(1)} s, and latency is ${recovery} later.`,
+  ];
+}
+
+function percent(share: number): string {
+  return `${Math.round(100 * share)} %`;
+}
