@@ -15,7 +15,7 @@ export function Links({ view: { replicas } }: { readonly view: ClusterView }): J
       <p class="hint">
         Each cell has the rate of values and the round trip, and below them the queue's size and age.
       </p>
-      <table style={{ minWidth: `${(replicas.length + 1) * 140 + 80}px` }}>
+      <table style={{ minWidth: `${(replicas.length + 1) * 160 + 80}px` }}>
         <thead>
           <tr>
             <th scope="col">Sender</th>
