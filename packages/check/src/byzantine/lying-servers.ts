@@ -1,10 +1,11 @@
 import { COUNTER_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import type { ClientMessage } from "@destiny/core/wire/client-protocol";
+import type { ClientMessage, Inquiry } from "@destiny/core/wire/client-protocol";
 import { type PlainReply, type ProvenReply, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import type { Request } from "@destiny/core/wire/request";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
 import type { Parcel } from "@destiny/simulator/network/network";
+import type { ForClient } from "@destiny/simulator/network/shipment";
 import type { Harness } from "../harness/harness.ts";
 import type { Greeting } from "../harness/session-client.ts";
 import { oneOf } from "../plan/plan.ts";
@@ -53,8 +54,8 @@ export class LyingServers {
 
   /** Remembers a reply. If its receiver waits for another request with that timestamp, the liars pass the reply off as the answer. */
   #onReply({ clients, faults, world }: Harness, { to, content }: Parcel, liars: readonly ReplicaId[]): void {
-    const reply = content as Reply;
-    if (reply.type === "refusal" || this.#lies.has(reply)) return;
+    const reply = content as ForClient;
+    if (reply.type === "notice" || reply.type === "refusal" || this.#lies.has(reply)) return;
     this.#replies.push(reply);
     const { client, timestamp, digest } = reply;
     const requests = clients[to - faults.n]?.calls.flatMap((call) => call.requests) ?? [];
@@ -68,9 +69,10 @@ export class LyingServers {
   #onMessage({ faults, world }: Harness, { from, to, content }: Parcel, liar?: Liar): void {
     const message = content as ClientMessage;
     this.#messages.push({ sender: from - faults.n, content: message });
-    if (liar === undefined || message.type !== "submit") return;
+    if (liar === undefined || (message.type !== "submit" && message.type !== "inquire")) return;
     world.engine.after(0, () => {
-      const lie = this.#answer(liar, message.request);
+      const lie =
+        message.type === "submit" ? this.#answer(liar, message.request) : this.#notice(liar, message.inquiry);
       if (lie !== null) world.network.send({ from: to, to: from, instance: CLIENT_INSTANCE, content: lie });
       if (liar.random.chance(0.3)) this.#resubmit(liar);
     });
@@ -85,6 +87,20 @@ export class LyingServers {
         ? Math.max(0, oneOf(own, random).timestamp - 1)
         : oneOf([0, notice.latest, COUNTER_MAX], random);
     return { notice: { ...notice, latest }, coordinator: self };
+  }
+
+  /** Claims progress, and invents the queue, the advice and what has become of the requests. */
+  #notice({ harness, random }: Liar, { client, requests }: Inquiry): ForClient {
+    this.#tally.fault("false notice");
+    const [lacks = [], passed = []] = [0.3, 0.3].map((share) =>
+      requests.filter(() => random.chance(share)).map(({ digest }) => digest),
+    );
+    const queue = { wait: oneOf([0, 0xffff_ffff], random), batchBytes: random.below(2), isProgressing: true };
+    const moveTo = random.below(harness.faults.n + 1);
+    return {
+      type: "notice",
+      notice: { client, latest: 0, assigns: true, crowded: false, queue, moveTo, lacks, passed },
+    };
   }
 
   /** A client verifies only one proof of each replica for a request, so the most promising lie is chosen first. */

@@ -11,7 +11,7 @@ const REPLICAS_MIN = 3;
  * move up, and its clients go to the next. Whether the protocol can still bear the faults is not looked at.
  */
 export function smallerClusters(plan: Plan): readonly Plan[] {
-  const { n, homes, decisions } = plan;
+  const { n, homes, decisions, links } = plan;
   if (n <= REPLICAS_MIN) return [];
   return Array.from({ length: n }, (_, index) => n - 1 - index).map((gone) => {
     const move = (replica: ReplicaId): ReplicaId | null => {
@@ -20,7 +20,8 @@ export function smallerClusters(plan: Plan): readonly Plan[] {
     };
     const home = (replica: ReplicaId): ReplicaId => move(replica) ?? gone % (n - 1);
     const moved = decisions.flatMap((decision) => movedDecision(decision, move, home));
-    return { ...plan, n: n - 1, homes: homes.map(home), decisions: moved };
+    const thinned = links && { links: { ...links, rates: links.rates.filter((_, self) => self !== gone) } };
+    return { ...plan, ...thinned, n: n - 1, homes: homes.map(home), decisions: moved };
   });
 }
 

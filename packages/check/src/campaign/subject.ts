@@ -10,6 +10,7 @@ import { withApplications } from "../plan/draw-applications.ts";
 import { withChanges } from "../plan/draw-changes.ts";
 import { withConnections } from "../plan/draw-connections.ts";
 import { withIntruder } from "../plan/draw-intruder.ts";
+import { withThinLinks } from "../plan/draw-links.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type RunResult, run } from "../run/run.ts";
 
@@ -27,6 +28,8 @@ export interface Subject {
   readonly changes?: boolean | undefined;
   /** Whether clients also connect again and share keys, and replicas lie to them; not if absent. */
   readonly connections?: boolean | undefined;
+  /** Whether replicas are behind thin links, and clients send a burst. Not with the three options above, or an intruder. */
+  readonly links?: boolean | undefined;
   /** Whether a new signer needs approvals; `embedded` if absent, whose former name is `child`. External signers are for hybrid protocols, without `changes`. */
   readonly signers?: "embedded" | "external" | "child" | undefined;
   /** Whether an intruder takes the place of the faulty replicas. For hybrid protocols with an odd n, without `changes`. */
@@ -49,6 +52,7 @@ export interface NamedSubject {
   readonly applications?: boolean | undefined;
   readonly changes?: boolean | undefined;
   readonly connections?: boolean | undefined;
+  readonly links?: boolean | undefined;
   readonly signers?: Subject["signers"];
   readonly intruder?: boolean | undefined;
 }
@@ -83,7 +87,8 @@ export function planOf(subject: Subject, seed: number): Plan {
   });
   const maxFaulty = majorities(kind, n, slow).faulty;
   const styled = replies === undefined ? plan : { ...plan, parameters: { ...plan.parameters, replies } };
-  const whole = subject.applications === true ? withApplications(plan, maxFaulty) : styled;
+  const linked = subject.links === true ? withThinLinks(styled) : styled;
+  const whole = subject.applications === true ? withApplications(plan, maxFaulty) : linked;
   const changing = subject.changes === true ? withChanges(whole, maxFaulty) : whole;
   const connected = subject.connections === true ? withConnections(changing, maxFaulty) : changing;
   if (subject.changes === true) return connected;

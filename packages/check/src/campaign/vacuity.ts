@@ -20,7 +20,7 @@ const FAULTS = [
   "stall",
   "skew",
 ];
-/** Plans with changes or connections have few Byzantine clients. */
+/** Plans with changes, connections or thin links have few Byzantine clients. */
 const CLIENT_FAULTS = CLIENT_BEHAVIOUR_NAMES.map((behaviour) => `client: ${behaviour}`);
 
 /** The same for plans with applications. */
@@ -101,10 +101,12 @@ export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
   const { counts, faults } = tally;
   const hasIntruder = (faults["intruder: no approvals"] ?? 0) > 0;
-  const isLightened = tally.get("runs with changes") + tally.get("runs with connections") > 0;
+  const hasThinLinks = tally.get("runs with thin links") > 0;
+  const isLightened = hasThinLinks || tally.get("runs with changes") + tally.get("runs with connections") > 0;
   // Plans with an intruder evict no clients.
   const wanted = COUNTS.filter((name) => !hasIntruder || name !== "evicted clients");
   if (counts["runs without primaries"] !== seeds) wanted.push("view changes");
+  if (hasThinLinks) wanted.push("bursts served in time");
   if ((faults["subsystem lost"] ?? 0) > 0) wanted.push("re-admissions");
   return [
     ...wanted.filter((name) => (counts[name] ?? 0) === 0),

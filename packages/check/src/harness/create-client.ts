@@ -50,8 +50,9 @@ export function createClient(
     linkMicros: plan.latency.max,
     greeting(epoch, self, client) {
       const replica = epoch.replica(self);
-      const latest = isLiedTo && epoch.faulty.has(self) ? COUNTER_MAX : replica.latestOf(client);
-      const notice = { client, latest, assigns: replica.assigns, crowded: false };
+      const { queue, ...plain } = replica.notices.of(client);
+      const latest = isLiedTo && epoch.faulty.has(self) ? COUNTER_MAX : plain.latest;
+      const notice = { ...plain, latest, ...(plan.links && queue && { queue }) };
       return { notice, coordinator: replica.coordinatorOf(client) };
     },
   });

@@ -94,6 +94,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
       parameters,
       latency: (random) => uniformLatency(latency.min, latency.max, random),
       delays,
+      mesh: plan.links,
       tap: {
         perform: (host, effect) => this.#perform(host, effect),
         leave: (host, effect) => this.#leave(host, effect),

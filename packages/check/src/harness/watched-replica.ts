@@ -37,6 +37,8 @@ export function watchedReplica(inner: Driven, { stepping, stepped, threw }: Watc
       event({ type: "message", from, instance, message }, () => inner.receive(from, instance, message)),
     submit: (request) => event(OWN, () => inner.submit(request)),
     reassign: (request) => event(OWN, () => inner.reassign(request)),
+    inquire: (inquiry) => event(OWN, () => inner.inquire?.(inquiry)),
+    onLinkDown: (peer) => event(OWN, () => inner.onLinkDown?.(peer)),
     expire: (...timer) => event(OWN, () => inner.expire(...timer)),
     complete: (job, result) => event({ type: "job", job }, () => inner.complete(job, result)),
     restore: (checkpoint) => void caught(() => inner.restore(checkpoint)),

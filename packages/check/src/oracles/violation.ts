@@ -35,6 +35,7 @@ export type OracleName =
   | "L11 schedule"
   | "L12 readers"
   | "L13 change"
+  | "L14 burst"
   | "W1 wire"
   | "no crash";
 

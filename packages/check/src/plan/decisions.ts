@@ -24,8 +24,9 @@ export type Decision =
   | EpochDecision
   | FaultyDecision;
 
+/** The value of a put is filled up to `bytes` with zeros. */
 export type KeyedOperation =
-  | { readonly type: "put"; readonly key: number; readonly value: number }
+  | { readonly type: "put"; readonly key: number; readonly value: number; readonly bytes?: number }
   | { readonly type: "get" | "delete"; readonly key: number };
 
 /** A client submits a request. */

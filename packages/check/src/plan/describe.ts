@@ -133,7 +133,8 @@ function describeNetwork(decision: NetworkDecision): string {
 
 function operation(keyed: KeyedOperation | StoreOperation): string {
   if (keyed.type === "store") return describeStoreOperation(keyed);
-  return keyed.type === "put" ? `put k${keyed.key} ${keyed.value}` : `${keyed.type} k${keyed.key}`;
+  if (keyed.type !== "put") return `${keyed.type} k${keyed.key}`;
+  return `put k${keyed.key} ${keyed.value}${keyed.bytes === undefined ? "" : ` in ${keyed.bytes} bytes`}`;
 }
 
 function at(micros: Micros): string {

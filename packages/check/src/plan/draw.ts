@@ -46,6 +46,7 @@ export function drawPlan(options: DrawOptions): Plan {
     ...shape,
     parameters,
     log,
+    links: { rates: [] },
     retryMicros: SECOND,
     homes,
     troubleMicros,

@@ -10,7 +10,7 @@ export function encodeKeyed(operation: KeyedOperation): Uint8Array {
   const key = `k${operation.key}`;
   switch (operation.type) {
     case "put": {
-      const value = new Uint8Array(4);
+      const value = new Uint8Array(operation.bytes ?? 4);
       new DataView(value.buffer).setUint32(0, operation.value, true);
       return encodeOperation(OperationKind.Command, encodePut(key, value));
     }

@@ -4,6 +4,7 @@ import type { Random } from "@destiny/core/kernel/random";
 import type { Parameters } from "@destiny/core/parameters";
 import type { LogSizes } from "@destiny/simulator/disk/logged-disk";
 import type { Delays } from "@destiny/simulator/machine/fixed-delays";
+import type { MeshOptions } from "@destiny/simulator/network/mesh";
 import type { Decision } from "./decisions.ts";
 
 /**
@@ -19,6 +20,8 @@ export interface Plan {
   readonly delays: Delays;
   /** What a message takes between any two parties: from `min` up to, but not including, `max`. */
   readonly latency: { readonly min: Micros; readonly max: Micros };
+  /** Absent in stored plans whose replicas measure no links, and whose clients send no inquiries. */
+  readonly links?: MeshOptions;
   /** Slots of each instance below the watermark that disks keep for peers who come late: others must transfer the state. */
   readonly historySlots: number;
   /** Present if replicas keep their records in the node's log. Otherwise they have a lighter model of it. */

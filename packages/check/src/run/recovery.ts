@@ -69,7 +69,8 @@ function isLaterEpoch({ world }: Harness): boolean {
   return world.trust.preamble.configuration > 0;
 }
 
-function demandAnswers(harness: Harness, bound: Micros, oracle: OracleName): void {
+/** Runs the world until every call has ended. Throws a violation of `oracle` if that takes longer than `bound`. */
+export function demandAnswers(harness: Harness, bound: Micros, oracle: OracleName): void {
   const open = (): number => harness.clients.reduce((sum, { outstanding }) => sum + outstanding, 0);
   if (waitFor(harness, bound, () => open() === 0)) return;
   const seconds = (bound / 1_000_000).toFixed(0);

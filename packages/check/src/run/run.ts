@@ -22,6 +22,7 @@ import { type Oracles, setUpOracles } from "../oracles/oracles.ts";
 import { demand, type OracleName, Violation } from "../oracles/violation.ts";
 import { type Decision, faultyIn, type NetworkDecision, untrustedIn } from "../plan/decisions.ts";
 import type { Plan } from "../plan/plan.ts";
+import { demandServiceAfterBurst } from "./after-burst.ts";
 import { heal, recover } from "./recovery.ts";
 import { Tally } from "./tally.ts";
 
@@ -84,6 +85,7 @@ export function run({ plan, protocol, watchers, probe }: RunOptions): RunResult 
     applications?.start();
     harness.world.engine.run(plan.troubleMicros);
     heal(harness);
+    demandServiceAfterBurst(harness, tally);
     recover(harness, () => oracles.amplification.rest(), applications);
     checkClients(harness, oracles.model, applications?.stateReads);
     applications?.check();
@@ -148,6 +150,7 @@ export function countRun({ world, clients, plan }: Harness, { model, views }: Or
   tally.add("events", world.engine.happened);
   tally.add("executed requests", model.executed);
   if (plan.connections === true) tally.add("runs with connections");
+  if (world.mesh?.carriesMessages === true) tally.add("runs with thin links");
   if (!views.led) tally.add("runs without primaries");
   tally.add("evicted clients", model.clients.evicted.clients);
   if (plan.connections === true) tally.add("evicted sessions", model.clients.evicted.sessions);

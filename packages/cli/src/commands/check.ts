@@ -48,6 +48,7 @@ interface CheckOptions extends TraceOptions {
   readonly applications?: true;
   readonly changes?: true;
   readonly connections?: true;
+  readonly links?: true;
   readonly signers?: NamedSubject["signers"];
   readonly intruder?: true;
   readonly seeds: Seeds;
@@ -74,6 +75,7 @@ export function checkCommand(): Command {
       new Option("--changes", "add up to three changes of members, keys, administrators or versions"),
     )
     .option("--connections", "add reconnections, shared keys, and replicas that lie to clients")
+    .addOption(linksOption())
     .addOption(
       new Option(
         "--signers <kind>",
@@ -108,6 +110,13 @@ export function checkCommand(): Command {
   return takeProtocolFiles(command, "simulation");
 }
 
+function linksOption(): Option {
+  const others = ["applications", "changes", "connections", "intruder"];
+  return new Option("--links", "add thin links, and a burst after which service must return").conflicts(
+    others,
+  );
+}
+
 async function check(options: CheckOptions): Promise<void> {
   const {
     protocol,
@@ -117,6 +126,7 @@ async function check(options: CheckOptions): Promise<void> {
     applications,
     changes,
     connections,
+    links,
     signers,
     intruder,
     replay: seed,
@@ -132,6 +142,7 @@ async function check(options: CheckOptions): Promise<void> {
     applications,
     changes,
     connections,
+    links,
     signers,
     intruder,
   };

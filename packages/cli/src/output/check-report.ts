@@ -17,7 +17,8 @@ export interface CheckReport {
 
 /** The report for `--json`. */
 export function checkReport({ subject, seconds, result, shrunk }: CheckReport): object {
-  const { protocol, n, slow, replies, applications, changes, connections, signers, intruder } = subject;
+  const { protocol, n, slow, replies, applications, changes, connections, links, signers, intruder } =
+    subject;
   const { seeds, tally, failures } = result;
   const { counts, faults } = tally;
   const violations = failures.length;
@@ -29,6 +30,7 @@ export function checkReport({ subject, seconds, result, shrunk }: CheckReport): 
     applications,
     changes,
     connections,
+    links,
     signers,
     intruder,
     seeds,
@@ -84,7 +86,7 @@ function replayCommand(subject: NamedSubject, seed: number): string {
   const { protocol, n, slow, replies, signers, intruder } = subject;
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
   const style = replies === undefined ? "" : ` --replies ${replies}`;
-  const added = (["applications", "changes", "connections"] as const)
+  const added = (["applications", "changes", "connections", "links"] as const)
     .map((flag) => (subject[flag] === true ? ` --${flag}` : ""))
     .join("");
   const trust = `${intruder === true ? " --intruder" : ""}${signers === "external" ? " --signers external" : ""}`;

@@ -3,7 +3,6 @@ import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { Random } from "@destiny/core/kernel/random";
-import type { Driven } from "@destiny/core/replica/driven";
 import type { Notice } from "@destiny/core/wire/client-link";
 import type { Reply } from "@destiny/core/wire/reply";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
@@ -186,9 +185,7 @@ export class World {
     const latency = this.#options.latency?.(random) ?? constantLatency(LATENCY);
     const interfaces = new Interfaces(this.engine, latency, random, options);
     return new Mesh(this.#n, interfaces, options, (self, peer, isUp) =>
-      this.host(self).act((driven: Driven & { onLinkDown?(peer: ReplicaId): void }) =>
-        isUp ? driven.announce() : driven.onLinkDown?.(peer),
-      ),
+      this.host(self).act((driven) => (isUp ? driven.announce() : driven.onLinkDown?.(peer))),
     );
   }
 
