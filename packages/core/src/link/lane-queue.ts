@@ -21,7 +21,7 @@ export function count<Key>(counts: Map<Key, number>, key: Key, change: number): 
   else counts.set(key, sum);
 }
 
-/** The messages of one lane that are not wholly sent, oldest first. */
+/** The messages of one lane that are not wholly sent, in the order of sending. */
 export class LaneQueue<Item> {
   readonly messages: QueuedMessage<Item>[] = [];
   /** The number of messages of each instance. */
@@ -32,7 +32,11 @@ export class LaneQueue<Item> {
   bytes = 0;
 
   push(message: QueuedMessage<Item>): void {
-    this.messages.push(message);
+    if (message.traffic.isState === true) {
+      let index = this.offset === 0 ? 0 : 1;
+      while (this.messages[index]?.traffic.isState === true) index += 1;
+      this.messages.splice(index, 0, message);
+    } else this.messages.push(message);
     this.bytes += message.bytes;
     count(this.instances, message.traffic.instance, 1);
   }
@@ -48,7 +52,7 @@ export class LaneQueue<Item> {
     count(this.instances, first.traffic.instance, -1);
   }
 
-  /** Removes and returns the oldest message of which nothing is sent, if it is stale. */
+  /** Removes and returns the first message of which nothing is sent, if it is stale. */
   takeStale(now: Micros): QueuedMessage<Item> | null {
     const index = this.offset === 0 ? 0 : 1;
     const oldest = this.messages[index];

@@ -164,6 +164,19 @@ test("an answer is dropped while the same one is queued or unacknowledged, and s
   expect(released(link)).toMatchObject([{ item: "later" }]);
 });
 
+test("state overtakes the answers that have not begun, and bulk gets an eighth of the link meanwhile", () => {
+  const link = new Uplink(20, 1).addPeer();
+  link.push("begun", 100_000, BACKGROUND);
+  const chunks = released(link);
+  link.push("value", 100_000, BACKGROUND);
+  for (const name of ["page 1", "page 2"]) link.push(name, 10e6, { ...BACKGROUND, isState: true });
+  link.push("bulk", 2.8e6, BULK);
+  while (link.onAck({ chunks: 1, arrivedAt: 0, heldMicros: 0, isBusy: false }))
+    chunks.push(...released(link));
+  const ends = chunks.filter(({ item, restBytes }) => item !== null && restBytes === 0);
+  expect(ends.map(({ item }) => item)).toEqual(["begun", "page 1", "bulk", "page 2", "value"]);
+});
+
 test("a small message waits only behind its own instance and lane", () => {
   const link = new Uplink(20, 1).addPeer();
   link.push("large", MIB, BULK);

@@ -8,6 +8,8 @@ import { Lane, type Traffic } from "./traffic.ts";
 
 /** The most messages in one lane, and the most unacknowledged chunks. */
 const MESSAGES_MAX = 16_384;
+/** While both lanes have messages, a link carries this many bytes of answers for each of bulk: its peer needs the older values first. */
+const BACKGROUND_WEIGHT = 7;
 /** Bulk is late if its acknowledgement takes this much longer than on the empty link. */
 const LATE_MICROS: Micros = 50_000;
 
@@ -72,7 +74,7 @@ export class LinkScheduler<Item> {
   readonly #sent: SentChunk[] = [];
   /** The names of the queued and the unacknowledged messages, with their numbers. */
   readonly #names = new Map<string, number>();
-  /** The bytes of bulk less those of background traffic, sent while both lanes had messages. */
+  /** The weighted bytes of bulk less those of background traffic, sent while both lanes had messages. */
   #bulkLead = 0;
   #announcedBytes = 0;
   #incomingBytes = 0;
@@ -212,7 +214,6 @@ export class LinkScheduler<Item> {
     };
   }
 
-  /** While both lanes have messages, each gets half of the link. */
   #nextMessage(): QueuedMessage<Item> | undefined {
     const bulk = this.#lanes[Lane.Bulk].messages[0];
     const background = this.#lanes[Lane.Background].messages[0];
@@ -234,7 +235,7 @@ export class LinkScheduler<Item> {
     this.#lanes[lane].advance(bytes);
     this.waitingBytes -= bytes;
     this.inFlightBytes += bytes;
-    this.#bulkLead += lane === Lane.Bulk ? bytes : -bytes;
+    this.#bulkLead += lane === Lane.Bulk ? BACKGROUND_WEIGHT * bytes : -bytes;
     this.hasCarriedBulk ||= lane === Lane.Bulk;
     if (lane === Lane.Bulk) this.#host.background.onBulkSent(bytes);
     else this.#host.background.onBackgroundSent(this, bytes);

@@ -63,3 +63,8 @@ test("each answer with a proposal's value is its duplicate, unless its view or i
     false,
   ]);
 });
+
+test("pages are state, and values are not", () => {
+  const answers = [{ kind: MessageKind.StatePages }, prepare(9_000)];
+  expect(answers.map((message) => trafficOf(0, message, 9_200, false)?.isState)).toEqual([true, false]);
+});

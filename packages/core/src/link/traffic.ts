@@ -2,7 +2,7 @@ import { MESSAGES } from "../frames.ts";
 import type { InstanceId, SequenceNumber } from "../kernel/ids.ts";
 import { Forward } from "../wire/forward.ts";
 import type { MessageRole } from "../wire/message-table.ts";
-import { type Message, type MessageKind, Proposal } from "../wire/messages.ts";
+import { type Message, MessageKind, Proposal } from "../wire/messages.ts";
 import { Value } from "../wire/value.ts";
 
 /** A shorter message or value delays a vote too little to be worth an acknowledgement. */
@@ -19,6 +19,8 @@ export interface Traffic {
   readonly instance: InstanceId;
   /** A small message is queued only behind messages of its instance in its lane. Otherwise it is sent like an urgent one. */
   readonly isSmall: boolean;
+  /** State goes ahead of the values in its lane, which it probably covers. */
+  readonly isState?: boolean;
   /** The names of what the message carries. */
   readonly names: readonly string[];
   /** The message is dropped while one with this name is queued or unacknowledged; null if it is always sent. */
@@ -60,9 +62,17 @@ function queuedTrafficOf(instance: InstanceId, message: Message, isBroadcast: bo
   // Such a message only passes on proofs or view changes.
   if (roles.length === 0 && contains !== undefined) return null;
   const isAnswer = !isBroadcast && (isProposal || roles.includes("answer"));
+  const isState = message.kind === MessageKind.StatePages || message.kind === MessageKind.StateDigests;
   const names = namesOf(instance, message);
   const duplicateOf = isAnswer || message instanceof Forward ? (names[0] ?? null) : null;
-  return { lane: isAnswer ? Lane.Background : Lane.Bulk, instance, isSmall: false, names, duplicateOf };
+  return {
+    lane: isAnswer ? Lane.Background : Lane.Bulk,
+    instance,
+    isSmall: false,
+    isState,
+    names,
+    duplicateOf,
+  };
 }
 
 /** The most exact name comes first. */

@@ -24,8 +24,8 @@ const DRAIN_POLL_MILLIS = 2;
 
 /**
  * The TLS links between this replica and all others: one per pair, mutually authenticated by pinned
- * certificates. The replica with the higher id dials, and redials indefinitely. Frames of one class arrive in
- * order and unaltered, and urgent ones overtake bulk. Frames to a disconnected or slow peer are dropped.
+ * certificates. The replica with the higher id dials, and redials indefinitely. Frames arrive unaltered, in
+ * the order that `core/link` gives them. Frames to a disconnected or slow peer are dropped.
  *
  * A connection comes from a `Dialer` (outgoing) or the `Listener` (incoming). After the TLS handshake,
  * `#onSecure` checks the certificate, creates a `Link` and sends a hello. `#onHello` checks the peer's hello
