@@ -46,6 +46,8 @@ export class Transit {
   isQueueing = false;
   /** How often an answer with missed values was found to be still arriving. Its reader resets the count. */
   slowAnswers = 0;
+  /** Whether a state transfer is making progress. The checkpointer sets it. */
+  isFetchingState = false;
 
   constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks) {
     this.#self = self;

@@ -306,6 +306,8 @@ export class Checkpointer {
     const isBehind = this.#anchors.stable > executed;
     this.#isBusy = isBehind || this.#pending !== null || this.#forms.isWriting;
     if (isBehind && this.#trigger.isUrgent(executed, this.#anchors.newest)) this.#transfer.start();
+    const { transit } = this.#options;
+    if (transit !== undefined) transit.isFetchingState = isBehind && this.isFetching;
   }
 
   /** Restores numbered pages, and converts them to a tree if `treeFrom` was since set at or below `seq`. */

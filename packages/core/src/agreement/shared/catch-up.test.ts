@@ -37,7 +37,7 @@ class Stage implements InstanceRules<TestSlot> {
   constructor(witnesses: number) {
     const port = new Port({ push: (effect) => void this.#effects.push(effect) }, 0);
     const parameters = { window: 256, pullDelay: PULL_DELAY, viewChangeDelay: 100 };
-    const context: unknown = { self: 2, faults: FaultModel.hybrid(N), port, parameters };
+    const context: unknown = { self: 2, instance: 0, faults: FaultModel.hybrid(N), port, parameters };
     this.catchUp = new CatchUp(context as AgreementContext, this, witnesses, this);
   }
 

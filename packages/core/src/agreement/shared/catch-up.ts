@@ -1,13 +1,15 @@
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
-import { Arrival } from "../../kernel/transit.ts";
+import { Arrival, type Transit } from "../../kernel/transit.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import { PULL_TIMER } from "./timers.ts";
 
 /** Maximum number of slots in one Pull and in its answer. */
 const PULL_SLOTS_MAX = 64;
+/** On measured links a range starts at this many slots, because an answer that is queued cannot be taken back. */
+const PULL_SLOTS_MIN = 2;
 /**
  * The limit on the bytes of values in an answer to a Pull: 1 MiB. The last slot of the answer may exceed it.
  */
@@ -20,6 +22,8 @@ const SINGLE_PULLS = 2;
 const ARRIVAL_PULL_DELAYS = 20;
 /** Votes are repeated this many ticks later while the primary is sending, because the other voters may still lack the value. */
 const VOTE_TICKS = 4;
+/** An answer is slow if it is still arriving at this many ticks. */
+const SLOW_ANSWER_TICKS = 3;
 
 /** The fields of a slot that `CatchUp` uses. */
 export interface WaitingSlot {
@@ -94,6 +98,9 @@ export class CatchUp<Slot extends WaitingSlot> {
   #overdueUpTo: SequenceNumber = 0;
   /** The last slot of the range that was pulled most recently; 0 if no range is being pulled. */
   #pulledUpTo: SequenceNumber = 0;
+  /** The most slots in the next range. Doubles with each complete answer, and halves at each tick that waits for a slow one. */
+  #span: number = PULL_SLOTS_MAX;
+  #answerTicks = 0;
   #isTimerSet = false;
   /** The number of consecutive ticks without a decision. */
   #ticksWithoutProgress = 0;
@@ -116,7 +123,8 @@ export class CatchUp<Slot extends WaitingSlot> {
     this.#progress = progress;
     this.#peersPerPull = witnesses;
     this.#rules = rules;
-    this.#firstPeer = context.self;
+    // A returning replica is behind in all instances, and each asks another peer.
+    this.#firstPeer = context.self + context.instance;
   }
 
   /** Starts the timer if a slot is waiting. */
@@ -142,7 +150,10 @@ export class CatchUp<Slot extends WaitingSlot> {
     const { decided } = this.#progress;
     if (decided >= this.#claimedSlot) this.#pulledUpTo = 0;
     if (decided < this.#lastWantedSlot()) {
-      if (this.#pulledUpTo > 0 && decided >= this.#pulledUpTo) this.#pullRange();
+      if (this.#pulledUpTo > 0 && decided >= this.#pulledUpTo) {
+        this.#span = Math.min(PULL_SLOTS_MAX, 2 * this.#span);
+        this.#pullRange();
+      }
       return this.arm();
     }
     if (!this.#isTimerSet || this.#rules.waiting === true) return;
@@ -163,7 +174,8 @@ export class CatchUp<Slot extends WaitingSlot> {
   onTimer(timer: TimerId): boolean {
     if (timer !== PULL_TIMER) return false;
     this.#isTimerSet = false;
-    if (!this.#isInTransit()) this.#retry();
+    if (this.#awaitsState) this.#pulledUpTo = 0;
+    else if (!this.#isInTransit()) this.#retry();
     this.#hasProgressed = false;
     this.#rules.tick?.();
     if (this.#rules.waiting === true) this.start();
@@ -171,9 +183,16 @@ export class CatchUp<Slot extends WaitingSlot> {
     return true;
   }
 
+  /** Whether several values are missing while a state is being fetched, which probably covers them. */
+  get #awaitsState(): boolean {
+    const { decided } = this.#progress;
+    if (this.#context.transit?.isFetchingState !== true || this.#lastWantedSlot() < decided + 2) return false;
+    return this.#lacksValue(decided + 1) && this.#lacksValue(decided + 2);
+  }
+
   /** Whether the value of the first undecided slot can still be on its way, to this replica or to other voters. */
   #isInTransit(): boolean {
-    const { transit, parameters, self } = this.#context;
+    const { transit, faults } = this.#context;
     const stall = this.#currentStall();
     if (transit === undefined) return false;
     const leader = this.#rules.leaderOf(stall.seq);
@@ -181,19 +200,37 @@ export class CatchUp<Slot extends WaitingSlot> {
       stall.ticksWithValue += 1;
       return stall.ticksWithValue <= VOTE_TICKS && transit.mayBeSending(leader);
     }
-    const isPulled = stall.seq <= this.#pulledUpTo;
-    const sender = isPulled ? this.#firstPeer % this.#context.faults.n : leader;
-    const overdue = Math.max(this.#claimedAtTimerStart, this.#knownAtTimerStart);
-    if (sender === self || stall.seq > overdue) return false;
-    if (stall.arrival === null && !isPulled) this.#overdueUpTo = overdue;
+    if (stall.seq <= this.#pulledUpTo) {
+      if (!this.#isArriving(transit, this.#firstPeer % faults.n)) return false;
+      this.#answerTicks += 1;
+      if (this.#answerTicks < SLOW_ANSWER_TICKS) return true;
+      transit.slowAnswers += 1;
+      this.#span = Math.max(PULL_SLOTS_MIN, this.#span >> 1);
+      return true;
+    }
+    const later = this.#laterSlotOf(leader);
+    const overdue = later ?? Math.max(this.#claimedAtTimerStart, this.#knownAtTimerStart);
+    if (stall.arrival === null || later !== null) this.#overdueUpTo = overdue;
+    return later === null && stall.seq <= overdue && this.#isArriving(transit, leader);
+  }
+
+  #isArriving(transit: Transit, sender: ReplicaId): boolean {
+    const { parameters, self } = this.#context;
+    const stall = this.#currentStall();
+    if (sender === self) return false;
     stall.arrival ??= new Arrival(
       transit,
       sender,
       ARRIVAL_PULL_DELAYS * parameters.pullDelay * 2 ** stall.pulls,
     );
-    if (!stall.arrival.isPending()) return false;
-    if (isPulled) transit.slowAnswers += 1;
-    return true;
+    return stall.arrival.isPending();
+  }
+
+  /** The leader's next slot whose value is here. A leader's proposals arrive in order, so its earlier ones are lost. */
+  #laterSlotOf(leader: ReplicaId): SequenceNumber | null {
+    for (let seq = this.#progress.decided + 2; seq <= this.#lastWantedSlot(); seq += 1)
+      if (!this.#lacksValue(seq) && this.#rules.leaderOf(seq) === leader) return seq;
+    return null;
   }
 
   #currentStall(): Stall {
@@ -230,6 +267,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     if (isLost) this.#claimedSlot = Math.max(this.#claimedSlot, this.#knownAtTimerStart);
     const behind = isLost || this.#claimedAtTimerStart >= stall.seq;
     if (behind && (this.#pulledUpTo === 0 || !this.#hasProgressed)) {
+      if (this.#pulledUpTo === 0 && this.#context.transit !== undefined) this.#span = PULL_SLOTS_MIN;
       stall.pulls += 1;
       stall.arrival = null;
       this.#overdueUpTo = Math.max(this.#overdueUpTo, stall.seq);
@@ -278,7 +316,8 @@ export class CatchUp<Slot extends WaitingSlot> {
     const { n, f } = faults;
     const all = this.#ticksWithoutProgress > f && this.#asksSeveral;
     const first = this.#progress.decided + 1;
-    const last = this.#endOfRange(first, all ? SLOTS_PER_TICK : PULL_SLOTS_MAX);
+    const last = this.#endOfRange(first, all ? SLOTS_PER_TICK : this.#span);
+    this.#answerTicks = 0;
     this.#pulledUpTo = last < first ? 0 : last;
     if (last < first) return;
     if (all) return port.broadcast(new Pull(first, last, true));

@@ -31,8 +31,8 @@ const ORDER_SLOTS_MAX = 64;
  * the request is overdue (`F_D` in dqbft.md 11).
  */
 const CENSORSHIP_WINDOWS_MAX = 4;
-/** An O-primary lags if its execution is behind by this share of the window, and by at least so many slots, in so many reports in a row. */
-const [LAG_WINDOW_SHARE, LAG_SLOTS_MIN, LAGGING_REPORTS] = [1 / 8, 32, 3];
+/** An O-primary lags if its execution is behind by a status period and this many slots, in this many reports in a row. */
+const [LAG_SLOTS, LAGGING_REPORTS] = [8, 3];
 
 export interface FailureDetectorOptions {
   readonly context: OrdererContext;
@@ -69,6 +69,8 @@ export class FailureDetector {
   readonly #fullWindows = new Set<InstanceId>();
   /** Instances whose stopwatches do not reflect their latest progress yet. See {@link onProgress}. */
   readonly #outdated = new Set<InstanceId>();
+  /** The last slot that was executed here, and decided at the O-primary, at the O-primary's previous report. */
+  #dueOfOrderPrimary: SequenceNumber = 0;
   #laggingReports = 0;
 
   constructor(options: FailureDetectorOptions) {
@@ -115,10 +117,10 @@ export class FailureDetector {
    * replica's. Such a primary cannot receive the batches as fast as a quorum does, and its window would stop the order.
    */
   onStatus(from: ReplicaId, status: Status, executed: SequenceNumber): void {
-    const { instances, context } = this.#options;
+    const { instances } = this.#options;
     if (from !== instances.order.primary) return;
-    const lag = Math.min(executed, status.decided[instances.orderInstance] ?? 0) - status.executed;
-    const isLagging = lag > Math.max(LAG_SLOTS_MIN, LAG_WINDOW_SHARE * context.parameters.orderWindow);
+    const isLagging = status.executed + LAG_SLOTS < this.#dueOfOrderPrimary;
+    this.#dueOfOrderPrimary = Math.min(executed, status.decided[instances.orderInstance] ?? 0);
     this.#laggingReports = isLagging ? this.#laggingReports + 1 : 0;
     if (this.#laggingReports >= LAGGING_REPORTS) this.complainOfSlowOrder();
   }

@@ -5,7 +5,7 @@ import type { Anchor } from "../../wire/anchor.ts";
 /** A replica that is behind and executes no slot, or waits for the links to carry old slots, for this many status periods starts a state transfer. */
 const STALLED_PERIODS = 3;
 /**
- * For this many status periods after a transfer, one stalled period triggers the next transfer: the slots
+ * For this many status periods after a transfer, one stalled period on idle links triggers the next transfer: the slots
  * after the installed state may also be gone from the peers' logs.
  */
 const RECENT_PERIODS = 30;
@@ -24,14 +24,17 @@ export class TransferTrigger {
   #stalledPeriods = 0;
   /** The periods, since the replica fell behind, in which its replay waited for links. */
   #slowPeriods = 0;
-  readonly #transit: Pick<Transit, "slowAnswers">;
+  readonly #transit: Pick<Transit, "slowAnswers" | "isAnySending">;
   #periodsSinceTransfer: number = RECENT_PERIODS;
 
   /**
    * `window` is the largest lag behind a stable checkpoint, in slots of the global order, that is repaired
    * from logs.
    */
-  constructor(window: number, transit: Pick<Transit, "slowAnswers"> = { slowAnswers: 0 }) {
+  constructor(
+    window: number,
+    transit: Pick<Transit, "slowAnswers" | "isAnySending"> = { slowAnswers: 0, isAnySending: false },
+  ) {
     this.#transit = transit;
     this.#window = window;
   }
@@ -66,7 +69,8 @@ export class TransferTrigger {
   /** Whether a state transfer should start now. */
   isUrgent(executed: SequenceNumber, newest: Anchor | null): boolean {
     if (newest === null || newest.seq <= executed) return false;
-    const stalledPeriodsMax = this.#periodsSinceTransfer < RECENT_PERIODS ? 1 : STALLED_PERIODS;
+    const isImpatient = this.#periodsSinceTransfer < RECENT_PERIODS && !this.#transit.isAnySending;
+    const stalledPeriodsMax = isImpatient ? 1 : STALLED_PERIODS;
     return (
       this.#skippedTo > executed ||
       newest.seq - executed > this.#window ||
