@@ -2,7 +2,9 @@ import { expect, test } from "vitest";
 import type { Effect } from "../../effects/effects.ts";
 import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
+import { UNMEASURED_LINKS } from "../../kernel/peer-links.ts";
 import { SlotRing } from "../../kernel/slot-ring.ts";
+import { Transit } from "../../kernel/transit.ts";
 import { Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import { CatchUp, type InstanceRules } from "./catch-up.ts";
@@ -34,10 +36,17 @@ class Stage implements InstanceRules<TestSlot> {
   readonly answered: number[] = [];
   readonly #effects: Effect[] = [];
 
-  constructor(witnesses: number) {
+  constructor(witnesses: number, transit?: Transit) {
     const port = new Port({ push: (effect) => void this.#effects.push(effect) }, 0);
     const parameters = { window: 256, pullDelay: PULL_DELAY, viewChangeDelay: 100 };
-    const context: unknown = { self: 2, instance: 0, faults: FaultModel.hybrid(N), port, parameters };
+    const context: unknown = {
+      self: 2,
+      instance: 0,
+      faults: FaultModel.hybrid(N),
+      port,
+      parameters,
+      transit,
+    };
     this.catchUp = new CatchUp(context as AgreementContext, this, witnesses, this);
   }
 
@@ -172,4 +181,53 @@ test("an answer to a Pull is bounded in slots and in bytes; below the watermark 
   stage.answered.length = 0;
   stage.catchUp.onPull(1, new Pull(20, 40, true));
   expect(stage.answered).toEqual([20, 21, 22, 23]);
+});
+
+/** A stage that knows of 20 slots and has none of their values. `senders` have bytes waiting for it, at first the leader. */
+function lackingStage() {
+  const senders = new Set([0]);
+  const of = (peer: number) => ({
+    ...UNMEASURED_LINKS.of(peer),
+    receivedBytes: 1e5,
+    incomingBytes: senders.has(peer) ? 1e5 : 0,
+  });
+  const transit = new Transit(2, FaultModel.hybrid(N), { now: () => 0, of, areSaturated: false });
+  const stage = new Stage(1, transit);
+  stage.known = 20;
+  for (let seq = 1; seq <= 20; seq += 1) stage.slots.obtain(seq).lacksValue = true;
+  stage.catchUp.arm();
+  const pulls = (ticks: number): string[] =>
+    Array.from({ length: ticks }, () => stage.expire())
+      .flat()
+      .filter((said) => !said.startsWith("timer"));
+  return { stage, senders, transit, pulls };
+}
+
+test("a value is pulled only when its leader has stopped sending, from one peer, and not again while that peer sends", () => {
+  const { stage, senders, transit, pulls } = lackingStage();
+  expect(pulls(10)).toEqual([]);
+  senders.clear();
+  senders.add(3);
+  expect(pulls(10)).toEqual(["3: 1-2 values"]);
+  expect(transit.slowAnswers).toBeGreaterThan(0);
+  senders.clear();
+  expect(pulls(2)).toEqual(["4: 1-2 values"]);
+  expect(stage.helped).toEqual([]);
+});
+
+test("a gap before a value of a sending leader is pulled at once, in growing ranges, without the slots after it", () => {
+  const { stage, pulls } = lackingStage();
+  stage.slots.obtain(6).lacksValue = false;
+  expect(pulls(1)).toEqual(["3: 1-2 values"]);
+  stage.decide(2);
+  expect(stage.said()).toEqual(["3: 3-5 values"]);
+  stage.decide(6);
+  expect(stage.said()).toEqual([]);
+});
+
+test("missing values are not pulled while a state is being fetched", () => {
+  const { stage, senders, transit, pulls } = lackingStage();
+  senders.clear();
+  transit.isFetchingState = true;
+  expect([...pulls(10), ...stage.helped]).toEqual([]);
 });

@@ -154,18 +154,18 @@ export class Stopwatches {
 
   /**
    * Checks all waits against a timeout of `ticks * multiplier`. A wait starts partway through a tick, so it
-   * expires only when the timeout is exceeded.
+   * expires only when the timeout is exceeded. Excused ticks put off the help by at most `helpTimeouts`,
+   * because a busy primary may also lack the awaited item.
    */
-  findOverdue(ticks: number, multiplier: number): Overdue {
+  findOverdue(ticks: number, multiplier: number, helpTimeouts: number): Overdue {
     const length = ticks * multiplier;
     const halfway: Key[] = [];
     let expired = false;
     for (const item of this.#allWaits()) {
       const elapsed = this.#elapsedTicks - item.startedAt;
-      const excused = this.#excusedTicks - item.excusedAt;
-      const waited = elapsed - Math.min(excused, EXCUSED_TIMEOUTS_MAX * ticks);
-      // Help comes at most one timeout later, because a busy primary may also lack the awaited item.
-      const unhelped = elapsed - Math.min(excused, ticks);
+      const excused = Math.min(this.#excusedTicks - item.excusedAt, EXCUSED_TIMEOUTS_MAX * ticks);
+      const waited = elapsed - excused;
+      const unhelped = elapsed - Math.min(excused, helpTimeouts * ticks);
       const counted = this.#slotCount - item.countedAt;
       if (waited > length || counted >= item.slotsMax * multiplier) expired = true;
       if (item.reportedHalfway || (unhelped <= length / 2 && counted < (item.slotsMax * multiplier) / 2))

@@ -3,11 +3,13 @@ import type { Effect } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import { Complaint, complaintClaim } from "../../wire/suspicion.ts";
 import { COMPOSITION } from "../orderer.ts";
 import { Blame, TICKS_PER_DELAY } from "./blame.ts";
-import { Duty, ITEMS_MAX, type Key } from "./stopwatches.ts";
+import { Duty, EXCUSED_TIMEOUTS_MAX, ITEMS_MAX, type Key } from "./stopwatches.ts";
 import type { Watch } from "./watch.ts";
+import type { WatchOptions } from "./watch-options.ts";
 
 const TIMER = 7;
 const PERIOD = 4;
@@ -30,13 +32,14 @@ class Stage {
   readonly said: Complaint[] = [];
   readonly unheard = new Set<number>();
   behind = false;
+  isPrimarySending = false;
   timing = false;
   /** Whether what is to be signed gets signed, and how often that was asked. */
   signs = true;
   asked = 0;
   readonly #jobs: Jobs;
 
-  constructor(n = 5) {
+  constructor(n = 5, options: Partial<WatchOptions> = {}) {
     const port = new Port({ push: (effect) => void this.effects.push(effect) }, COMPOSITION);
     this.#jobs = new Jobs(port);
     this.blame = new Blame({
@@ -48,9 +51,16 @@ class Stage {
       parameters: { suspicionDelay: 800_000, graceDelay: 200_000 },
       behind: () => this.behind,
       unheard: this.unheard,
+      transit: { roundTrip: 0, mayBeSending: (_) => this.isPrimarySending } as Transit,
     });
     const help = (duty: Duty, key: Key): void => void this.helped.push([duty, key]);
-    this.watch = this.blame.watch({ instance: 0, agreement: this.agreement, period: PERIOD, help });
+    this.watch = this.blame.watch({
+      instance: 0,
+      agreement: this.agreement,
+      period: PERIOD,
+      help,
+      ...options,
+    });
   }
 
   /** Lets so many ticks pass. */
@@ -479,4 +489,69 @@ test("who hears nothing of more than f replicas is cut off itself, and skips nob
   stage.watch.start(Duty.Proposal, "client");
   stage.pass(FULL);
   expect(stage.said.at(-1)?.view).toBe(0);
+});
+
+test.each([
+  { name: "batches", isUrgent: false, ticks: FULL + EXCUSED_TIMEOUTS_MAX * TICKS_PER_DELAY },
+  { name: "urgent values", isUrgent: true, ticks: FULL },
+])(
+  "a primary of $name that keeps sending and decides nothing gets a complaint after $ticks ticks",
+  ({ isUrgent, ticks }) => {
+    const stage = new Stage(5, { isUrgent });
+    stage.isPrimarySending = true;
+    stage.watch.start(Duty.Fill);
+    stage.pass(ticks - 1);
+    expect(stage.takeSigners()).toEqual([]);
+    stage.pass(1);
+    expect(stage.takeSigners()).toEqual([0]);
+  },
+);
+
+test.each([
+  [4, 1],
+  [3, 0],
+])(
+  "busy primary %i gets %i early forwards from replica 0, as only its successor forwards early",
+  (primary, count) => {
+    const stage = new Stage();
+    stage.agreement.primary = primary;
+    stage.isPrimarySending = true;
+    stage.watch.start(Duty.Proposal, "client");
+    stage.pass(2 * FULL);
+    expect(stage.helped).toHaveLength(count);
+  },
+);
+
+test.each([
+  { name: "the primary", down: [1], signers: [0] },
+  { name: "a backup", down: [2], signers: [] },
+  { name: "more than f peers", down: [1, 2, 3], signers: [] },
+])("closed connections to $name cause the complaints $signers without a tick", ({ down, signers }) => {
+  const stage = new Stage();
+  stage.enter(1);
+  for (const peer of down) stage.unheard.add(peer);
+  for (const peer of down) stage.blame.onLinkDown(peer);
+  expect(stage.takeSigners()).toEqual(signers);
+});
+
+test("a resting instance whose primary has disconnected gets a complaint when something is awaited", () => {
+  const stage = new Stage(5, { mayRest: true });
+  stage.enter(1);
+  stage.unheard.add(1);
+  stage.blame.onLinkDown(1);
+  expect(stage.takeSigners()).toEqual([]);
+  stage.watch.start(Duty.Fill);
+  expect(stage.takeSigners()).toEqual([0]);
+});
+
+test("timeouts halve after each calm timeout without any decision, and not while a wait is late", () => {
+  const [calm, stuck] = [new Stage(), new Stage()];
+  stuck.watch.start(Duty.Fill);
+  for (const stage of [calm, stuck]) {
+    for (const view of [1, 2]) stage.enter(view);
+    stage.pass(4 * TICKS_PER_DELAY);
+  }
+  expect([calm.watch.multiplier, stuck.watch.multiplier]).toEqual([2, 4]);
+  calm.pass(2 * TICKS_PER_DELAY);
+  expect([calm.watch.multiplier, calm.timing]).toEqual([1, false]);
 });

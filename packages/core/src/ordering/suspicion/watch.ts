@@ -20,6 +20,8 @@ export interface WatchAccount {
 }
 
 const DUTIES: readonly Duty[] = Object.values(Duty);
+/** Replicas forward a request to a busy primary in turns, this many timeouts apart. */
+const TURN_TIMEOUTS = 4;
 
 /**
  * The failure detector for one instance (dqbft.md 8). Stopwatches time the duties of the primary. When one
@@ -256,7 +258,14 @@ export class Watch {
     const stopwatches = this.#stopwatchesByDuty[duty] ?? null;
     if (stopwatches === null) return false;
     stopwatches.tick(isExcused);
-    const { expired, halfway } = stopwatches.findOverdue(this.#context.ticks(duty), this.multiplier);
+    const { self, faults, ticks } = this.#context;
+    const turn =
+      duty === Duty.Proposal ? (self + faults.n - 1 - this.#options.agreement.primary) % faults.n : 0;
+    const { expired, halfway } = stopwatches.findOverdue(
+      ticks(duty),
+      this.multiplier,
+      1 + TURN_TIMEOUTS * turn,
+    );
     if (expired || halfway.length > 0) this.#backOff.disturb();
     for (const key of halfway) this.#options.help(duty, key);
     return expired;

@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { ModelState } from "@destiny/testkit/state/model-state";
 import { expect, test } from "vitest";
+import type { Anchor } from "../../wire/anchor.ts";
 import { TransferTrigger } from "./transfer-trigger.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
@@ -50,4 +51,15 @@ test("soon after a transfer one period without progress is enough", () => {
   expect(trigger.isUrgent(16, anchorAt(24))).toBe(false);
   trigger.tick(16, anchorAt(24));
   expect(trigger.isUrgent(16, anchorAt(24))).toBe(true);
+});
+
+test("a replay that advances but waits for links gives way to a transfer of the next checkpoint", () => {
+  const transit = { slowAnswers: 0, isAnySending: true };
+  const trigger = new TransferTrigger(512, transit);
+  const [missed, next] = [{ seq: 100 } as Anchor, { seq: 200 } as Anchor];
+  for (const executed of [1, 2, 3]) {
+    transit.slowAnswers = 1;
+    trigger.tick(executed, missed);
+  }
+  expect([trigger.isUrgent(3, missed), trigger.isUrgent(3, next)]).toEqual([false, true]);
 });

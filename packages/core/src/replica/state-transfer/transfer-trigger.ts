@@ -9,6 +9,11 @@ const STALLED_PERIODS = 3;
  * after the installed state may also be gone from the peers' logs.
  */
 const RECENT_PERIODS = 30;
+/**
+ * On busy links, a replica waits this many status periods for the next checkpoint. It has the batches after that checkpoint, whereas
+ * those after an earlier one may need a second transfer.
+ */
+const NEXT_CHECKPOINT_PERIODS = 10;
 
 /**
  * Decides when to start a state transfer. A small lag is repaired by replaying the peers' logs. A transfer
@@ -24,6 +29,9 @@ export class TransferTrigger {
   #stalledPeriods = 0;
   /** The periods, since the replica fell behind, in which its replay waited for links. */
   #slowPeriods = 0;
+  /** The stable checkpoint at which the replica fell behind, and the periods since. */
+  #missedSeq: SequenceNumber = 0;
+  #behindPeriods = 0;
   readonly #transit: Pick<Transit, "slowAnswers" | "isAnySending">;
   #periodsSinceTransfer: number = RECENT_PERIODS;
 
@@ -62,6 +70,8 @@ export class TransferTrigger {
     const isBehind = newest !== null && newest.seq > executed;
     this.#stalledPeriods = isBehind && executed === this.#executed ? this.#stalledPeriods + 1 : 0;
     this.#executed = executed;
+    this.#behindPeriods = isBehind ? this.#behindPeriods + 1 : 0;
+    if (this.#behindPeriods === 1) this.#missedSeq = newest?.seq ?? 0;
     this.#slowPeriods = isBehind ? this.#slowPeriods + Math.min(1, this.#transit.slowAnswers) : 0;
     this.#transit.slowAnswers = 0;
   }
@@ -69,13 +79,11 @@ export class TransferTrigger {
   /** Whether a state transfer should start now. */
   isUrgent(executed: SequenceNumber, newest: Anchor | null): boolean {
     if (newest === null || newest.seq <= executed) return false;
+    if (this.#skippedTo > executed || newest.seq - executed > this.#window) return true;
+    const awaitsNext = newest.seq === this.#missedSeq && this.#behindPeriods < NEXT_CHECKPOINT_PERIODS;
+    if (awaitsNext && this.#slowPeriods > 0) return false;
     const isImpatient = this.#periodsSinceTransfer < RECENT_PERIODS && !this.#transit.isAnySending;
     const stalledPeriodsMax = isImpatient ? 1 : STALLED_PERIODS;
-    return (
-      this.#skippedTo > executed ||
-      newest.seq - executed > this.#window ||
-      this.#slowPeriods >= STALLED_PERIODS ||
-      this.#stalledPeriods >= stalledPeriodsMax
-    );
+    return this.#slowPeriods >= STALLED_PERIODS || this.#stalledPeriods >= stalledPeriodsMax;
   }
 }

@@ -1,0 +1,77 @@
+import { expect, test } from "vitest";
+import { FaultModel } from "./fault-model.ts";
+import { UNMEASURED_LINKS } from "./peer-links.ts";
+import { Arrival, Postponement, Transit } from "./transit.ts";
+
+const STEP = 250_000;
+
+/** Replica 0 of five, of which two may lie. */
+function stage() {
+  let now = 10_000_000;
+  const states = Array.from({ length: 5 }, () => ({ ...UNMEASURED_LINKS.of(0) }));
+  const of = (peer: number) => states[peer] as (typeof states)[number];
+  const transit = new Transit(0, FaultModel.hybrid(5), { now: () => now, of, areSaturated: false });
+  /** The seconds for which `holds` stays true, while each peer with announced bytes delivers `rate` bytes per second. */
+  const secondsWhile = (rate: number, holds: () => boolean): number => {
+    let steps = -1;
+    do {
+      now += STEP;
+      steps += 1;
+      for (const state of states) if (state.incomingBytes > 0) state.receivedBytes += rate / 4;
+    } while (steps < 400 && holds());
+    return steps / 4;
+  };
+  return { transit, of, secondsWhile };
+}
+
+test.each([
+  { name: "announces and sends nothing", senders: [1], bytes: 1e9, rate: 0, seconds: 0 },
+  { name: "trickles", senders: [1], bytes: 1e9, rate: 1_000, seconds: 0 },
+  { name: "sends other messages", senders: [1], bytes: 50_000, rate: 100_000, seconds: 2 },
+  { name: "keeps sending, with an accomplice", senders: [1, 2], bytes: 1e9, rate: 100_000, seconds: 3.75 },
+  {
+    name: "keeps sending, like a correct peer",
+    senders: [1, 2, 3],
+    bytes: 1e9,
+    rate: 100_000,
+    seconds: 63.75,
+  },
+])("a message is awaited for $seconds s from a peer that $name", ({ senders, bytes, rate, seconds }) => {
+  const { transit, of, secondsWhile } = stage();
+  for (const peer of senders) of(peer).incomingBytes = bytes;
+  const arrival = new Arrival(transit, 1, 4_000_000);
+
+  expect(secondsWhile(rate, () => arrival.isPending())).toBe(seconds);
+});
+
+test("f peers with long round trips and queues do not raise the retry delay", () => {
+  const { transit, of } = stage();
+  for (const peer of [1, 2]) Object.assign(of(peer), { roundTrip: 1_500_000, queueDelay: 9_000_000 });
+  for (const peer of [3, 4]) of(peer).roundTrip = 150_000;
+
+  transit.survey();
+
+  expect(transit).toMatchObject({ roundTrip: 150_000, retryDelay: 300_000, isQueueing: false });
+});
+
+test("a peer that has sent here for some time may be sending to others for as long again", () => {
+  const { transit, of, secondsWhile } = stage();
+  of(1).incomingBytes = 1;
+  secondsWhile(100_000, () => transit.isSending(1) && of(1).receivedBytes < 500_000);
+
+  of(1).incomingBytes = 0;
+
+  expect(secondsWhile(0, () => transit.mayBeSending(1))).toBe(4.5);
+});
+
+test("a postponement with a lasting reason lets every third expiry through", () => {
+  const postponement = new Postponement(2);
+
+  expect([true, true, true, true, false].map((reason) => postponement.skips(reason))).toEqual([
+    true,
+    true,
+    false,
+    true,
+    false,
+  ]);
+});
