@@ -93,6 +93,7 @@ const nodeFolderMayImport = {
 const nodeSubfolders = {
   store: ["checks", "file", "log", "state", "audit", "released"],
   transport: ["mesh", "clients"],
+  process: ["released"],
   service: ["loading", "built-ins", "portable"],
   host: ["driver", "replay", "signer", "history", "export", "epochs", "setup", "backfill"],
   gateway: ["http", "live", "idempotency", "backend", "store", "openapi", "etcd"],
