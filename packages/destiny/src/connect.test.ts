@@ -63,6 +63,7 @@ test("what is no cluster is told with its name and with what to do", async () =>
 test("options that are none, and a cluster that is not there", async () => {
   await expect(connect(json, { timeoutMillis: -1 })).rejects.toMatchObject({ code: "BAD_CONFIGURATION" });
   await expect(connect(json, { onWarning: true as never })).rejects.toThrow("onWarning must be a function");
+  await expect(connect(json, { ordered: "no" as never })).rejects.toThrow("ordered must be true or false");
   await expect(connect(json, { key: new Uint8Array(5) })).rejects.toThrow("a key has 32 bytes, not 5");
   await expect(connect(json, { key: join(folder, "none.key") })).rejects.toMatchObject({
     code: "BAD_CONFIGURATION",

@@ -8,6 +8,9 @@ import type { SubmitOptions } from "./connect-options.ts";
 
 /** In a larger cluster, a group uses this many of the coordinators. */
 const SESSIONS_MAX = 32;
+/** Bundles are so small that each session has this many in flight. With one, its coordinator's link would be idle during the votes. */
+const BUNDLES_EACH = 3;
+const BUNDLE_BYTES_MIN = 16_384;
 const REVIEW_MILLIS = 1_000;
 
 interface Member {
@@ -75,10 +78,12 @@ export class SessionGroup {
 
   #addUpWindows(members: readonly Member[]): void {
     const windows = members.map(({ client }) => client.window);
+    const inFlight = members.reduce((sum, { bytesInFlight }) => sum + bytesInFlight, 0);
+    const share = Math.max(BUNDLE_BYTES_MIN, inFlight / (BUNDLES_EACH * members.length));
     this.sessionCount = windows.length;
     this.window = {
       bytes: windows.reduce((sum, { bytes }) => sum + bytes, 0),
-      bundleBytes: Math.min(...windows.map(({ bundleBytes }) => bundleBytes)),
+      bundleBytes: Math.min(share, ...windows.map(({ bundleBytes }) => bundleBytes)),
       replyMicros: Math.max(...windows.map(({ replyMicros }) => replyMicros)),
     };
   }

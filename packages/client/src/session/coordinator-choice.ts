@@ -30,7 +30,7 @@ export class CoordinatorChoice {
   readonly #gathering: Gathering;
   #preferredReplica: ReplicaId | null = null;
   #keepsLinksUntil: Micros = 0;
-  /** The replica to which the client returns once links are no longer the limit; null unless it has left on advice. */
+  /** The replica to which the client returns once links are no longer the limit; null without advice. */
   #home: ReplicaId | null = null;
   #followedAt: Micros = Number.NEGATIVE_INFINITY;
   #answeredAt: Micros = 0;
@@ -51,7 +51,7 @@ export class CoordinatorChoice {
     return this.#preferredReplica !== null || now < this.#keepsLinksUntil;
   }
 
-  /** Moves to this replica: now, or when the client gathers if it has followed advice. */
+  /** Moves to this replica: now, or when the client gathers if it has had advice. */
   prefer(replica: ReplicaId): void {
     if (this.#home === null) this.#aimAt(replica);
     else this.#home = replica;
@@ -63,12 +63,12 @@ export class CoordinatorChoice {
     const { faults, followsAdvice = true } = this.#options;
     this.#comparison?.postpone(now);
     this.#gathering.onAdvice(now);
+    if (followsAdvice) this.#home ??= coordinator;
     if (!followsAdvice || replica === coordinator || replica >= faults.n) return;
     // Two lying replicas must not pass a client back and forth without serving it.
     if (now - this.#followedAt < ADVICE_MICROS || this.#answeredAt <= this.#followedAt) return;
 
     this.#followedAt = now;
-    this.#home ??= coordinator;
     this.#aimAt(replica);
     this.isAdvisedMove = true;
   }
@@ -120,6 +120,8 @@ export class CoordinatorChoice {
     // Keep the current coordinator until a link to another replica is up.
     if (next === undefined) return this.#links.dialAll();
     comparison.try(next);
+    // The client must not return to a coordinator that it leaves for being slow.
+    if (this.#home === this.#coordination.coordinator) this.#home = null;
     this.#aimAt(next);
   }
 }

@@ -142,13 +142,17 @@ test("an advised client stays while its rate holds, and returns when the rate ha
   expect(serve(stage, 30, () => 400)).toEqual([0]);
 });
 
-test("an advised client moves to a nearer replica only after the advice has long ended", () => {
-  const stage = begin();
-  advise(stage, 2);
-  stage.session.prefer(1, stage.now);
-  for (let i = 0; i < 20; i += 1) expect([advise(stage, 2), serve(stage, 25, () => 400)]).toEqual([2, []]);
-  expect(serve(stage, 320, () => 400)).toEqual([1]);
-});
+test.each([0, 2])(
+  "a client that is advised to use replica %i moves to a nearer one only after the advice has long ended",
+  (to) => {
+    const stage = begin();
+    advise(stage, to);
+    stage.session.prefer(1, stage.now);
+    for (let i = 0; i < 20; i += 1)
+      expect([advise(stage, to), serve(stage, 25, () => 400)]).toEqual([to, []]);
+    expect(serve(stage, 320, () => 400)).toEqual([1]);
+  },
+);
 
 test("advice to stay keeps a client at a slow coordinator for two to four minutes", () => {
   const stage = begin();

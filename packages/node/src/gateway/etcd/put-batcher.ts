@@ -6,7 +6,7 @@ import { ofType } from "../store/ask-store.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 
 /** The keys and values of a batch of several puts have at most this size. A request holds many batches, but one batch has one coordinator. */
-const BATCH_BYTES_MAX = 32_768;
+const BATCH_BYTES_MAX = 16_384;
 /** With these codes the store refuses a batch because of one of its puts, and executes none. */
 const REFUSALS: readonly string[] = ["access-denied", "no-such-lease", "limit-exceeded", "quota-exceeded"];
 
