@@ -31,16 +31,25 @@ export class RequestSender {
     this.#parts = parts;
   }
 
-  /** Sends the requests that a replica has asked for in answer to an inquiry, once for each inquiry. */
-  onNotice(replica: ReplicaId, { queue, assigns, lacks = [], passed = [] }: Notice): void {
+  /** Sends the requests that a replica has asked for in answer to an inquiry, once for each inquiry. A witness of progress need not look for censorship. */
+  onNotice(
+    replica: ReplicaId,
+    { queue, assigns, lacks = [], passed = [] }: Notice,
+    isWitness: boolean,
+  ): void {
     if (queue === undefined) return;
     this.#inquirable.set(replica, assigns);
     for (const each of this.#parts.submissions.signed()) {
       const isNeeded = lacks.includes(each.digest)
-        ? this.#needs(replica, each)
+        ? this.#needs(replica, each) || (!isWitness && this.#showsCensorship(replica, each))
         : passed.includes(each.digest);
       if (isNeeded && each.inquiredAt?.delete(replica) === true) this.#sendWhole(replica, each);
     }
+  }
+
+  /** False if the replica has said that clients cannot choose their coordinator. */
+  mayAssignTo(replica: ReplicaId): boolean {
+    return this.#inquirable.get(replica) !== false;
   }
 
   /** Called when a link has closed. The replica may return with another version. */
@@ -56,6 +65,7 @@ export class RequestSender {
       for (const replica of links.up())
         if (this.#getsAllWhole(replica) || this.#needs(replica, submission))
           this.#sendWhole(replica, submission);
+        else this.#inquire(replica, [submission]);
     } else if (coordinator !== null && links.isUp(coordinator)) this.#sendWhole(coordinator, submission);
   }
 
@@ -112,14 +122,15 @@ export class RequestSender {
     return !this.#inquirable.has(replica) || !this.#parts.submissions.hasLongInFlight;
   }
 
-  /**
-   * Whether a replica needs a whole request: to propose it, to refuse it, or to notice that the coordinator censors it. The oldest
-   * request suffices for the last, and a client that can choose its coordinator tries that first.
-   */
+  /** Whether a replica needs a whole request to propose it or to refuse it. */
   #needs(replica: ReplicaId, submission: Submission): boolean {
-    const { coordination, schedule, submissions } = this.#parts;
-    if (replica === coordination.coordinator || submission.isDisputed) return true;
-    const mayStillMove = this.#inquirable.get(replica) === true && schedule.step <= RetryStep.Reassign;
+    return replica === this.#parts.coordination.coordinator || submission.isDisputed;
+  }
+
+  /** Whether a replica gets a request to check that it is ordered. The oldest one suffices, and a client that can first tries two other coordinators. */
+  #showsCensorship(replica: ReplicaId, submission: Submission): boolean {
+    const { schedule, submissions } = this.#parts;
+    const mayStillMove = this.#inquirable.get(replica) === true && schedule.step <= RetryStep.Reassign + 1;
     return !mayStillMove && submissions.isOldest(submission);
   }
 

@@ -1,4 +1,5 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Notice } from "@destiny/core/wire/client-link";
 import type { Coordination } from "./coordination.ts";
 import type { Links } from "./links.ts";
 import type { RequestSender } from "./request-sender.ts";
@@ -6,6 +7,7 @@ import type { RequestSigner } from "./request-signer.ts";
 import { type BusyPause, type RetrySchedule, RetryStep } from "./retry-schedule.ts";
 import type { Submission } from "./submission.ts";
 import type { Submissions } from "./submissions.ts";
+import type { Witnesses } from "./witnesses.ts";
 
 interface RetryParts {
   readonly signer: RequestSigner;
@@ -15,6 +17,7 @@ interface RetryParts {
   readonly sender: RequestSender;
   readonly schedule: RetrySchedule;
   readonly busyPause: BusyPause;
+  readonly witnesses: Witnesses;
 }
 
 /** What a session does while its requests have no replies: it asks its coordinator, then all replicas, and then moves to another coordinator. */
@@ -35,6 +38,10 @@ export class Retries {
       sender.remindCoordinator();
     }
     if (now < schedule.at || !submissions.underWay) return;
+    if (this.#mayWaitInQueue() && this.#parts.witnesses.areEnough(now)) {
+      schedule.again(now);
+      return sender.broadcast();
+    }
     const step = schedule.advance(now);
     if (step === RetryStep.Resend && coordination.coordinator !== null) sender.remindCoordinator();
     else if (step <= RetryStep.Broadcast) sender.broadcast();
@@ -49,14 +56,29 @@ export class Retries {
     else submissions.window.onAnswered(submission, now);
     busyPause.reset();
     if (!submissions.isOldest(submission)) return;
+    if (schedule.step >= RetryStep.Broadcast) this.#parts.witnesses.reset();
     schedule.reset(now, submissions.window.replyMicros);
     coordination.served(submission.timestamp);
   }
 
-  /** Called when the coordinator claims progress. That does not help a request which needs the answers of other replicas. */
-  onProgress(now: Micros): void {
-    const [oldest] = this.#parts.submissions.signed();
-    if (oldest?.hasReply === false && !oldest.isDisputed) this.#parts.schedule.postpone(now);
+  /** Takes a replica's report of progress, and sends the requests that the replica asks for. */
+  onNotice(from: ReplicaId, notice: Notice, now: Micros): void {
+    const { coordination, submissions, schedule, sender, witnesses } = this.#parts;
+    const isProgressing = notice.queue?.isProgressing === true;
+    const mayWait = this.#mayWaitInQueue();
+    if (isProgressing && mayWait) witnesses.add(from, now);
+    sender.onNotice(from, notice, mayWait && witnesses.has(from, now));
+    if (!isProgressing || from !== coordination.coordinator) return;
+    // The coordinator's progress does not help a request which needs the answers of other replicas.
+    const [oldest] = submissions.signed();
+    if (oldest?.hasReply === false && !oldest.isDisputed) schedule.postpone(now);
+  }
+
+  /** Whether all replicas are asked about long requests, which a reachable coordinator may yet serve. */
+  #mayWaitInQueue(): boolean {
+    const { coordination, submissions, schedule, links } = this.#parts;
+    const isReachable = coordination.coordinator !== null && links.isUp(coordination.coordinator);
+    return schedule.step >= RetryStep.Broadcast && isReachable && submissions.hasLongInFlight;
   }
 
   onBusy(from: ReplicaId, now: Micros): void {
@@ -105,8 +127,11 @@ export class Retries {
 
   /** Requests assignment to the next coordinator that `may` accepts, and broadcasts the requests in flight. */
   #reassign(may = (replica: ReplicaId): boolean => this.#parts.links.isUp(replica)): void {
-    const { coordination, signer, sender } = this.#parts;
-    const next = coordination.successor(may);
+    const { coordination, signer, sender, submissions } = this.#parts;
+    // Clients with long requests disperse, because together they would fill the next coordinator's link too.
+    const disperses = submissions.hasLongInFlight && coordination.reassignment === null;
+    const after = disperses ? signer.client.charCodeAt(signer.client.length - 1) : coordination.coordinator;
+    const next = coordination.successor((replica) => may(replica) && sender.mayAssignTo(replica), after);
     if (next !== undefined) {
       // Nonces come from the clock, which may have been set back since the last assignment request that the
       // cluster executed.

@@ -89,11 +89,27 @@ test("claims of progress do not delay a request that needs a second replica's re
 
 test("with one primary, each other replica gets the oldest request once, so that it can notice censorship", () => {
   const stage = new Stage(false);
-  const [oldest] = [stage.put(), stage.put()];
-  stage.pass(3_000);
+  const [oldest, next] = [stage.put(), stage.put()];
+  stage.pass(5_000);
+  for (const replica of [1, 2]) stage.tell(replica, { lacks: [oldest.digest, next.digest] });
   const sent = stage.takeRequests().map(({ to, request }) => [to, request.digest]);
   expect(sent).toEqual([1, 2].map((to) => [to, oldest.digest]));
 });
+
+test.each([true, false])(
+  "while all replicas see the coordinator send, no copy leaves for 30 s, and one does by 40 s (choice: %s)",
+  (assigns) => {
+    const stage = new Stage(assigns);
+    const { digest } = stage.put();
+    const second = Array.from({ length: 40 }, () => {
+      stage.pass(1_000);
+      stage.tell(0, { queue: WORKING });
+      for (const replica of [1, 2]) stage.tell(replica, { queue: WORKING, lacks: [digest] });
+      return stage.takeRequests().length > 0;
+    }).indexOf(true);
+    expect(second).toBeGreaterThan(30);
+  },
+);
 
 test("long requests that the coordinator refuses go whole to the others, which must confirm the refusals", () => {
   const stage = new Stage();

@@ -29,6 +29,7 @@ import type { SendWindow } from "./send-window.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
 import { Submissions } from "./submissions.ts";
+import { Witnesses } from "./witnesses.ts";
 
 const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another key";
 
@@ -78,7 +79,7 @@ export class Session {
       ...{ coordination: this.#coordination, schedule: this.#retrySchedule, busyPause: this.#busyPause },
     };
     this.#sender = new RequestSender(parts);
-    this.#retries = new Retries({ ...parts, sender: this.#sender });
+    this.#retries = new Retries({ ...parts, sender: this.#sender, witnesses: new Witnesses(options) });
     this.#pastTimestamps = new PastTimestamps(options.faults);
     const choice = { ...options, seed, window: this.window };
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
@@ -162,7 +163,7 @@ export class Session {
     if (this.#closed) return;
     const { latest, assigns } = notice;
     this.#coordination.hintChoice(replica, assigns);
-    this.#sender.onNotice(replica, notice);
+    this.#retries.onNotice(replica, notice, now);
     if (replica === this.coordinator) this.#onCoordinatorNotice(notice, now);
     this.#signer.reservation?.pass(latest);
     this.#pastTimestamps.record(replica, latest);
@@ -175,7 +176,6 @@ export class Session {
     if (crowded) this.#coordinatorChoice.crowded();
     if (moveTo !== undefined) this.#coordinatorChoice.advised(moveTo, now);
     if (queue !== undefined) this.window.onReport(queue, now);
-    if (queue?.isProgressing === true) this.#retries.onProgress(now);
   }
 
   /** Called when the link to a replica broke, or an attempt to open the link failed. */

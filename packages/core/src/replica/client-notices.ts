@@ -1,4 +1,5 @@
 import type { Digest, Micros } from "../kernel/ids.ts";
+import type { Transit } from "../kernel/transit.ts";
 import type { Orderer } from "../ordering/orderer.ts";
 import { hasSession } from "../wire/client-id.ts";
 import type { Notice, QueueReport } from "../wire/client-link.ts";
@@ -14,7 +15,9 @@ import { answerAgain } from "./replies.ts";
 import type { RequestHandler } from "./request-handler.ts";
 
 interface NoticeParts {
-  readonly options: Pick<ReplicaOptions, "outbox" | "links" | "parameters">;
+  readonly options: Pick<ReplicaOptions, "self" | "outbox" | "links" | "parameters"> & {
+    readonly transit?: Transit | undefined;
+  };
   readonly state: Pick<ExecutionState, "clients" | "time" | "members">;
   readonly orderer: Pick<Orderer, "routing">;
   readonly handler: RequestHandler;
@@ -38,7 +41,7 @@ export class ClientNotices {
     const { clients, time } = this.#parts.state;
     const latest = Math.max(clients.latest(client), lastOrdered(client, clients, time));
     const assigns = this.#parts.orderer.routing.partitioned;
-    return { client, latest, assigns, crowded: false, queue: this.#report() };
+    return { client, latest, assigns, crowded: false, queue: this.#report(client) };
   }
 
   /** Sends a client its present notice, with these members added. */
@@ -86,14 +89,19 @@ export class ClientNotices {
     return hasSession(client) && answerAgain({ client, timestamp, digest }, sources) === null;
   }
 
-  #report(): QueueReport {
+  #report(client: Digest): QueueReport {
     const { options, handler, window } = this.#parts;
-    const { links, parameters } = options;
+    const { self, links, transit, parameters } = options;
     if (links === undefined || window === undefined) return { wait: 0, batchBytes: 0, isProgressing: false };
+    const coordinator = handler.coordinatorOf(client);
+    const hasDelivered = links.now() - this.#deliveredAt < parameters.statusPeriod;
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: window.isCongested ? window.batchBytes : 0,
-      isProgressing: links.areSaturated || links.now() - this.#deliveredAt < parameters.statusPeriod,
+      isProgressing:
+        coordinator === self
+          ? hasDelivered || links.areSaturated || transit?.isCrowded === true
+          : transit?.mayBeSending(coordinator) === true,
     };
   }
 }

@@ -21,7 +21,7 @@ export interface QueueReport {
   readonly wait: Micros;
   /** The size of a full batch while batches wait in the links' queues; otherwise 0. */
   readonly batchBytes: number;
-  /** Whether the replica's batches execute, or its links carry values. */
+  /** From the client's coordinator: whether its batches execute or its links are full. From another replica: whether it is receiving that coordinator's backlog. */
   readonly isProgressing: boolean;
 }
 
