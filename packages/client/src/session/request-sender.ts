@@ -127,11 +127,9 @@ export class RequestSender {
     return replica === this.#parts.coordination.coordinator || submission.isDisputed;
   }
 
-  /** Whether a replica gets a request to check that it is ordered. The oldest one suffices, and a client that can first tries two other coordinators. */
+  /** Whether a replica gets a request to check that it is ordered. The oldest one suffices, and a client that can choose moves instead. */
   #showsCensorship(replica: ReplicaId, submission: Submission): boolean {
-    const { schedule, submissions } = this.#parts;
-    const mayStillMove = this.#inquirable.get(replica) === true && schedule.step <= RetryStep.Reassign + 1;
-    return !mayStillMove && submissions.isOldest(submission);
+    return !this.mayAssignTo(replica) && this.#parts.submissions.isOldest(submission);
   }
 
   #sendWhole(replica: ReplicaId, { message, sentTo }: Submission): void {

@@ -25,6 +25,8 @@ export class Retries {
   readonly #parts: RetryParts;
   /** Requests that were sent before this time have waited for a failover, so their latency says nothing about the links. */
   #recoveredAt: Micros = 0;
+  /** Whether the coordinator has made a claim of progress that counts, since it was last asked. */
+  #hasClaimed = false;
 
   constructor(parts: RetryParts) {
     this.#parts = parts;
@@ -32,13 +34,19 @@ export class Retries {
 
   /** Ends the pause after `Busy` and takes the next step, if their times have come. */
   tick(now: Micros): void {
-    const { busyPause, schedule, sender, submissions, coordination } = this.#parts;
+    const { busyPause, schedule, sender, submissions } = this.#parts;
     if (now >= busyPause.until) {
       busyPause.end();
       sender.remindCoordinator();
     }
-    if (now < schedule.at || !submissions.underWay) return;
-    if (this.#mayWaitInQueue() && this.#parts.witnesses.areEnough(now)) {
+    if (now >= schedule.at && submissions.underWay) this.#retry(now);
+  }
+
+  #retry(now: Micros): void {
+    const { schedule, sender, submissions, coordination, witnesses } = this.#parts;
+    const hasClaimed = this.#hasClaimed;
+    this.#hasClaimed = false;
+    if (this.#mayWaitInQueue() && (hasClaimed || witnesses.areEnough(now))) {
       schedule.again(now);
       return sender.broadcast();
     }
@@ -46,6 +54,9 @@ export class Retries {
     if (step === RetryStep.Resend && coordination.coordinator !== null) sender.remindCoordinator();
     else if (step <= RetryStep.Broadcast) sender.broadcast();
     else this.#reassign();
+    // An inquiry waits behind the requests, so silence says little before the first measurement.
+    if (submissions.window.replyMicros === 0 && this.#mayWaitInQueue())
+      schedule.allowFor(submissions.bytesInFlight);
   }
 
   /** Called when a reply is accepted, before its submission is settled. */
@@ -71,7 +82,8 @@ export class Retries {
     if (!isProgressing || from !== coordination.coordinator) return;
     // The coordinator's progress does not help a request which needs the answers of other replicas.
     const [oldest] = submissions.signed();
-    if (oldest?.hasReply === false && !oldest.isDisputed) schedule.postpone(now);
+    if (oldest?.hasReply === false && !oldest.isDisputed)
+      this.#hasClaimed = schedule.postpone(now, submissions.bytesInFlight);
   }
 
   /** Whether all replicas are asked about long requests, which a reachable coordinator may yet serve. */
@@ -137,6 +149,7 @@ export class Retries {
       // cluster executed.
       if (coordination.hasTriedAllReplicas) signer.timestamps.leap();
       coordination.requestReassignment(signer.assign(next));
+      this.#parts.schedule.renewPatience();
     }
     sender.broadcast();
   }

@@ -17,6 +17,8 @@ export const RetryStep = {
 } as const;
 
 const DOUBLINGS_MAX = 32;
+/** Giving up costs a second copy of the requests in flight, so a client waits this much longer for each of their bytes. */
+const PATIENCE_MICROS_PER_BYTE = 200;
 
 /**
  * Times the retry steps. The first two steps last `retryMicros` each, the first longer if replies take longer; then the delay doubles, up to
@@ -67,13 +69,29 @@ export class RetrySchedule {
     this.#restartTimer(now);
   }
 
-  /** Waits longer for a coordinator that claims progress. Such claims count for `retryMaxMicros` between two replies. */
-  postpone(now: Micros): void {
-    if (this.step === RetryStep.Wait) return;
-    this.#patientUntil = Math.min(this.#patientUntil, now + this.#retryMaxMicros);
-    if (now >= this.#patientUntil) return;
+  /**
+   * Waits longer for a coordinator that claims progress, and returns false if its claims no longer count. Between two replies they count
+   * for one to three times `retryMaxMicros`, depending on the bytes in flight.
+   */
+  postpone(now: Micros, bytes: number): boolean {
+    if (this.step === RetryStep.Wait) return false;
+    const extra = Math.min(bytes * PATIENCE_MICROS_PER_BYTE, 2 * this.#retryMaxMicros);
+    if (this.#patientUntil === Number.POSITIVE_INFINITY)
+      this.#patientUntil = now + this.#retryMaxMicros + extra;
+    if (now >= this.#patientUntil) return false;
     if (this.step === RetryStep.Resend) this.step = RetryStep.Wait;
     this.#restartTimer(now);
+    return true;
+  }
+
+  /** Lengthens the running step by the time that these bytes may need on a link whose rate is unknown. */
+  allowFor(bytes: number): void {
+    this.#nextStepAt += Math.min(bytes * PATIENCE_MICROS_PER_BYTE, this.#retryMaxMicros);
+  }
+
+  /** Lets the claims of a new coordinator count. */
+  renewPatience(): void {
+    this.#patientUntil = Number.POSITIVE_INFINITY;
   }
 
   /** Returns to the first step. Called when the oldest request has been answered, with the time that replies have recently taken. */

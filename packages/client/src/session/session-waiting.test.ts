@@ -64,16 +64,16 @@ test.each(["silence", "Busy"])(
   },
 );
 
-test("a coordinator that only claims progress keeps its client for 8 s more, and only the next coordinator gets the value", () => {
+test("a coordinator that only claims progress keeps its client for 9 s more, and only the next coordinator gets the value", () => {
   const stage = new Stage();
   stage.put();
-  const seconds = Array.from({ length: 12 }, () => {
+  const seconds = Array.from({ length: 13 }, () => {
     stage.pass(1_000);
     stage.tell(0, { queue: WORKING });
     return stage.takeKinds().join();
   });
   expect(seconds).toEqual([
-    ...Array(9).fill("inquire 0"),
+    ...Array(10).fill("inquire 0"),
     ...["inquire 0,inquire 1,inquire 2", "", "assign 0,inquire 0,assign 1,submit 1,assign 2,inquire 2"],
   ]);
 });
@@ -97,11 +97,11 @@ test("with one primary, each other replica gets the oldest request once, so that
 });
 
 test.each([true, false])(
-  "while all replicas see the coordinator send, no copy leaves for 30 s, and one does by 40 s (choice: %s)",
+  "while all replicas see the coordinator send, no copy leaves for 30 s, and one does by 45 s (choice: %s)",
   (assigns) => {
     const stage = new Stage(assigns);
     const { digest } = stage.put();
-    const second = Array.from({ length: 40 }, () => {
+    const second = Array.from({ length: 45 }, () => {
       stage.pass(1_000);
       stage.tell(0, { queue: WORKING });
       for (const replica of [1, 2]) stage.tell(replica, { queue: WORKING, lacks: [digest] });

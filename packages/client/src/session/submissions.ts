@@ -73,6 +73,10 @@ export class Submissions {
     return [...this.#signed.values()].some(({ bytes }) => bytes > SHORT_BYTES_MAX);
   }
 
+  get bytesInFlight(): number {
+    return this.#signedBytes;
+  }
+
   /** A lower bound on the deadlines of all submissions. */
   get deadline(): Micros {
     return this.#deadline;

@@ -14,6 +14,8 @@ import type { ReplicaOptions } from "./replica-options.ts";
 import { answerAgain } from "./replies.ts";
 import type { RequestHandler } from "./request-handler.ts";
 
+const LONG_BYTES = 2_048;
+
 interface NoticeParts {
   readonly options: Pick<ReplicaOptions, "self" | "outbox" | "links" | "parameters"> & {
     readonly transit?: Transit | undefined;
@@ -89,6 +91,21 @@ export class ClientNotices {
     return hasSession(client) && answerAgain({ client, timestamp, digest }, sources) === null;
   }
 
+  /**
+   * Whether this replica leaves it to the client to bring its requests to a working coordinator. Forwarding long requests over full
+   * links would send them twice, and a client that can choose its coordinator needs no help against censorship.
+   */
+  leavesToClient(client: Digest): boolean {
+    return this.#holdsLong(client) && this.#parts.options.transit?.isAnySending === true;
+  }
+
+  /** Whether the client can choose its coordinator and has sent a long request here, as it does when it moves here. */
+  #holdsLong(client: Digest): boolean {
+    const { orderer, handler } = this.#parts;
+    const isLong = (request: Request): boolean => request.bytes.length > LONG_BYTES && !request.mayBeControl;
+    return orderer.routing.partitioned && handler.queue.of(client).some(isLong);
+  }
+
   #report(client: Digest): QueueReport {
     const { options, handler, window } = this.#parts;
     const { self, links, transit, parameters } = options;
@@ -99,7 +116,7 @@ export class ClientNotices {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: window.isCongested ? window.batchBytes : 0,
       isProgressing:
-        coordinator === self
+        coordinator === self || this.#holdsLong(client)
           ? hasDelivered || links.areSaturated || transit?.isCrowded === true
           : transit?.mayBeSending(coordinator) === true,
     };

@@ -126,7 +126,7 @@ export class RequestHandler {
     else if (coordinator !== this.#options.self) this.#refuse(request, RefusalCode.NotCoordinator);
   }
 
-  get queue(): Pick<RequestQueue, "held" | "yield" | "adoptParked"> {
+  get queue(): Pick<RequestQueue, "of" | "held" | "yield" | "adoptParked"> {
     return this.#queue;
   }
 

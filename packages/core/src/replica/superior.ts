@@ -60,7 +60,7 @@ export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
     get behind() {
       return partsOf().checkpointer.behind;
     },
-    forward: (client) => partsOf().handler.forward(client),
+    forward: (client) => !partsOf().notices.leavesToClient(client) && partsOf().handler.forward(client),
     disseminated: (value) => partsOf().window?.onTaken(value),
     dropped: (value) => {
       const { window, handler, options } = partsOf();

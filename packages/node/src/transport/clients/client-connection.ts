@@ -26,6 +26,8 @@ const MESSAGE_BYTES_MAX: number = 2 + 4 + LIMITS.requestBytesMax;
 /** Time that a refused client gets to read the refusal before the socket is destroyed. */
 const LINGER_MILLIS = 1_000;
 const KEEP_ALIVE_MILLIS = 15_000;
+/** TLS delivers whole records of 16 KiB, which take several seconds when many clients share a thin link. */
+const RECEIVING_SWEEPS = 8;
 
 /**
  * Why a connection is not read from. `checks`: too many bytes of requests are being verified. `turn`: this
@@ -115,9 +117,9 @@ export class ClientConnection {
     return this.#replies.bytes;
   }
 
-  /** Whether a part of a frame has arrived since the sweep before the last. The client's heartbeats and inquiries wait behind that frame. */
+  /** Whether a part of a frame has arrived recently. The client's heartbeats and inquiries wait behind that frame. */
   get isReceiving(): boolean {
-    return this.clients.size > 0 && this.#partialBytes > 0 && this.#silentSweeps <= 1;
+    return this.clients.size > 0 && this.#partialBytes > 0 && this.#silentSweeps <= RECEIVING_SWEEPS;
   }
 
   /** Queues an encoded message. The messages of one turn of the event loop are written together, and those of one stream in order. */
