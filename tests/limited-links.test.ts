@@ -77,3 +77,22 @@ test("a burst that fills a link of 2 Mbit/s for seconds is sent once, changes no
     /from 0 to 2 +[\d.]+ ms +[\d.]+ Mbit\/s/,
   );
 });
+
+test("on slow links, an unordered connection and a gateway each send their values through all coordinators", async () => {
+  const { dir, urls } = await start();
+  const connection = await connect(join(dir, "client.json"), { ordered: false });
+  onTestFinished(() => connection.close());
+  const value = "v".repeat(20_000);
+  const putByHttp = async (): Promise<void> =>
+    expect((await fetch(`${urls[0]}/kv/key`, { method: "PUT", body: value })).status).toBe(204);
+  const sentBytes = (): Promise<number[]> =>
+    Promise.all(urls.map((url) => totalOf([url], "mesh_sent_bytes_total")));
+
+  for (const put of [() => connection.put("key", value), putByHttp]) {
+    await until("every replica sends values of one round of puts", async () => {
+      const before = await sentBytes();
+      await Promise.all(Array.from({ length: 8 }, () => put()));
+      return (await sentBytes()).every((bytes, id) => bytes - (before[id] ?? 0) > 2 * value.length);
+    });
+  }
+});

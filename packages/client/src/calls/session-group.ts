@@ -10,7 +10,8 @@ import type { SubmitOptions } from "./connect-options.ts";
 const SESSIONS_MAX = 32;
 /** Bundles are so small that each session has this many in flight. With one, its coordinator's link would be idle during the votes. */
 const BUNDLES_EACH = 3;
-const BUNDLE_BYTES_MIN = 16_384;
+/** Smaller bundles would take too many slots. */
+const BUNDLE_BYTES_MIN = 32_768;
 const REVIEW_MILLIS = 1_000;
 
 interface Member {
