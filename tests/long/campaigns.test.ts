@@ -38,6 +38,12 @@ test.concurrent.each(TESTED_PROTOCOLS)(
   HANG_MILLIS,
 );
 
+test.concurrent.each(TESTED_PROTOCOLS.filter(({ name }) => IS_FULL_RUN || name === "destiny"))(
+  "$name: simulations with thin links and a burst show no violation",
+  ({ name }) => expectNoViolation(name, IS_FULL_RUN && isAlwaysTested(name) ? 30 : 3, "--links"),
+  HANG_MILLIS,
+);
+
 // Other runs have the small campaign of packages/check/src/campaign/connections.test.ts.
 test.runIf(IS_FULL_RUN).concurrent.each(TESTED_PROTOCOLS)(
   "$name: simulations with reconnections, shared keys and lies to clients show no violation",

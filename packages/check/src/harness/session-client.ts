@@ -70,7 +70,7 @@ export interface SessionClientOptions {
   readonly connection: Connection;
   readonly session: Pick<
     SessionOptions,
-    "leavesSlow" | "pipeline" | "queueMax" | "retryMicros" | "retryMaxMicros"
+    "leavesSlow" | "followsAdvice" | "pipeline" | "queueMax" | "retryMicros" | "retryMaxMicros"
   >;
   /** How long it takes to open a link, or to notice that it broke. */
   readonly linkMicros: Micros;

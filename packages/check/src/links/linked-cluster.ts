@@ -34,8 +34,9 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
     for (const client of this.clients) client.onReplicaChanged(self);
   }
 
-  /** Connects a new client, for which opening a link takes `linkMicros`. */
-  connect(firstReplica: ReplicaId, linkMicros: Micros): Bundler {
+  /** Connects a new client, for which opening a link takes `linkMicros`. `coordinator` is the option of `connect`. */
+  connect(linkMicros: Micros, coordinator?: ReplicaId): Bundler {
+    const firstReplica = coordinator ?? this.#nearest();
     const { world } = this;
     const { pipeline, queueMax, retryMillis, retryMaxMillis } = CONNECT_DEFAULTS;
     const client = new SessionClient({
@@ -48,6 +49,7 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
       },
       session: {
         leavesSlow: true,
+        followsAdvice: coordinator === undefined,
         pipeline,
         queueMax,
         retryMicros: retryMillis * 1_000,
@@ -62,6 +64,12 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
     this.clients.push(client);
     client.start();
     return bundlerOf(client, this.timing);
+  }
+
+  /** The library's choice at equal distances: the lowest id, or each bucket in turn if clients cannot move. */
+  #nearest(): ReplicaId {
+    const first = this.replicas.find((self) => this.alive(self)) ?? 0;
+    return this.replica(first).assigns ? first : this.clients.length % this.n;
   }
 
   protected create(self: ReplicaId, outbox: Outbox): Driven {

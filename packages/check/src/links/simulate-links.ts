@@ -30,7 +30,7 @@ export interface LinksScenario {
   readonly warmup: number;
   readonly seconds: number;
   readonly flowControl: boolean;
-  /** Whether client i begins at replica i mod n. Otherwise all begin at replica 0, as the library's clients do at equal distances. */
+  /** Whether client i names replica i mod n as its coordinator. */
   readonly spread?: boolean;
   readonly thin?: { readonly replica: ReplicaId; readonly mbit: number };
   /** The percentage of the packets for replicas that are lost. */
@@ -66,7 +66,7 @@ export async function simulateLinks(
   cluster.world.start();
   cluster.run(SECOND);
   for (let client = 0; client < scenario.clients; client += 1) {
-    const connection = cluster.connect(scenario.spread === true ? client % replicas : 0, linkMicros);
+    const connection = cluster.connect(linkMicros, scenario.spread === true ? client % replicas : undefined);
     for (let call = 0; call < scenario.calls; call += 1) void load.loop(connection, bytes);
   }
   if (away !== undefined) cluster.crash(away);
@@ -74,7 +74,7 @@ export async function simulateLinks(
 
   const read = meter.begin();
   if (away !== undefined) cluster.restart(away);
-  const burst = scenario.burst && load.burst(cluster.connect(0, linkMicros), scenario.burst * 1e6);
+  const burst = scenario.burst && load.burst(cluster.connect(linkMicros), scenario.burst * 1e6);
   if (kill !== undefined) cluster.crash(kill);
   for (const pair of cut) cluster.drop(({ from, to }) => pair.includes(from) && pair.includes(to));
   await run(scenario.seconds);

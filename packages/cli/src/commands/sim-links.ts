@@ -43,7 +43,7 @@ export function simLinksCommand(): Command {
     .option("--warmup <seconds>", "virtual time before the measurement", whole(0, 600), 15)
     .option("--seconds <n>", "virtual time of the measurement", whole(1, 600), 20)
     .option("-s, --seed <n>", "the seed of all random choices", whole(0, 0xffff_ffff), 1)
-    .option("--spread", "client i begins at replica i mod n")
+    .option("--spread", "client i names replica i mod n as its coordinator")
     .option("--thin <id:mbit>", "one replica with another rate", readThin)
     .option("--loss <percent>", "packets for replicas that are lost", decimal(0, 20))
     .option("--cut <a-b,c-d>", "pairs of replicas that lose all messages after the warm-up", readPairs)

@@ -1,4 +1,5 @@
 import type { Factors } from "@destiny/experiments/profiles/scale-profile";
+import { shippedTimers } from "@destiny/experiments/run/evaluation-parameters";
 import { readEvents } from "@destiny/experiments/run/events-file";
 import { SIMULATED } from "@destiny/experiments/run/protocols";
 import { recordRun } from "@destiny/experiments/run/record-run";
@@ -57,6 +58,7 @@ interface SimOptions extends TraceOptions, FaultOptions {
   readonly without: readonly ModelPart[];
   readonly scale?: Factors;
   readonly orderDelay?: number;
+  readonly shippedTimers?: true;
   readonly exact?: true;
   readonly json?: true;
 }
@@ -83,6 +85,7 @@ export function simCommand(): Command {
     )
     .option("--faults <file>", "what happens during the run: a JSON list of events")
     .option("--scale <part=factor>", "multiply a part of the profile; may be repeated", factors)
+    .option("--shipped-timers", "use the time-outs of destiny init instead of the evaluation's longer ones")
     .option("--exact", "simulate every message as an event of its own, on one clock: slower");
   addFaultOptions(command);
   addTraceOptions(command, "0.5 s before the first fault, else the end of the warm-up");
@@ -171,6 +174,7 @@ function scenarioOf(options: SimOptions): Scenario {
     exact: options.exact ?? false,
     parameters: {
       slowReplicas: slow,
+      ...(options.shippedTimers && shippedTimers(replicas)),
       ...(orderDelay !== undefined && { orderBatchDelay: Math.round(orderDelay * 1000) }),
     },
   };

@@ -46,6 +46,13 @@ export function evaluationParameters(scenario: Scenario, requestBytes: number): 
   });
 }
 
+/** The time-outs of a new cluster, which a scenario may have in place of the evaluation's. */
+export function shippedTimers(replicas: number): Partial<Parameters> {
+  const { pullDelay, suspicionDelay, statusPeriod, viewChangeDelay, graceDelay } =
+    defaultParameters(replicas);
+  return { pullDelay, suspicionDelay, statusPeriod, viewChangeDelay, graceDelay };
+}
+
 /** Slots of one coordinator. Where few share the load, a window of 64 would be the limit before any machine is. */
 function windowOf(replicas: number): number {
   if (replicas <= 32) return 256;

@@ -5,8 +5,8 @@ import { type Engine, Occurrence } from "../engine/engine.ts";
 import type { Stream } from "./streams.ts";
 
 /** The sizes and times of the node's links. */
-const CHUNK_HEADER_BYTES = 18;
-const ACK_BYTES = 14;
+const CHUNK_HEADER_BYTES = 24;
+const ACK_BYTES = 20;
 const LINGER_MICROS: Micros = 20_000;
 const HEARTBEAT_MICROS: Micros = 2_000_000;
 

@@ -1,0 +1,50 @@
+import { expect, test } from "vitest";
+import { planOf, playPlan, subjectOf } from "../campaign/subject.ts";
+import type { Harness } from "../harness/harness.ts";
+import { run } from "../run/run.ts";
+import { simulateLinks } from "./simulate-links.ts";
+
+const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, links: true });
+const HANG_MILLIS = 120_000;
+const OVERLOAD = {
+  ...{ protocol: DESTINY.protocol, replicas: 5, seed: 1, mbit: 4, rtt: 1, flowControl: true },
+  ...{ clients: 10, calls: 8, bytes: 30_000, warmup: 12, seconds: 8 },
+};
+
+test(
+  "overloaded links carry twice what one leader could, and less than one leader could without flow control",
+  async () => {
+    const result = await simulateLinks(OVERLOAD);
+    expect([result.viewChanges, result.errors]).toEqual([0, {}]);
+    expect(result.ofLimit).toBeGreaterThan(0.5);
+    expect(result.copies).toBeLessThan(1.25);
+    expect((await simulateLinks({ ...OVERLOAD, flowControl: false })).ofLimit).toBeLessThan(0.25);
+  },
+  HANG_MILLIS,
+);
+
+test(
+  "a scenario with lost packets and a crash gives the same result twice",
+  async () => {
+    const scenario = { ...OVERLOAD, bytes: 2_000, loss: 1, kill: 4, warmup: 1, seconds: 2 };
+    const result = await simulateLinks(scenario);
+    expect(result.ofLimit).toBeGreaterThan(0);
+    expect(await simulateLinks(scenario)).toEqual(result);
+  },
+  HANG_MILLIS,
+);
+
+test(
+  "a campaign's burst is served in time, and violates L14 if the replicas stop hearing each other",
+  () => {
+    const plan = planOf(DESTINY, 13);
+    const { finding, tally } = playPlan(DESTINY, plan);
+    expect([finding, tally.get("bursts served in time")]).toEqual([null, 1]);
+    const watchers = (harness: Harness): [] => {
+      harness.drop(() => harness.world.engine.now > plan.troubleMicros);
+      return [];
+    };
+    expect(run({ plan, protocol: DESTINY.protocol, watchers }).finding?.oracle).toBe("L14 burst");
+  },
+  HANG_MILLIS,
+);
