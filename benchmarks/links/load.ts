@@ -52,7 +52,7 @@ export class Load {
   /** Measures the puts that are accepted in the next seconds. The failures are those since the load began. */
   async measure(seconds: number): Promise<Measured> {
     const before = this.latencies.length;
-    const rate = await measureRate(async () => this.latencies.length, seconds, SAMPLE_MILLIS);
+    const rate = await measureRate(() => this.latencies.length, seconds);
     return { ...rate, medianMillis: rounded(median(this.latencies.slice(before))), failures: this.failures };
   }
 }
@@ -61,15 +61,14 @@ export class Load {
  * Measures how fast a count grows, as the slope of the least-squares line through its samples. Answers come in batches, up to
  * seconds apart, so the difference between the first and the last sample would depend on where a short run ends.
  */
-export async function measureRate(
-  read: () => Promise<number>,
+async function measureRate(
+  read: () => number,
   seconds: number,
-  pauseMillis: number,
-): Promise<Measured> {
+): Promise<Omit<Measured, "medianMillis" | "failures">> {
   const [before, sentBefore, begun] = [processorTimes(), sentBytes(), performance.now()];
   const samples: { count: number; at: number }[] = [];
-  for (const end = performance.now() + seconds * 1_000; performance.now() < end; await sleep(pauseMillis))
-    samples.push({ count: await read(), at: performance.now() / 1_000 });
+  for (const end = performance.now() + seconds * 1_000; performance.now() < end; await sleep(SAMPLE_MILLIS))
+    samples.push({ count: read(), at: performance.now() / 1_000 });
   const after = processorTimes();
   const middle = sumOf(samples.map(({ at }) => at)) / samples.length;
   const first = samples[0]?.count ?? 0;

@@ -23,7 +23,7 @@ const SPARE_SECONDS = 300;
 
 const command = new Command("npm run bench:links --")
   .description(
-    "Makes the runs that are not recorded yet, and draws the plot. Needs Linux, root or user namespaces, iproute2, etcd and etcdctl.",
+    "Makes the runs that are not recorded yet, and draws the plot. Needs Linux, root or user namespaces, iproute2 and etcd.",
   )
   .addArgument(new Argument("[scenarios...]", "all if none is named").choices(SCENARIOS))
   .option("--systems <names>", "protocols or etcd, separated by commas", (text) => text.split(","))
@@ -66,7 +66,7 @@ for (const plan of plans) {
 const points = [...runs.values()].filter(
   ({ scenario, mbit }) => scenario === "throughput" && mbit === options.mbit,
 );
-if (points.length > 0) writeFileSync(out === RECORD ? PLOT : `${out}.svg`, plotOf(points, options.mbit));
+writeFileSync(out === RECORD ? PLOT : `${out}.svg`, plotOf(points, options.mbit));
 if (out === RECORD) writeFileSync(PAGE, renewedPage());
 
 /** Runs a plan in new namespaces, which have no route to the machine's networks. The kernel removes all of it when the run ends. */

@@ -36,8 +36,8 @@ function loadOf(
   system: string,
   replicas: number,
 ): Pick<Plan, "clients" | "calls" | "warmup" | "seconds"> {
-  // etcdctl fixes these numbers of clients and calls, and ends after 60 s.
-  if (scenario === "gateway") return { clients: 500, calls: 1, warmup: 10, seconds: 20 };
+  if (scenario === "gateway")
+    return { clients: 1, calls: hasOneLeader(system) ? 32 : 128, warmup: 10, seconds: 15 };
   const seconds = scenario === "overload" ? 60 : 6 + Math.round(replicas / 2);
   if (hasOneLeader(system)) return { clients: 4, calls: 8, warmup: 2 + Math.round(replicas / 6), seconds };
   return { clients: 2 * replicas, calls: 12, warmup: 5 + Math.round(replicas / 2), seconds };

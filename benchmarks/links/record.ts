@@ -35,8 +35,8 @@ export interface Measured {
   readonly uplinksMbit: readonly number[];
   /** The share of the time for which the machine's processors were not idle. */
   readonly busyShare: number;
-  readonly medianMillis?: number;
-  readonly failures?: Readonly<Record<string, number>>;
+  readonly medianMillis: number;
+  readonly failures: Readonly<Record<string, number>>;
   readonly overload?: {
     /** The throughput before the overload, with clients that wait for their answers. */
     readonly peakPerSecond: number;

@@ -23,22 +23,20 @@ export function axesOf(runs: readonly Run[]): { systems: string[]; sizes: number
 
 /** One run, for the terminal. */
 export function lineOf(run: Run): string {
-  const { scenario, perSecond, mbit, busyShare, viewChanges, failures, medianMillis } = run;
-  const rest =
-    scenario === "gateway"
-      ? ""
-      : `, ${(perSecond / limitOf(mbit)).toFixed(2)} of the limit, median ${medianMillis} ms, failed ${JSON.stringify(failures)}`;
+  const { perSecond, mbit, busyShare, viewChanges, failures, medianMillis } = run;
+  const rest = `, ${(perSecond / limitOf(mbit)).toFixed(2)} of the limit, median ${medianMillis} ms, failed ${JSON.stringify(failures)}`;
   const line = `${nameOf(run)}: ${perSecond} puts/s${rest}, ${viewChanges} view changes, uplinks ${Math.min(...run.uplinksMbit)} to ${Math.max(...run.uplinksMbit)} Mbit/s, processors ${percent(busyShare)} busy`;
   return [line, ...overloadText(run)].join("\n");
 }
 
 /** How the points of the plot were measured, and which of them may not show the links' limit. */
 export function conditionsOf(points: readonly Run[]): string {
+  if (points.length === 0) return "No run is recorded for this version.";
   const all = (read: (run: Run) => string | number): string => [...new Set(points.map(read))].join(" and ");
   const busy = points
     .filter(({ busyShare }) => busyShare > BUSY_SHARE_MAX)
     .map(({ system, replicas }) => `${styleOf(system).label} at ${replicas}`);
-  const failed = sumOf(points.flatMap(({ failures = {} }) => Object.values(failures)));
+  const failed = sumOf(points.flatMap(({ failures }) => Object.values(failures)));
   return [
     `Accepted puts of ${VALUE_BYTES / 1_024} KiB per second on links of ${all(({ mbit }) => mbit)} Mbit/s, one run each.`,
     `All processes shared ${all(({ machine }) => machine)}, which were at most ${percent(Math.max(...points.map(({ busyShare }) => busyShare)))} busy.`,
@@ -63,7 +61,7 @@ export function scenarioTexts(runs: readonly Run[]): string[] {
     const etcd = runs.find((other) => nameOf(other) === nameOf({ ...run, system: "etcd" }));
     if (run.scenario !== "gateway" || etcd === undefined || etcd === run) return [];
     return (
-      `With ${run.replicas} replicas, \`etcdctl check perf --load l\` gets ${run.perSecond} puts per second from \`${run.system}\` through one verifying gateway: ` +
+      `With ${run.replicas} replicas, the client \`etcd3\` gets ${run.perSecond} puts per second from \`${run.system}\` through one verifying gateway: ` +
       `${(run.perSecond / etcd.perSecond).toFixed(1)} times the ${etcd.perSecond} from etcd ${etcd.version}.`
     );
   });

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { median, rounded } from "../cluster/statistics.ts";
 import type { Hosts } from "./hosts.ts";
-import { Load, measureRate } from "./load.ts";
+import { Load } from "./load.ts";
 import { limitOf, type Measured, OVERLOAD_FACTOR, type Plan, type Scenario } from "./record.ts";
-import { type Put, revisionAt, type System } from "./systems.ts";
+import { etcdClient, type Put, type System } from "./systems.ts";
 
 const PEAK_SECONDS = 10;
 const OFFER_PAUSE_MILLIS = 10;
@@ -11,22 +11,17 @@ const RECOVERY_MILLIS_MAX = 60_000;
 
 /** Each scenario loads a running cluster and measures it. The load ends with the process. */
 export const RUNNERS: Record<Scenario, (plan: Plan, system: System, hosts: Hosts) => Promise<Measured>> = {
-  async throughput(plan, system) {
-    const load = new Load();
-    load.keepBusy(await clientsOf(plan, system), plan.calls);
-    await sleep(plan.warmup * 1_000);
-    return load.measure(plan.seconds);
-  },
-
-  async gateway({ warmup, seconds }, system, hosts) {
-    const endpoint = await system.etcdEndpoint();
-    hosts.start(null, ["etcdctl", "--endpoints", endpoint, "check", "perf", "--load", "l"]);
-    await sleep(warmup * 1_000);
-    return measureRate(() => revisionAt(endpoint), seconds, 500);
-  },
-
+  throughput: async (plan, system) => steadily(plan, await clientsOf(plan, system)),
+  gateway: async (plan, system) => steadily(plan, [etcdClient(await system.etcdEndpoint())]),
   overload,
 };
+
+async function steadily({ calls, warmup, seconds }: Plan, clients: readonly Put[]): Promise<Measured> {
+  const load = new Load();
+  load.keepBusy(clients, calls);
+  await sleep(warmup * 1_000);
+  return load.measure(seconds);
+}
 
 function clientsOf({ clients }: Plan, system: System): Promise<Put[]> {
   return Promise.all(Array.from({ length: clients }, () => system.connect()));

@@ -4,11 +4,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fetchStatuses } from "@destiny/cli/cluster/statuses";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { connect } from "destiny";
+import { Etcd3 } from "etcd3";
 import { sumOf } from "../cluster/statistics.ts";
 import { leaderOf } from "../peers/etcd-cluster.ts";
 import { ADDRESS_TEMPLATE, type Hosts, outputOf } from "./hosts.ts";
 
 const START_MILLIS = 180_000;
+const GATEWAY_HTTP = "127.0.0.1:7080";
 const GATEWAY = "127.0.0.1:2379";
 
 /** Resolves only if the cluster has accepted the put. */
@@ -28,10 +30,12 @@ export function startSystem(name: string, hosts: Hosts): Promise<System> {
   return name === "etcd" ? startEtcd(hosts) : startProtocol(name, hosts);
 }
 
-/** The number of writes that an endpoint of etcd's API has accepted, plus one. */
-export async function revisionAt(endpoint: string): Promise<number> {
-  const line = `etcdctl --endpoints ${endpoint} --command-timeout 30s get absent --consistency s --write-out json`;
-  return JSON.parse(await outputOf(line.split(" "))).header.revision;
+/** A client of etcd's gRPC API, with one connection. */
+export function etcdClient(endpoint: string): Put {
+  // The default policies repeat failed puts, and send nothing for five seconds after three failures.
+  const once = { execute: (call: (context: object) => unknown) => call({}) } as never;
+  const client = new Etcd3({ hosts: endpoint, faultHandling: { host: () => once, global: once } });
+  return (key, value) => client.put(key).value(value).exec();
 }
 
 function destiny(line: string): string[] {
@@ -57,8 +61,11 @@ async function startProtocol(protocol: string, hosts: Hosts): Promise<System> {
     },
     async etcdEndpoint() {
       await outputOf(destiny("key new gateway.key"));
-      hosts.start(null, destiny(`gateway --dir cluster --key gateway.key --etcd ${GATEWAY}`));
-      await started(hosts, async () => (await revisionAt(GATEWAY)) > 0);
+      hosts.start(
+        null,
+        destiny(`gateway --dir cluster --key gateway.key --listen ${GATEWAY_HTTP} --etcd ${GATEWAY}`),
+      );
+      await started(hosts, async () => (await fetch(`http://${GATEWAY_HTTP}/readyz`)).ok);
       return GATEWAY;
     },
     async viewChanges() {
@@ -93,17 +100,12 @@ async function startEtcd(hosts: Hosts): Promise<System> {
     ]);
   }
   const leader = await leaderOf(members.map(({ client }) => client));
-  const call = async (path: string, body: object): Promise<Record<string, unknown>> => {
-    const answer = await fetch(`${leader}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
-    if (!answer.ok) throw new Error(await answer.text());
-    return (await answer.json()) as Record<string, unknown>;
-  };
+  const { maintenance } = new Etcd3({ hosts: leader });
   return {
-    // Base64 costs etcd no throughput, because it crosses only the leader's downlink, which is not the limit.
-    connect: async () => (key, value) => call("kv/put", { key: btoa(key), value: value.toString("base64") }),
+    connect: async () => etcdClient(leader),
     etcdEndpoint: async () => leader,
     async viewChanges() {
-      const { raftTerm } = await call("maintenance/status", {});
+      const { raftTerm } = await maintenance.status();
       return Number(raftTerm);
     },
   };
