@@ -116,7 +116,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "does not propose again what a batch of its own did not execute",
     source: "dqbft.md 14, no re-queue at home",
     file: SUPERIOR,
-    find: "if (delivery.coordinator === options.self) handler.onDelivered(requestsOf(delivery.value, options.hash));",
+    find: "handler.onDelivered(requests);",
     test: ["packages/testkit/src/attacks/first-view.test.ts", "H10: what clients left behind"],
   },
   "other-request-same-timestamp": {
