@@ -111,6 +111,17 @@ test.each([true, false])(
   },
 );
 
+test("with 100 kB in flight, claims of progress count for 24 s", () => {
+  const stage = new Stage();
+  stage.submitAll([new Uint8Array(100_000)]);
+  const second = Array.from({ length: 30 }, () => {
+    stage.pass(1_000);
+    stage.tell(0, { queue: WORKING });
+    return stage.takeKinds().includes("inquire 1");
+  }).indexOf(true);
+  expect(second).toBe(25);
+});
+
 test("long requests that the coordinator refuses go whole to the others, which must confirm the refusals", () => {
   const stage = new Stage();
   for (const request of [stage.put(), stage.put()]) {

@@ -337,7 +337,9 @@ export class Session {
    * Long requests would thus cross the links twice, so the move waits for their replies, unless the coordinator has advised it.
    */
   #moveTo(next: ReplicaId, now: Micros): void {
-    const { isAdvisedMove } = this.#coordinatorChoice;
+    // When replies take this long, a request that begins again in another queue would miss its deadline.
+    const mayRequeue = this.window.replyMicros < 2 * this.#options.retryMaxMicros;
+    const isAdvisedMove = this.#coordinatorChoice.isAdvisedMove && mayRequeue;
     const isPossible = next !== this.coordinator && this.#links.isUp(next);
     this.#nextCoordinator = isPossible && !isAdvisedMove && this.#submissions.hasLongInFlight ? next : null;
     if (!isPossible || this.#nextCoordinator !== null) return;
