@@ -39,8 +39,10 @@ class PoolWriter<T> {
   readonly items = new Writer();
   readonly #indexes = new Map<string, number>();
   readonly #write: (item: T, out: Writer) => void;
+  readonly #keyOf: (item: T) => string;
 
-  constructor(write: (item: T, out: Writer) => void) {
+  constructor(write: (item: T, out: Writer) => void, keyOf: (item: T) => string) {
+    this.#keyOf = keyOf;
     this.#write = write;
   }
 
@@ -49,13 +51,10 @@ class PoolWriter<T> {
   }
 
   index(item: T): number {
-    const alone = new Writer();
-    this.#write(item, alone);
-    const bytes = alone.finish();
-    const key = latin1(bytes);
+    const key = this.#keyOf(item);
     const known = this.#indexes.get(key);
     if (known !== undefined) return known;
-    this.items.raw(bytes);
+    this.#write(item, this.items);
     this.#indexes.set(key, this.#indexes.size);
     return this.#indexes.size - 1;
   }
@@ -65,10 +64,11 @@ class PoolReader<T> {
   readonly #items: T[] = [];
   #referencedCount = 0;
 
-  constructor(count: number, read: () => { item: T; key: string }) {
+  constructor(count: number, read: () => T, keyOf: (item: T) => string) {
     const keys = new Set<string>();
     for (let i = 0; i < count; i += 1) {
-      const { item, key } = read();
+      const item = read();
+      const key = keyOf(item);
       if (keys.has(key)) throw new DecodeError("the same item twice");
       keys.add(key);
       this.#items.push(item);
@@ -90,8 +90,8 @@ class PoolReader<T> {
 /** Writes a message body that refers to pooled items by index. `finish` emits the pools before the body. */
 class Packer {
   readonly out = new Writer(1024);
-  readonly #headers = new PoolWriter<Proposal>(writeHeader);
-  readonly #anchors = new PoolWriter<Anchor>(ANCHOR.write);
+  readonly #headers = new PoolWriter<Proposal>(writeHeader, headerKey);
+  readonly #anchors = new PoolWriter<Anchor>(ANCHOR.write, anchorKey);
 
   anchor(anchor: Anchor | null): void {
     this.out.u8(anchor === null ? 0 : 1);
@@ -119,15 +119,9 @@ class Unpacker {
   constructor(input: Reader, hash: Hash) {
     this.input = input;
     this.hash = hash;
-    const pool = <T>(bytesEach: number, read: () => T, write: (item: T, out: Writer) => void) =>
-      new PoolReader<T>(input.count(0xffff_ffff, bytesEach), () => {
-        const item = read();
-        const spelt = new Writer();
-        write(item, spelt);
-        return { item, key: latin1(spelt.finish()) };
-      });
-    this.#headers = pool(54, () => readHeader(MessageKind.Prepare, input), writeHeader);
-    this.#anchors = pool(54, () => ANCHOR.read(input, hash), ANCHOR.write);
+    const count = (): number => input.count(0xffff_ffff, 54);
+    this.#headers = new PoolReader(count(), () => readHeader(MessageKind.Prepare, input), headerKey);
+    this.#anchors = new PoolReader(count(), () => ANCHOR.read(input, hash), anchorKey);
   }
 
   anchor(): Anchor | null {
@@ -272,10 +266,15 @@ function packedCodecOf<T extends Message>(
   };
 }
 
-function latin1(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return text;
+/** Equal for two headers exactly if their encodings are. A failover needs thousands of these keys, so it encodes nothing. */
+function headerKey({ view, seq, extension, digest, certificate }: Proposal): string {
+  return `${view} ${seq} ${extension} ${digest}${Reflect.apply(String.fromCharCode, null, certificate)}`;
+}
+
+function anchorKey(anchor: Anchor): string {
+  const out = new Writer();
+  ANCHOR.write(anchor, out);
+  return out.finish().join();
 }
 
 /** Messages of protocols that rely on trusted subsystems. */

@@ -11,6 +11,8 @@ export class Resends {
   readonly #context: Pick<AgreementContext, "parameters" | "port" | "transit">;
   #isTimerSet = false;
   #attempts = 0;
+  /** The expiries since the view changed. */
+  #expiries = 0;
 
   constructor(context: Pick<AgreementContext, "parameters" | "port" | "transit">) {
     this.#context = context;
@@ -21,11 +23,18 @@ export class Resends {
     if (timer !== TrustedTimer.Resend) return false;
     this.#isTimerSet = false;
     this.#attempts += 1;
+    this.#expiries += 1;
     return true;
+  }
+
+  /** Whether the timer has expired only once since the view changed. */
+  get isEarly(): boolean {
+    return this.#expiries === 1;
   }
 
   /** Resets the backoff after the view has changed. */
   restart(): void {
+    this.#expiries = 0;
     this.#attempts = 0;
   }
 

@@ -23,6 +23,8 @@ import { Views } from "./views.ts";
 
 /** The sequence number under which the log stores the `ViewState`. */
 const STATE_SEQ: SequenceNumber = 0;
+/** A ViewChange with this many headers takes its receivers milliseconds to read, so its first repeat is left out. */
+const LONG_HEADERS = 32;
 
 /**
  * Runs view changes (hybster.md 6). `leave` stops voting, and `ViewChangeBuilder` certifies and broadcasts this
@@ -289,7 +291,8 @@ export class ViewChanger {
   #resend(): void {
     this.#viewChangeBuilder.recoverLostPrepares();
     const { current } = this.#viewChangeBuilder;
-    if (!this.#position.active && current !== null) this.#context.port.broadcast(current);
+    const isDue = current !== null && (current.prepares.length < LONG_HEADERS || !this.#resends.isEarly);
+    if (!this.#position.active && isDue) this.#context.port.broadcast(current);
     this.#acker.repeat();
     this.#views.fetcher.tick(this.#context.transit);
     this.pump();
