@@ -32,15 +32,14 @@ test.each(["destiny", "dqpbft", "rcc"])(
 );
 
 test(
-  "an O-primary whose link cannot carry the batches is replaced before its window is full",
+  "an O-primary whose link cannot carry the batches is replaced once",
   async () => {
-    const result = await simulate("destiny", {
-      replicas: 5,
-      clients: 5,
+    const result = await simulate("dqpbft", {
       mbit: 8,
       bytes: 30_000,
-      thin: { replica: 0, mbit: 1 },
-      seconds: 11,
+      thin: { replica: 0, mbit: 2 },
+      calls: 3,
+      seconds: 7,
     });
     expect(result.viewChanges).toBe(1);
   },

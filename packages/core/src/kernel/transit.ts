@@ -13,6 +13,8 @@ const SURVEY_MICROS: Micros = 200_000;
 const ROUND_TRIP_MAX: Micros = 2_000_000;
 /** Queues delay the repeat of a vote by at most this time. */
 const QUEUE_DELAY_MAX: Micros = 500_000;
+/** A link is far slower than the others if its bulk has waited this many times as long as theirs, and this much longer. */
+const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 /** No announcement makes a replica wait longer for one message. */
 const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
 
@@ -100,6 +102,16 @@ export class Transit {
     const inflow = this.#inflows.get(replica);
     if (inflow === undefined || this.links.of(replica).incomingBytes > 0) return false;
     return this.links.now() - inflow.lastSeenAt < inflow.lastSeenAt - inflow.firstSeenAt;
+  }
+
+  /** Whether this replica's bulk waits far longer for a peer than for all but f peers. */
+  isFarSlower(peer: ReplicaId): boolean {
+    const { queueDelay } = this.links.of(peer);
+    if (queueDelay < SLOWER_MICROS) return false;
+    const usual = this.#confirmed(
+      peersOf(this.#self, this.#faults.n).map((each) => this.links.of(each).queueDelay),
+    );
+    return queueDelay > SLOWER_FACTOR * Math.max(usual, this.roundTrip) + SLOWER_MICROS;
   }
 
   #observe(peer: ReplicaId, { receivedBytes, incomingBytes }: LinkState, now: Micros): Inflow {

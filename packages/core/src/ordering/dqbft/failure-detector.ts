@@ -20,6 +20,7 @@ import type { GapFilling } from "./gap-filling.ts";
 import type { Headers } from "./headers.ts";
 import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
+import { PrimaryLag } from "./primary-lag.ts";
 
 /**
  * The O-primary may propose this many slots without a reference to a disseminated slot before it is overdue
@@ -31,8 +32,6 @@ const ORDER_SLOTS_MAX = 64;
  * the request is overdue (`F_D` in dqbft.md 11).
  */
 const CENSORSHIP_WINDOWS_MAX = 4;
-/** An O-primary lags if its execution is behind by a status period and this many slots, in this many reports in a row. */
-const [LAG_SLOTS, LAGGING_REPORTS] = [8, 3];
 
 export interface FailureDetectorOptions {
   readonly context: OrdererContext;
@@ -69,9 +68,7 @@ export class FailureDetector {
   readonly #fullWindows = new Set<InstanceId>();
   /** Instances whose stopwatches do not reflect their latest progress yet. See {@link onProgress}. */
   readonly #outdated = new Set<InstanceId>();
-  /** The last slot that was executed here, and decided at the O-primary, at the O-primary's previous report. */
-  #dueOfOrderPrimary: SequenceNumber = 0;
-  #laggingReports = 0;
+  readonly #primaryLag = new PrimaryLag();
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
@@ -112,17 +109,13 @@ export class FailureDetector {
     this.#blame.onLinkDown(peer);
   }
 
-  /**
-   * Complains about an O-primary that keeps reporting an execution far behind its order and behind `executed`, which is this
-   * replica's. Such a primary cannot receive the batches as fast as a quorum does, and its window would stop the order.
-   */
+  /** Complains about an O-primary that cannot keep up with the batches. `executed` is this replica's last executed slot. */
   onStatus(from: ReplicaId, status: Status, executed: SequenceNumber): void {
-    const { instances } = this.#options;
+    const { instances, context } = this.#options;
     if (from !== instances.order.primary) return;
-    const isLagging = status.executed + LAG_SLOTS < this.#dueOfOrderPrimary;
-    this.#dueOfOrderPrimary = Math.min(executed, status.decided[instances.orderInstance] ?? 0);
-    this.#laggingReports = isLagging ? this.#laggingReports + 1 : 0;
-    if (this.#laggingReports >= LAGGING_REPORTS) this.complainOfSlowOrder();
+    const due = Math.min(executed, status.decided[instances.orderInstance] ?? 0);
+    const hasSlowLink = context.transit?.isFarSlower(from) === true;
+    if (this.#primaryLag.onReport(status.executed, due, hasSlowLink)) this.complainOfSlowOrder();
   }
 
   /** Called at each tick of the timer that drives the stopwatches of all instances. */
@@ -225,7 +218,7 @@ export class FailureDetector {
     const watch = this.#watch(instance);
     watch.follow();
     if (instance === instances.orderInstance) {
-      this.#laggingReports = 0;
+      this.#primaryLag.reset();
       watch.stopAll(Duty.Assign);
       for (const { client } of assignments.unproposed) watch.start(Duty.Assign, client);
       return;

@@ -112,7 +112,7 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
     title: "says once that it leaves: if that is lost, nobody follows",
     source: "hybster.md 6.6",
     file: CHANGER,
-    find: "if (!this.#position.active && current !== null) this.#context.port.broadcast(current);",
+    find: "if (!this.#position.active && isDue) this.#context.port.broadcast(current);",
     replace: "void current;",
   },
   "no-next-view": {
