@@ -21,7 +21,11 @@ const RESULT_OVERHEAD_BYTES = 64;
 /** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
 const BUNDLES_MAX = 8;
 const REPLY_LOST_MESSAGE = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
-const NO_LIMITS = { bytes: Number.POSITIVE_INFINITY, bundleBytes: Number.POSITIVE_INFINITY, replyMicros: 0 };
+const NO_LIMITS: Readonly<Record<"bytes" | "bundleBytes" | "replyMicros", number>> = {
+  bytes: Number.POSITIVE_INFINITY,
+  bundleBytes: Number.POSITIVE_INFINITY,
+  replyMicros: 0,
+};
 
 /** The client of a bundler. Without a window, only the limits of a request apply. */
 interface Submitter extends Pick<Client, "submit"> {

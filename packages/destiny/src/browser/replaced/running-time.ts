@@ -23,3 +23,6 @@ export class Countdown {
 export function atEndOfTurn(callback: () => void): void {
   queueMicrotask(callback);
 }
+
+/** The clock and the timers of the page. */
+export const REAL_TIMING: object = { runningMillis, atEndOfTurn, Countdown };
