@@ -48,8 +48,8 @@ export class OverloadedError extends Error {
   /** The time after which the calls that wait now will have been served; a second if it is unknown. */
   readonly retryAfterMillis: number;
 
-  constructor(message?: string, wait: Micros = 0) {
-    super(message);
+  constructor(message?: string, options?: ErrorOptions, wait: Micros = 0) {
+    super(message, options);
     this.retryAfterMillis = Math.ceil(wait / 1000) || 1000;
   }
 }

@@ -334,6 +334,7 @@ export class Bundler {
         each,
         new OverloadedError(
           `the command has waited for its turn longer than the limit of ${limit} ms`,
+          {},
           this.#backlog.waitOf(this.#queue.size),
         ),
       );

@@ -61,6 +61,7 @@ export class Backlog<Item extends { readonly bytes: number }> {
     if (this.bytes >= BACKLOG_BYTES_MAX)
       return new OverloadedError(
         `${BACKLOG_BYTES_MAX} bytes of calls are waiting already`,
+        {},
         this.waitOf(count),
       );
     if (this.#measured.length < 2) return null;
@@ -115,5 +116,5 @@ export class Backlog<Item extends { readonly bytes: number }> {
 /** The error for a call that would have to wait this long. */
 export function lateError(wait: Micros): OverloadedError {
   const waiting = wait > 0 ? `, as the waiting calls take about ${Math.ceil(wait / 1000)} ms` : "";
-  return new OverloadedError(`the call cannot be served in time${waiting}`, wait);
+  return new OverloadedError(`the call cannot be served in time${waiting}`, {}, wait);
 }

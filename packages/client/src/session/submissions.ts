@@ -126,7 +126,7 @@ export class Submissions {
   #overloadOf({ deadline }: Submission, now: Micros): OverloadedError | null {
     const { size } = this.#queued;
     if (size >= this.#options.queueMax)
-      return new OverloadedError(`${size} submissions are waiting already`, this.#backlog.waitOf(size));
+      return new OverloadedError(`${size} submissions are waiting already`, {}, this.#backlog.waitOf(size));
     const wait = this.window.coordinatorWait(now);
     if (wait > 0 && now + wait > deadline) return lateError(wait);
     return size === 0 ? null : this.#backlog.refusalOf(size, deadline - now);

@@ -312,7 +312,7 @@ test.each([
 });
 
 test("a command that is refused behind a backlog of 6.2 s gets Retry-After: 7", async () => {
-  const execute = () => Promise.reject(new OverloadedError("full", 6_200_000));
+  const execute = () => Promise.reject(new OverloadedError("full", {}, 6_200_000));
   const { url } = await open(Object.assign(new LocalBackend(), { execute }));
   const response = await fetch(`${url}/kv/a`, { method: "PUT", body: "x" });
   expect([response.status, response.headers.get("Retry-After")]).toEqual([503, "7"]);
