@@ -15,7 +15,7 @@ async function watched(statements: string, signal?: NodeJS.Signals, env = proces
   const program = `import { watchDisk } from ${built("../../dist/process/watched-disk.js")};
     import { DiskWait, diskWaits, syncNow } from ${built("../../../system/dist/files/writing.js")};
     process.on("SIGTERM", () => undefined);
-    watchDisk({ member: 2, dataDirectory: "data" }, { isLevelEnabled: () => true }, null, 2);
+    watchDisk({ member: 2, dataDirectory: "data" }, { isLevelEnabled: () => true }, null, ${signal === undefined && env === process.env ? 2 : 50});
     ${statements}`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", program], { env });
   const lines: unknown[] = [];
@@ -58,8 +58,11 @@ const UNINTERRUPTIBLE = `#include <signal.h>
 unsigned umask(unsigned mask) {
   if (mask != 077 || vfork() != 0) return 0;
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  kill(getppid(), SIGTERM);
-  sleep(30);
+  // The watchdog does not see a signal that comes before its thread has started.
+  for (int i = 0; i < 30000; i++) {
+    kill(getppid(), SIGTERM);
+    usleep(1000);
+  }
   _exit(0);
 }`;
 

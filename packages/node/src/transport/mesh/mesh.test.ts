@@ -103,9 +103,10 @@ test("a peer that restarts is linked again, and frames meanwhile are dropped and
 
   await zero.mesh.close();
   await until(() => !one.mesh.linked(0));
+  const droppedAtClose = one.mesh.statistics()[0]?.framesDropped ?? 0;
   one.mesh.send(0, Buffer.from("lost"));
   one.mesh.broadcast(Buffer.from("lost"));
-  expect(one.mesh.statistics()[0]?.framesDropped).toBe(2);
+  expect(one.mesh.statistics()[0]?.framesDropped).toBe(droppedAtClose + 2);
 
   const again = await bed.open(0);
   await until(() => again.mesh.linked(1) && one.mesh.linked(0));
