@@ -1,10 +1,10 @@
 import { defineConfig } from "vitest/config";
-import { filesOfOtherCommits } from "./tools/rotated-tests.ts";
+import { omittedFiles } from "./tools/tests-outside-ci.ts";
 
 /** Unit tests run from the sources: the "source" condition of every package's exports leads there. */
 const FROM_SOURCES = { resolve: { conditions: ["source"] }, ssr: { resolve: { conditions: ["source"] } } };
 
-const IGNORED = ["**/node_modules/**", "**/dist/**", ...filesOfOtherCommits()];
+const IGNORED = ["**/node_modules/**", "**/dist/**", ...omittedFiles()];
 /** Long tests that only compute, so that a busy machine cannot change their outcome: random simulations and damaged stores. */
 const CAMPAIGNS = ["tests/long/campaigns.test.ts", "packages/node/src/store/store-sweep.test.ts"];
 /** Long tests with real processes: faults under load, and browsers. */

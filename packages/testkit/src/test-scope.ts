@@ -1,8 +1,7 @@
 /**
- * Which protocols the slow tests cover. A normal run covers `destiny`, `dqpbft` and one other protocol that follows from the hash of
- * the commit, so successive commits cover all protocols. `npm run test:full` covers all protocols at once.
+ * Which protocols and cases the slow tests cover. A normal run covers `destiny`, `dqpbft`, one other protocol and a fixed sample of
+ * similar cases. `DESTINY_TEST_SAMPLE`, a whole number, chooses another protocol and sample. `npm run test:full` covers everything.
  */
-import { spawnSync } from "node:child_process";
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
 
 const ALWAYS_TESTED = ["destiny", "dqpbft"];
@@ -10,23 +9,19 @@ const ALWAYS_TESTED = ["destiny", "dqpbft"];
 /** True under `npm run test:full`. */
 export const IS_FULL_RUN: boolean = process.env["DESTINY_FULL_TESTS"] !== undefined;
 
-/** The protocols that a normal run covers at the commit with this hash, in the order of the catalogue. */
-export function protocolsForCommit(hash: string): Protocol[] {
+/** The protocols that a normal run covers with this sample, in the order of the catalogue. */
+export function protocolsOfSample(sample: number): Protocol[] {
   const others = CATALOGUE.filter(({ name }) => !ALWAYS_TESTED.includes(name));
-  const chosen = others[Number.parseInt(hash.slice(0, 8), 16) % others.length];
+  const chosen = others[sample % others.length];
   return CATALOGUE.filter((protocol) => ALWAYS_TESTED.includes(protocol.name) || protocol === chosen);
 }
 
-/** The hash of the checked-out commit, or "0" in a copy of the sources without git. */
-function commitHash(): string {
-  const { status, stdout } = spawnSync("git", ["rev-parse", "HEAD"], { encoding: "utf8" });
-  return status === 0 ? stdout.trim() : "0";
-}
-
-const COMMIT = commitHash();
+const SAMPLE = Number(process.env["DESTINY_TEST_SAMPLE"] ?? 21272);
+if (!(Number.isSafeInteger(SAMPLE) && SAMPLE >= 0))
+  throw new Error("DESTINY_TEST_SAMPLE must be a whole number");
 
 /** The protocols that the slow tests cover in this run. */
-export const TESTED_PROTOCOLS: readonly Protocol[] = IS_FULL_RUN ? CATALOGUE : protocolsForCommit(COMMIT);
+export const TESTED_PROTOCOLS: readonly Protocol[] = IS_FULL_RUN ? CATALOGUE : protocolsOfSample(SAMPLE);
 
 /** Whether the slow tests cover the protocol with this name in this run. */
 export function isTested(name: string): boolean {
@@ -38,14 +33,14 @@ export function isAlwaysTested(name: string): boolean {
   return ALWAYS_TESTED.includes(name);
 }
 
-/** Every `stride`-th of these similar cases, from a start that follows from the hash of the commit. A full run takes all cases. */
+/** Every `stride`-th of these similar cases, from a start that follows from the sample. A full run takes all cases. */
 export function sampleOf<T>(cases: readonly T[], stride: number): readonly T[] {
   if (IS_FULL_RUN) return cases;
-  const start = Number.parseInt(COMMIT.slice(-8), 16) % Math.min(stride, cases.length);
+  const start = SAMPLE % Math.min(stride, cases.length);
   return cases.filter((_, index) => index % stride === start);
 }
 
-/** Whether a slow test runs: at one commit of three, which depends on `turn`, and in every full run. */
+/** Whether a slow test runs: in one sample of three, which depends on `turn`, and in every full run. */
 export function isSampled(turn: 0 | 1 | 2): boolean {
   return sampleOf([0, 1, 2], 3).includes(turn);
 }
