@@ -231,3 +231,12 @@ test("missing values are not pulled while a state is being fetched", () => {
   transit.isFetchingState = true;
   expect([...pulls(10), ...stage.helped]).toEqual([]);
 });
+
+test("when a Pull has brought no value, the same peer is asked by digest before the next peer is pulled", () => {
+  const { stage, senders, pulls } = lackingStage();
+  const fetchedFrom: number[] = [];
+  Object.assign(stage, { fetchValues: (peer: number) => fetchedFrom.push(peer) > 0 });
+  senders.clear();
+  expect(pulls(3)).toEqual(["3: 1-2 values", "4: 1-2 values"]);
+  expect(fetchedFrom).toEqual([3]);
+});

@@ -66,6 +66,8 @@ export interface CatchUpRules<Slot extends WaitingSlot> {
 export interface InstanceRules<Slot extends WaitingSlot> extends CatchUpRules<Slot> {
   /** The replica that sends a slot's value without being asked. */
   leaderOf(seq: SequenceNumber): ReplicaId;
+  /** Asks a peer by digest for the decided values from slot `first` on. Returns false if it has not asked. */
+  fetchValues?(peer: ReplicaId, slots: SlotRing<Slot>, first: SequenceNumber): boolean;
 }
 
 /** The wait for the first undecided slot. */
@@ -75,6 +77,8 @@ interface Stall {
   /** The number of times that the slot was pulled after a timeout. */
   pulls: number;
   ticksWithValue: number;
+  /** Whether the last attempt asked by digest. */
+  hasFetched?: boolean;
 }
 
 /**
@@ -271,9 +275,17 @@ export class CatchUp<Slot extends WaitingSlot> {
       stall.pulls += 1;
       stall.arrival = null;
       this.#overdueUpTo = Math.max(this.#overdueUpTo, stall.seq);
-      this.#pullRange();
+      this.#askAgain(stall);
     }
     this.#retryStalledSlots();
+  }
+
+  /** After a failed Pull, every other attempt asks by digest: a replica drops the proposals of a configuration that it does not know yet. */
+  #askAgain(stall: Stall): void {
+    const isDue = !stall.hasFetched && stall.seq <= this.#pulledUpTo;
+    const peer = this.#firstPeer % this.#context.faults.n;
+    stall.hasFetched = isDue && this.#rules.fetchValues?.(peer, this.#progress.slots, stall.seq) === true;
+    if (!stall.hasFetched) this.#pullRange();
   }
 
   /** Answers a peer's Pull. Slots up to the low watermark are served from the log. */

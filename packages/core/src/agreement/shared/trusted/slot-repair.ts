@@ -1,9 +1,12 @@
-import type { ReplicaId } from "../../../kernel/ids.ts";
+import type { Digest, ReplicaId, SequenceNumber } from "../../../kernel/ids.ts";
+import type { SlotRing } from "../../../kernel/slot-ring.ts";
 import { FetchBodies } from "../../../wire/catch-up.ts";
 import type { AgreementContext } from "../../agreement.ts";
 import type { CatchUpRules, InstanceRules } from "../catch-up.ts";
 import type { TrustedSlot } from "./slot.ts";
 import type { ViewPosition } from "./view-position.ts";
+
+const FETCHED_VALUES_MAX = 16;
 
 /** The messages that `CatchUp` sends for a slot: those of the protocol's phase, and a request for a missing value. */
 export class SlotRepair<Slot extends TrustedSlot> implements InstanceRules<Slot> {
@@ -19,6 +22,17 @@ export class SlotRepair<Slot extends TrustedSlot> implements InstanceRules<Slot>
 
   leaderOf(): ReplicaId {
     return this.#position.basePrimary;
+  }
+
+  fetchValues(peer: ReplicaId, slots: SlotRing<Slot>, first: SequenceNumber): boolean {
+    const digests: Digest[] = [];
+    while (digests.length < FETCHED_VALUES_MAX && peer !== this.#context.self) {
+      const slot = slots.find(first + digests.length);
+      if (slot === undefined || slot.commit === null || slot.decided) break;
+      digests.push(slot.commit.digest);
+    }
+    if (digests.length > 0) this.#context.port.send(peer, new FetchBodies({ digests }));
+    return digests.length > 0;
   }
 
   /** Answers a peer's Pull for one slot, as the protocol's phase does. */
