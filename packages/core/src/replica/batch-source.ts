@@ -4,12 +4,15 @@ import type { PeerLinks } from "../kernel/peer-links.ts";
 import type { Batches } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import { encodeBatch } from "../wire/batch.ts";
+import type { Request } from "../wire/request.ts";
 import type { Hash, Value } from "../wire/value.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import type { EpochState } from "./epochs/epoch-state.ts";
 import { ProposalWindow } from "./proposal-window.ts";
 import type { RequestHandler } from "./request-handler.ts";
 import { BATCH_TIMER } from "./root-timers.ts";
+
+const LIGHT_BATCH_BYTES = 4_096;
 
 export interface BatchSourceOptions {
   readonly hash: Hash;
@@ -27,6 +30,8 @@ export class BatchSource implements Batches {
   readonly window: ProposalWindow | undefined;
   readonly #options: BatchSourceOptions;
   readonly #pacer: BatchPacer;
+  /** Whether the timer has expired since the last search for requests that need not wait for the disk. */
+  #mayPassDisk = false;
 
   constructor(options: BatchSourceOptions) {
     this.#options = options;
@@ -37,6 +42,7 @@ export class BatchSource implements Batches {
   /** Called when `BATCH_TIMER` expires. */
   onTimer(): void {
     this.#pacer.onTimer();
+    this.#mayPassDisk = true;
   }
 
   get waiting(): boolean {
@@ -44,21 +50,34 @@ export class BatchSource implements Batches {
   }
 
   next(idle: boolean): Value | null {
-    const { hash, handler, checkpointer, epoch, parameters } = this.#options;
+    const { handler, checkpointer, epoch, parameters } = this.#options;
     while (!epoch.hasEnded) {
       const { queuedRequests: count, hasFullBatch, queuedBytes } = handler;
       const batchBytes = this.window?.batchBytes ?? parameters.batchBytes;
       const held = count > 0 && (checkpointer.holds(queuedBytes) || !this.#hasRoom(queuedBytes, idle));
       if (!this.#pacer.ready({ count, full: hasFullBatch || queuedBytes >= batchBytes, idle, held }))
-        return null;
+        return this.#mayPassDisk ? this.#lightBatch() : null;
       const requests = handler.takeBatch(batchBytes);
       this.#pacer.proposed(requests.length);
-      if (requests.length === 0) continue;
-      const batch = encodeBatch(requests, hash);
-      this.window?.onProposed(batch);
-      return batch;
+      if (requests.length > 0) return this.#propose(requests);
     }
     return null;
+  }
+
+  /** While the disk holds back the queue, identities with few bytes are still served, once in each batch delay. */
+  #lightBatch(): Value | null {
+    const { handler, checkpointer } = this.#options;
+    this.#mayPassDisk = false;
+    if (!checkpointer.holds(handler.queuedBytes) || this.window?.allows(LIGHT_BATCH_BYTES) === false)
+      return null;
+    const requests = handler.takeBatch(LIGHT_BATCH_BYTES, "takeLight");
+    return requests.length === 0 ? null : this.#propose(requests);
+  }
+
+  #propose(requests: readonly Request[]): Value {
+    const batch = encodeBatch(requests, this.#options.hash);
+    this.window?.onProposed(batch);
+    return batch;
   }
 
   #hasRoom(queuedBytes: number, idle: boolean): boolean {

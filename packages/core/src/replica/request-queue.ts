@@ -98,6 +98,21 @@ export class RequestQueue {
     return batch;
   }
 
+  /** Removes and returns the requests of the identities that hold only a few bytes here, up to `bytesMax`. */
+  takeLight(may: (request: Request) => boolean, bytesMax: number): readonly Request[] {
+    const batch: Request[] = [];
+    const later: Request[] = [];
+    let bytes = 0;
+    for (const request of this.#queue) {
+      const isLight = (this.#heldBytesOf.get(request.identity) ?? 0) < COUNTED_BYTES_MIN;
+      const isTaken = isLight && bytes < bytesMax && may(request);
+      (isTaken ? batch : later).push(request);
+      if (isTaken) bytes += request.bytes.length;
+    }
+    if (batch.length > 0) this.#requeue(later, false);
+    return batch;
+  }
+
   /** Begins a status period. Earlier proposals count no longer, so that a lost proposal holds no identity back for long. */
   renew(): void {
     this.#proposed = null;

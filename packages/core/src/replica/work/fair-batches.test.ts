@@ -40,3 +40,11 @@ test("an identity with 4 MiB proposed waits for an execution or the next status 
   queue.renew();
   expect([queue.queuedRequests, take(queue)]).toEqual([2, "aa"]);
 });
+
+test("a light batch has only the identities that hold few bytes, and leaves the others queued", () => {
+  const queue = new RequestQueue({ pipeline: 3, bytesMax: 1e8, batchBytes: 1e7 });
+  for (const each of [request("a", 0, 100_000), request("a", 1, 1), request("b", 0, 1)])
+    queue.add(each, true);
+  expect(queue.takeLight(() => true, 4_096).map(({ identity }) => identity[0])).toEqual(["b"]);
+  expect(take(queue)).toBe("aa");
+});
