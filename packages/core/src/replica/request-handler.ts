@@ -211,7 +211,7 @@ export class RequestHandler {
   }
 
   /** Removes and returns the requests for the next batch. */
-  takeBatch(batchBytes: number, how: "take" | "takeLight" = "take"): readonly Request[] {
+  takeBatch(batchBytes?: number, how: "take" | "takeLight" = "take"): readonly Request[] {
     this.#readings = 0;
     return this.#queue[how]((request) => this.#isNew(request) && this.#mayPropose(request), batchBytes);
   }

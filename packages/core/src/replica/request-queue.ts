@@ -99,7 +99,7 @@ export class RequestQueue {
   }
 
   /** Removes and returns the requests of the identities that hold only a few bytes here, up to `bytesMax`. */
-  takeLight(may: (request: Request) => boolean, bytesMax: number): readonly Request[] {
+  takeLight(may: (request: Request) => boolean, bytesMax: number = COUNTED_BYTES_MIN): readonly Request[] {
     const batch: Request[] = [];
     const later: Request[] = [];
     let bytes = 0;
