@@ -16,7 +16,7 @@ import { lineOf } from "./report.ts";
 
 const RECORD = join(import.meta.dirname, "../results/links.json");
 const PLOT = join(import.meta.dirname, "../../docs/images/links.svg");
-/** Two cores fill links of this rate for 19 replicas. */
+/** Two cores fill links of this rate for 7 replicas. 19 replicas that all propose need more cores. */
 const MBIT = 4;
 /** A run that takes this much longer than planned is ended. */
 const SPARE_SECONDS = 300;
