@@ -79,7 +79,7 @@ export class ClientNotices {
       if (held?.digest !== digest) lacks.push(digest);
       else if (isOverdue) handler.submit(held);
     }
-    if (open[0] !== undefined) handler.redirect({ client, timestamp: open[0].timestamp });
+    if (open[0] !== undefined) handler.responder.redirect({ client, timestamp: open[0].timestamp });
     this.send(client, { lacks, passed: passed.map(({ digest }) => digest) });
   }
 

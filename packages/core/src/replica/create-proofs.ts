@@ -4,7 +4,7 @@ import type { Hash } from "../wire/value.ts";
 import { ExecutionProofs, type ExecutionProofsOptions, entriesMaxOf } from "./execution-proofs.ts";
 import type { ReplyStyle } from "./executor.ts";
 import { LateProofs } from "./late-proofs.ts";
-import type { RequestHandler } from "./request-handler.ts";
+import type { Responder } from "./responder.ts";
 
 /** The parts of a replica that its proofs of execution need. */
 interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "port" | "jobs" | "window"> {
@@ -17,18 +17,18 @@ interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "p
   readonly slotsBefore: number;
 }
 
-/** Connects a replica's proofs of execution with its orderer, and with the handler that answers its clients. */
-export function createProofs(parts: ProofParts, handler: () => RequestHandler): ExecutionProofs {
+/** Connects a replica's proofs of execution with its orderer, and with the responder that answers its clients. */
+export function createProofs(parts: ProofParts, responder: () => Responder): ExecutionProofs {
   const { self, faults, port, jobs, window, ordering, parameters, observer, orderer, slotsBefore } = parts;
-  const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => handler().onProven(proof, waiting);
+  const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => responder().onProven(proof, waiting);
   return new ExecutionProofs({
     ...{ self, faults, port, jobs, window },
     entriesMax: entriesMaxOf(ordering, faults.n, parameters),
     executed: () => slotsBefore + orderer.executed,
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
-      handler().onProven(proof, answered);
-      handler().sendProofToCoordinators(proof, answered);
+      responder().onProven(proof, answered);
+      responder().sendProofToCoordinators(proof, answered);
     },
     relay,
     late: parts.replies === "proven" ? new LateProofs({ ...parts, answer: relay }) : undefined,

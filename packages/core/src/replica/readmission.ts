@@ -5,8 +5,8 @@ import { Admission, encodeAdmission } from "../wire/admission.ts";
 import { Forward } from "../wire/forward.ts";
 import type { Hash } from "../wire/value.ts";
 import type { ClientTable } from "./client-table.ts";
-import { signHostRequest } from "./host-request.ts";
 import type { Identities, Membership } from "./membership.ts";
+import { signHostRequest } from "./sign-host-request.ts";
 
 export interface ReadmissionOptions {
   readonly self: ReplicaId;

@@ -65,7 +65,7 @@ type CommonOptionName = "self" | "faults" | "hash" | "port" | "jobs" | "unheard"
 /**
  * A replica as a pure state machine: events enter one at a time by methods, effects leave by the outbox. A
  * request goes from `RequestHandler` into a batch of the `Orderer`, which delivers it to the `Executor`.
- * `ExecutionProofs` certifies the results, `RequestHandler` replies, and `Checkpointer` takes checkpoints.
+ * `ExecutionProofs` certifies the results, `Responder` replies, and `Checkpointer` takes checkpoints.
  */
 export class Replica {
   /** Serves the certified reads of clients. */
@@ -126,7 +126,7 @@ export class Replica {
     this.#readmission = new Readmission({ clients, members, identities, ...common });
     const proofs = createProofs(
       { ...options, ...common, orderer, slotsBefore: epoch.slotsBefore },
-      () => handler,
+      () => handler.responder,
     );
     this.#proofs = proofs;
     const checkpointer = this.#createCheckpointer({ ...common, unheard: silence.unheard }, given.outbox);

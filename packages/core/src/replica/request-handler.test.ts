@@ -233,10 +233,10 @@ test("a transferred table settles what executed elsewhere", () => {
 test("a Ready that is no longer awaited does not keep out its host's next request with that timestamp", () => {
   const stage = new Stage(SELF);
   const fields = readyFields(alice, { epoch: 1, serial: 0, change: alice });
-  stage.handler.onReady(Request.create(fields, digestOf, () => new Uint8Array(64)));
+  stage.handler.hosts.onReady(Request.create(fields, digestOf, () => new Uint8Array(64)));
   stage.awaitsReady = false;
   expect(stage.batch()).toEqual([]);
-  stage.handler.onReading(request(alice, fields.timestamp));
+  stage.handler.hosts.onReading(request(alice, fields.timestamp));
   expect(stage.batch()).toEqual([fields.timestamp]);
 });
 
@@ -304,7 +304,7 @@ test("a replica's own request is no predecessor", () => {
   const stage = new Stage(SELF);
   const fields = readyFields(alice, { epoch: 1, serial: 1, change: alice });
   const ready = Request.create(fields, digestOf, () => new Uint8Array(64));
-  stage.handler.onReady(ready);
+  stage.handler.hosts.onReady(ready);
   stage.handler.submit(successor(ready.timestamp, ready.timestamp + 1));
   expect(stage.replies).toMatchObject([{ code: RefusalCode.Busy }]);
 });

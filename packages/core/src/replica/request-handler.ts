@@ -1,22 +1,15 @@
-import type { Port } from "../effects/port.ts";
 import type { Digest, ReplicaId } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
 import { type Rules, rulesOf } from "../kernel/rules.ts";
-import type { Orderer } from "../ordering/orderer.ts";
-import type { Parameters } from "../parameters.ts";
 import { Forward } from "../wire/forward.ts";
-import type { ExecProof } from "../wire/messages.ts";
-import { type Refusal, RefusalCode, type Reply } from "../wire/reply.ts";
+import { RefusalCode } from "../wire/reply.ts";
 import { isSupported, type Request } from "../wire/request.ts";
-import type { ClientTable } from "./client-table.ts";
-import type { EpochState } from "./epochs/epoch-state.ts";
-import type { ExecutionProofs } from "./execution-proofs.ts";
-import { type Answered, type Executor, lastOrdered } from "./executor.ts";
-import { HostRequestWaits } from "./host-request-waits.ts";
+import type { Answered } from "./executor.ts";
+import { HostRequests } from "./host-requests.ts";
 import { Predecessors } from "./predecessors.ts";
-import { answerAgain, plain, proven } from "./replies.ts";
+import { type RequestParts, RequestPolicy } from "./request-policy.ts";
 import { RequestQueue } from "./request-queue.ts";
-import type { AgreedTime } from "./time/agreed-time.ts";
+import { Responder } from "./responder.ts";
 
 /** In one status period, a peer may forward at most `intakeBytesMax` divided by this number. */
 const FORWARDED_SHARE = 4;
@@ -26,44 +19,33 @@ const FORWARDED_SHARE = 4;
  */
 const FORWARD_AT_ONCE_BYTES_MAX = 8_388_608;
 
-export interface RequestHandlerOptions {
-  readonly self: ReplicaId;
-  readonly orderer: Pick<Orderer, "routing" | "executed">;
-  /** The outlet for effects: asks the driver to send messages and report faulty peers. */
-  readonly port: Pick<Port, "send" | "report">;
-  readonly parameters: Parameters;
-  readonly clients: ClientTable;
-  readonly executor: Executor;
-  readonly time?: AgreedTime;
-  readonly epoch?: EpochState;
-  readonly proofs: ExecutionProofs;
-  readonly reply: (reply: Reply) => void;
-}
-
 /**
- * Accepts client requests and sends replies (DQBFT 3.2.6; dqbft.md 4.1). An accepted request waits in the
- * `RequestQueue` until the orderer takes it in a batch. After the `Executor` has run the batch, the reply is sent
- * either directly (`onAnswered`) or once `ExecutionProofs` has a proof (`onProven`). A repeated request is
- * answered from the `ClientTable`.
+ * Admits clients' requests, and keeps each until it is ordered (DQBFT 3.2.6; dqbft.md 4.1). An accepted request
+ * waits in the `RequestQueue` until the orderer takes it in a batch, or is forwarded to its coordinator.
+ * `hosts` puts the replicas' own requests into the same queue, and `responder` sends replies and refusals.
  */
 export class RequestHandler {
-  readonly #options: RequestHandlerOptions;
+  readonly hosts: HostRequests;
+  readonly responder: Responder;
+  readonly coordinatorOf: RequestPolicy["coordinatorOf"];
+  readonly #policy: RequestPolicy;
+  readonly #options: RequestParts;
   readonly #rules: Rules;
   readonly #queue: RequestQueue;
   readonly #predecessors: Predecessors;
-  readonly #hostWaits: HostRequestWaits;
   /** Bytes of requests that each peer has forwarded in this period. */
   readonly #forwardedBytes = new Map<ReplicaId, number>();
-  /** The number of clock readings that were queued since the last batch. */
-  #readings = 0;
 
-  constructor(options: RequestHandlerOptions) {
+  constructor(options: RequestParts) {
     this.#options = options;
     this.#rules = rulesOf(options.parameters);
     const { pipeline, intakeBytesMax, batchBytes } = options.parameters;
     this.#queue = new RequestQueue({ pipeline, bytesMax: intakeBytesMax, batchBytes });
     this.#predecessors = new Predecessors(options, this.#queue);
-    this.#hostWaits = new HostRequestWaits(options.orderer, (request) => this.#isWanted(request));
+    this.#policy = new RequestPolicy(options);
+    this.coordinatorOf = this.#policy.coordinatorOf;
+    this.hosts = new HostRequests(options, this.#queue, this.#policy);
+    this.responder = new Responder(options, this.#policy);
   }
 
   /**
@@ -71,12 +53,7 @@ export class RequestHandler {
    * add.
    */
   get hasFullBatch(): boolean {
-    if (this.#queue.full || this.#readings === 0) return this.#queue.full;
-    const { orderer, time } = this.#options;
-    return (
-      orderer.routing.partitioned ||
-      this.#readings + (time?.readings.size ?? 0) >= (time?.readingsNeeded ?? 0)
-    );
+    return this.#queue.full || (this.hosts.readings > 0 && this.hosts.hasAllReadings);
   }
 
   /** The number of requests that could be proposed now. */
@@ -90,16 +67,16 @@ export class RequestHandler {
 
   submit(request: Request): void {
     const { client, timestamp } = request;
-    if (request.valid !== true) return this.#refuse(request, RefusalCode.BadSignature);
-    if (!isSupported(request, this.#rules)) return this.#refuse(request, RefusalCode.Malformed);
-    if (this.#isHostRequest(request)) return this.#refuse(request, RefusalCode.NotAdmitted);
-    if (!this.#isNew(request)) return this.#answerAgain(request);
-    const refusal = this.#policyRefusal(client);
-    if (refusal !== null) return this.#refuse(request, refusal);
+    if (request.valid !== true) return this.responder.refuse(request, RefusalCode.BadSignature);
+    if (!isSupported(request, this.#rules)) return this.responder.refuse(request, RefusalCode.Malformed);
+    if (this.#policy.isHostRequest(request)) return this.responder.refuse(request, RefusalCode.NotAdmitted);
+    if (!this.#policy.isNew(request)) return this.responder.answerAgain(request);
+    const refusal = this.#policy.refusalOf(client);
+    if (refusal !== null) return this.responder.refuse(request, refusal);
     if (request.mayBeControl && this.#options.executor.isAdmission(request))
-      return this.#refuse(request, RefusalCode.NotAdmitted);
+      return this.responder.refuse(request, RefusalCode.NotAdmitted);
     if (this.#options.executor.isTooFarAhead(client, timestamp))
-      return this.#refuse(request, RefusalCode.TooFarAhead);
+      return this.responder.refuse(request, RefusalCode.TooFarAhead);
     this.#accept(request);
   }
 
@@ -112,18 +89,11 @@ export class RequestHandler {
     const isCrowded = time?.turns?.waiting.has(request.identity) && time.deferred.isCrowded(request.identity);
     const outcome =
       isCrowded || this.#predecessors.isMissing(request) ? "busy" : this.#queue.add(request, ours);
-    if (outcome === "busy") return this.#refuse(request, RefusalCode.Busy);
+    if (outcome === "busy") return this.responder.refuse(request, RefusalCode.Busy);
     // A request for another coordinator is kept too: that coordinator must propose it in time, and this
     // replica may become the coordinator (dqbft.md 4.1, 8).
     if (!ours || outcome === "known") this.#options.orderer.routing.expect(request, coordinator);
-    if (!ours || this.#options.orderer.routing.away.length > 0) this.redirect(request);
-  }
-
-  /** Tells the client if its coordinator is away, or is another replica. */
-  redirect(request: Pick<Request, "client" | "timestamp">): void {
-    const coordinator = this.coordinatorOf(request.client);
-    if (this.#options.orderer.routing.away.includes(coordinator)) this.#refuse(request, RefusalCode.NoHome);
-    else if (coordinator !== this.#options.self) this.#refuse(request, RefusalCode.NotCoordinator);
+    if (!ours || this.#options.orderer.routing.away.length > 0) this.responder.redirect(request);
   }
 
   get queue(): Pick<RequestQueue, "of" | "held" | "yield" | "adoptParked"> {
@@ -145,75 +115,34 @@ export class RequestHandler {
     const spent = (this.#forwardedBytes.get(from) ?? 0) + request.bytes.length;
     if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE) return;
     this.#forwardedBytes.set(from, spent);
-    if (this.#isReading(request)) return this.onReading(request);
-    if (this.#isReady(request)) return this.onReady(request);
+    if (this.#policy.isReading(request)) return this.hosts.onReading(request);
+    if (this.#policy.isReady(request)) return this.hosts.onReady(request);
     if (this.#options.executor.isTooFarAhead(client, timestamp)) return;
-    if (this.#options.executor.isAdmission(request)) return this.#queueIfWanted(request, "readmission");
-    if (!this.#isNew(request) || !this.#coordinates(client) || this.#predecessors.isMissing(request)) return;
-    if (this.#policyRefusal(client) === null) this.#queue.add(request, true);
-  }
-
-  /** Whether a `Ready` or a request for readmission would have an effect if it were ordered now. */
-  #isWanted(request: Request): boolean {
-    const { orderer, executor, epoch } = this.#options;
-    if (!this.#isNew(request) || epoch?.hasEnded === true) return false;
-    const slot = (epoch?.slotsBefore ?? 0) + orderer.executed + 1;
-    return this.#isReady(request) || executor.wouldAdmit(request, slot);
-  }
-
-  /** Queues a `Ready` or a request for readmission, if it is wanted. Where every replica proposes, every replica serves the request. */
-  #queueIfWanted(request: Request, kind: "ready" | "readmission"): void {
-    if (!this.#isWanted(request)) return;
-    this.#queueHostRequest(request);
-    if (!this.#mayPropose(request)) this.#hostWaits.expect(request, kind, this.coordinatorOf(request.client));
-  }
-
-  /**
-   * Queues a reading of a replica's clock. Even a reading for an old round of the agreed time is ordered,
-   * because replicas that wait for the reading would otherwise suspect a correct primary.
-   */
-  onReading(request: Request): void {
-    if (this.#isNew(request) && this.#queueHostRequest(request)) this.#readings += 1;
-  }
-
-  /** Queues an authentic request if it is the awaited `Ready` of a member of the next epoch. */
-  onReady(request: Request): void {
-    if (!this.#isReady(request) || !this.#isNew(request)) return;
-    this.#queue.settle(request.client, request.timestamp - 1); // Drops the member's `Ready` for earlier changes.
-    this.#queueIfWanted(request, "ready");
-  }
-
-  /**
-   * Queues a request that a replica has signed with its host key, or waits for the request's coordinator to
-   * propose it. Returns whether the request was added to the queue.
-   */
-  #queueHostRequest(request: Request): boolean {
-    const { client, timestamp } = request;
-    // Readings, readmissions and `Ready` requests share the host key but number their timestamps separately.
-    // A `Ready` that is no longer awaited never executes, so it is dropped if it occupies this request's
-    // timestamp.
-    const isInTheWay = (held: Request): boolean =>
-      held.timestamp === timestamp && this.#isReady(held) && !this.#isNew(held);
-    if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);
-    const ours = this.#mayPropose(request);
-    const outcome = this.#queue.add(request, ours);
-    if (outcome !== "busy" && !ours)
-      this.#options.orderer.routing.expect(request, this.coordinatorOf(request.client));
-    return ours && outcome === "taken";
+    if (this.#options.executor.isAdmission(request)) return this.hosts.queueIfWanted(request, "readmission");
+    if (
+      !this.#policy.isNew(request) ||
+      !this.#policy.coordinates(client) ||
+      this.#predecessors.isMissing(request)
+    )
+      return;
+    if (this.#policy.refusalOf(client) === null) this.#queue.add(request, true);
   }
 
   /** Resets the peers' forwarding quotas and the budget of late proofs at the start of a status period. */
   renew(): void {
     this.#forwardedBytes.clear();
     this.#queue.renew();
-    this.#hostWaits.settle();
+    this.hosts.waits.settle();
     this.#options.proofs.late?.renew();
   }
 
   /** Removes and returns the requests for the next batch. */
   takeBatch(batchBytes?: number, how: "take" | "takeLight" = "take"): readonly Request[] {
-    this.#readings = 0;
-    return this.#queue[how]((request) => this.#isNew(request) && this.#mayPropose(request), batchBytes);
+    this.hosts.readings = 0;
+    return this.#queue[how](
+      (request) => this.#policy.isNew(request) && this.#policy.mayPropose(request),
+      batchBytes,
+    );
   }
 
   /**
@@ -228,11 +157,13 @@ export class RequestHandler {
     for (const each of answered) {
       const { client, timestamp, wasDeferred } = each;
       const wasHeld = this.#queue.settle(client, timestamp);
-      if (wasDeferred === true ? this.#coordinates(client) : wasHeld && parameters.replies === "proven")
+      if (
+        wasDeferred === true ? this.#policy.coordinates(client) : wasHeld && parameters.replies === "proven"
+      )
         held.push(each);
       orderer.routing.served(client, timestamp);
     }
-    this.#hostWaits.settle();
+    this.hosts.waits.settle();
     return held;
   }
 
@@ -243,7 +174,7 @@ export class RequestHandler {
   onTaken(client: Digest, timestamp: number): void {
     this.#queue.settle(client, timestamp);
     this.#options.orderer.routing.served(client, timestamp);
-    this.#hostWaits.settle();
+    this.hosts.waits.settle();
   }
 
   /**
@@ -253,9 +184,9 @@ export class RequestHandler {
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;
     const may = (request: Request): boolean =>
-      this.#isHostRequest(request)
-        ? this.#mayPropose(request)
-        : this.#coordinates(request.client) && executor.maySubmit(request.client);
+      this.#policy.isHostRequest(request)
+        ? this.#policy.mayPropose(request)
+        : this.#policy.coordinates(request.client) && executor.maySubmit(request.client);
     for (const request of requests)
       if (this.#predecessors.isMissing(request)) this.#predecessors.prune(request.client);
     for (const request of this.#queue.giveBack(requests, may)) {
@@ -274,19 +205,19 @@ export class RequestHandler {
     const { executor, epoch } = this.#options;
     if (epoch?.hasEnded === true) return false;
     this.#predecessors.prune(client);
-    const timed = this.#hostWaits.requestOf(client);
-    const waiting = timed ? [timed] : this.#queue.of(client).filter((request) => this.#isNew(request));
+    const timed = this.hosts.waits.requestOf(client);
+    const waiting = timed ? [timed] : this.#queue.of(client).filter((request) => this.#policy.isNew(request));
     const hasHostRequest = waiting.some(
-      (request) => executor.isAdmission(request) || this.#isHostRequest(request),
+      (request) => executor.isAdmission(request) || this.#policy.isHostRequest(request),
     );
-    if (this.#policyRefusal(client) !== null && !hasHostRequest) return false;
+    if (this.#policy.refusalOf(client) !== null && !hasHostRequest) return false;
     for (const request of waiting) this.#forward(request);
     return waiting.length > 0;
   }
 
   /** Queues again the requests of a local proposal that a view change dropped or replaced (dqbft.md 4.1). */
   onDropped(requests: readonly Request[]): void {
-    for (const { client } of requests) this.#queue.settle(client, this.#lastSettled(client));
+    for (const { client } of requests) this.#queue.settle(client, this.#policy.lastSettled(client));
     this.onDelivered(requests);
   }
 
@@ -297,7 +228,7 @@ export class RequestHandler {
   onMoved(): void {
     const { routing } = this.#options.orderer;
     if (routing.partitioned) return;
-    const isOurs = (client: Digest): boolean => this.#coordinates(client);
+    const isOurs = (client: Digest): boolean => this.#policy.coordinates(client);
     this.#queue.adoptParked(isOurs);
     let room = FORWARD_AT_ONCE_BYTES_MAX;
     for (const request of this.#queue.yield(isOurs)) {
@@ -312,9 +243,9 @@ export class RequestHandler {
    */
   onInstalled(): void {
     const { orderer } = this.#options;
-    this.#hostWaits.settle();
+    this.hosts.waits.settle();
     this.#queue.settleAll((client) => {
-      const last = this.#lastSettled(client);
+      const last = this.#policy.lastSettled(client);
       orderer.routing.served(client, last);
       return last;
     });
@@ -330,116 +261,13 @@ export class RequestHandler {
   }
 
   onAssigned(client: Digest): void {
-    if (this.#coordinates(client)) this.#queue.adopt(client);
+    if (this.#policy.coordinates(client)) this.#queue.adopt(client);
     const newest = this.#queue.of(client).at(-1);
     if (newest !== undefined) this.#options.orderer.routing.expect(newest, this.coordinatorOf(client));
-  }
-
-  /** Sends each client a reply without a proof, for protocols with plain replies (pbft.md 10.1). */
-  onAnswered(answered: readonly Answered[]): void {
-    for (const { client, reply } of answered) if (reply !== null) this.#options.reply(plain(client, reply));
-  }
-
-  /**
-   * Sends a reply without a proof to each client that `needs` selects, even if this replica is not its
-   * coordinator.
-   */
-  answerPlainly(answered: readonly Answered[], needs: (client: Digest) => boolean): void {
-    for (const { client, timestamp, reply } of answered) {
-      const kept = needs(client) ? (reply ?? this.#options.clients.reply(client, timestamp)) : undefined;
-      if (kept !== undefined) this.#options.reply(plain(client, kept));
-    }
-  }
-
-  /** Sends each client a reply with the proof (linear-hybster.md 5). */
-  onProven(proof: ExecProof, answered: readonly Answered[]): void {
-    for (const { client, timestamp, reply } of answered) {
-      const kept = reply ?? this.#options.clients.reply(client, timestamp);
-      if (kept !== undefined) this.#options.reply(proven(client, kept, proof));
-    }
-  }
-
-  /** Sends a proof that this replica has collected to the coordinators of deferred requests. Drivers may delay the proof's broadcast. */
-  sendProofToCoordinators(proof: ExecProof, answered: readonly Answered[]): void {
-    const deferred = answered.filter(({ wasDeferred }) => wasDeferred === true);
-    for (const coordinator of new Set(deferred.map(({ client }) => this.coordinatorOf(client))))
-      if (coordinator !== this.#options.self) this.#options.port.send(coordinator, proof);
-  }
-
-  coordinatorOf(client: Digest): ReplicaId {
-    const { orderer, clients } = this.#options;
-    return orderer.routing.coordinatorOf(client, clients.coordinator(client));
   }
 
   #forward(request: Request): void {
     const coordinator = this.coordinatorOf(request.client);
     if (coordinator !== this.#options.self) this.#options.port.send(coordinator, new Forward(request));
-  }
-
-  #mayPropose(request: Request): boolean {
-    const { executor, orderer } = this.#options;
-    const isOfHost = request.mayBeControl && (executor.isAdmission(request) || this.#isHostRequest(request));
-    return (isOfHost && orderer.routing.partitioned) || this.#coordinates(request.client);
-  }
-
-  #isReading(request: Request): boolean {
-    return this.#options.time?.isReading(request) === true;
-  }
-
-  #isReady(request: Request): boolean {
-    return this.#options.epoch?.isReady(request) === true;
-  }
-
-  /**
-   * Whether the request is a clock reading or a `Ready`. Replicas submit these requests, and get no reply.
-   */
-  #isHostRequest(request: Request): boolean {
-    return request.mayBeControl && (this.#isReading(request) || this.#isReady(request));
-  }
-
-  /**
-   * Whether the request is not ordered yet and still can be. Clock readings number their timestamps
-   * separately.
-   */
-  #isNew(request: Request): boolean {
-    const { clients, time, epoch } = this.#options;
-    if (request.mayBeControl) {
-      if (epoch?.isReady(request) === true) return epoch.awaits(request);
-      if (time?.isReading(request) === true) return request.timestamp > time.lastReading(request.client);
-    }
-    return request.timestamp > lastOrdered(request.client, clients, time);
-  }
-
-  /** The timestamp up to which held requests under this key are dropped. A host repeats a request that is dropped too early. */
-  #lastSettled(client: Digest): number {
-    const { clients, time } = this.#options;
-    return Math.max(lastOrdered(client, clients, time), time?.lastReading(client) ?? 0);
-  }
-
-  #coordinates(client: Digest): boolean {
-    return this.coordinatorOf(client) === this.#options.self;
-  }
-
-  #policyRefusal(client: Digest): RefusalCode | null {
-    const { executor } = this.#options;
-    if (executor.maySubmit(client)) return null;
-    return executor.admits(client) ? RefusalCode.TooManyClients : RefusalCode.NotAdmitted;
-  }
-
-  #answerAgain(request: Request): void {
-    const refusal = answerAgain(request, this.#options);
-    if (refusal !== null) this.#refuse(request, refusal);
-  }
-
-  #refuse({ client, timestamp }: Pick<Request, "client" | "timestamp">, code: RefusalCode): void {
-    const refusal: Refusal = {
-      type: "refusal",
-      client,
-      timestamp,
-      code,
-      coordinator: this.coordinatorOf(client),
-      ...(code === RefusalCode.NoHome && { away: this.#options.orderer.routing.away }),
-    };
-    this.#options.reply(refusal);
   }
 }

@@ -85,9 +85,10 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   parts.history?.onExecuted(ordered, execution?.root ?? null);
   if (execution !== null) {
     const waiting = handler.onExecuted(execution.answered);
-    if (options.replies === "plain") handler.onAnswered(execution.answered);
+    if (options.replies === "plain") handler.responder.onAnswered(execution.answered);
     else parts.proofs.onExecuted(delivery, execution, waiting);
-    if (options.needsPlainReplies) handler.answerPlainly(execution.answered, options.needsPlainReplies);
+    if (options.needsPlainReplies)
+      handler.responder.answerPlainly(execution.answered, options.needsPlainReplies);
   }
   parts.reads.onExecuted();
   parts.queries.onExecuted(delivery);

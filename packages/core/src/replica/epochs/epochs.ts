@@ -8,8 +8,8 @@ import { readyFields } from "../../wire/ready.ts";
 import type { Request } from "../../wire/request.ts";
 import { FetchNodes } from "../../wire/state-transfer.ts";
 import type { Checkpointer } from "../checkpointer.ts";
-import { signHostRequest } from "../host-request.ts";
 import type { RequestHandler } from "../request-handler.ts";
+import { signHostRequest } from "../sign-host-request.ts";
 import { EpochEnd, type EpochEndOptions } from "./epoch-end.ts";
 import type { PendingChange } from "./epoch-state.ts";
 
@@ -20,7 +20,7 @@ export interface EpochsOptions extends Omit<EpochEndOptions, "finalState"> {
   /** The number of members that have left with the previous epoch. Their ids follow those of the members. */
   readonly leavers?: number | undefined;
   readonly checkpointer: Checkpointer;
-  readonly handler: Pick<RequestHandler, "onReady">;
+  readonly handler: Pick<RequestHandler, "hosts">;
 }
 
 /** The epoch of a replica, as far as the replica has executed. */
@@ -136,7 +136,7 @@ export class Epochs {
   #send(request: Request): void {
     const { epoch, port, handler } = this.#options;
     if (!epoch.awaits(request)) return;
-    handler.onReady(request);
+    handler.hosts.onReady(request);
     port.broadcast(new Forward(request));
   }
 
@@ -157,7 +157,8 @@ export class Epochs {
     const { port, checkpointer, handler } = this.#options;
     if (this.#hasLeft(from)) port.report(from, Misbehaviour.NotForUs);
     else if (message instanceof FetchNodes) checkpointer.receive(from, message);
-    else if (message instanceof Forward && message.request.valid === true) handler.onReady(message.request);
+    else if (message instanceof Forward && message.request.valid === true)
+      handler.hosts.onReady(message.request);
     else port.report(from, Misbehaviour.NotForUs);
   }
 }

@@ -13,7 +13,7 @@ export interface ReadingRoutes {
   /** The outlet for effects: asks the driver to send messages. */
   readonly port: Pick<Port, "send" | "broadcast">;
   readonly orderer: Pick<Orderer, "routing">;
-  readonly handler: Pick<RequestHandler, "onReading" | "coordinatorOf">;
+  readonly handler: Pick<RequestHandler, "hosts" | "coordinatorOf">;
 }
 
 /**
@@ -24,7 +24,7 @@ export function routeReading(routes: ReadingRoutes, request: Request, repeats: n
   const { self, faults, port, orderer, handler } = routes;
   const { partitioned, away } = orderer.routing;
   const mayHold = !partitioned || !away.includes(self);
-  if (mayHold) handler.onReading(request);
+  if (mayHold) handler.hosts.onReading(request);
   if (partitioned) {
     if (mayHold && repeats === 0) return;
     // This replica may be unable to propose, so each repetition of the reading goes to another peer.

@@ -165,7 +165,7 @@ const TESTED = plant("destiny", 3, {
   "epoch-stale-ready-held": {
     title: "keeps a Ready that is no longer awaited: its host's request for readmission is never proposed",
     source: "a real bug",
-    file: "packages/core/src/replica/request-handler.ts",
+    file: "packages/core/src/replica/host-requests.ts",
     find: "if (this.#queue.of(client).some(isInTheWay)) this.#queue.settle(client, timestamp);",
     test: ["packages/core/src/replica/request-handler.test.ts", "a Ready that is no longer awaited"],
   },
