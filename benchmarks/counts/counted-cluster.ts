@@ -56,6 +56,8 @@ interface Period {
 }
 
 const PROBE = new URL("./probe.mjs", import.meta.url).href;
+/** Each step of V8's incremental marking wakes the event loop by a write and a read, so one collection would add thousands of both. */
+const NODE_OPTIONS = ["--import", PROBE, "--no-incremental-marking"];
 const PROBE_MILLIS_MAX = 60_000;
 /** The time that backups get for their work after the last reply. */
 const SETTLE_MILLIS = 250;
@@ -77,7 +79,7 @@ export class CountedCluster {
   }
 
   static async start(plan: ClusterPlan): Promise<CountedCluster> {
-    return new CountedCluster(await BenchCluster.start({ ...plan, nodeOptions: ["--import", PROBE] }));
+    return new CountedCluster(await BenchCluster.start({ ...plan, nodeOptions: NODE_OPTIONS }));
   }
 
   /** Counts the work while each client of the load sends `rounds` requests. */
