@@ -14,9 +14,6 @@ const BUDGETS = [
   { load: "get-64", rounds: 16, calls: 1_300, readsAndWrites: 5, bytesWritten: 1_500 },
 ];
 
-/** A pause of the machine splits batches, and so only adds work. Code that does more work exceeds its budget in every attempt. */
-const ATTEMPTS = { retry: 2 };
-
 describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
   let cluster: CountedCluster | undefined;
   beforeAll(async () => {
@@ -24,23 +21,19 @@ describe.runIf(process.platform === "linux")("a cluster with the defaults of des
   });
   afterAll(() => cluster?.stop());
 
-  test.for(BUDGETS)(
-    "stays within its budgets under the load $load",
-    ATTEMPTS,
-    async (budget, { annotate }) => {
-      if (cluster === undefined) throw new Error("the cluster has not started");
-      const { all, withoutIdle } = await cluster.count(parseLoad(budget.load), budget.rounds);
-      const { calls, reads, writes, bytesWritten } = withoutIdle;
-      const counts = { calls, readsAndWrites: reads + writes, bytesWritten };
-      await annotate(
-        JSON.stringify(counts, (_, value) => (typeof value === "number" ? rounded(value) : value)),
-      );
+  test.for(BUDGETS)("stays within its budgets under the load $load", async (budget, { annotate }) => {
+    if (cluster === undefined) throw new Error("the cluster has not started");
+    const { all, withoutIdle } = await cluster.count(parseLoad(budget.load), budget.rounds);
+    const { calls, reads, writes, bytesWritten } = withoutIdle;
+    const counts = { calls, readsAndWrites: reads + writes, bytesWritten };
+    await annotate(
+      JSON.stringify(counts, (_, value) => (typeof value === "number" ? rounded(value) : value)),
+    );
 
-      expect(Math.min(...Object.values(all)), "the least count").toBeGreaterThan(0);
-      for (const name of ["calls", "readsAndWrites", "bytesWritten"] as const)
-        expect.soft(counts[name], name).toBeLessThanOrEqual(budget[name]);
-    },
-  );
+    expect(Math.min(...Object.values(all)), "the least count").toBeGreaterThan(0);
+    for (const name of ["calls", "readsAndWrites", "bytesWritten"] as const)
+      expect.soft(counts[name], name).toBeLessThanOrEqual(budget[name]);
+  });
 });
 
 test("the page on speed shows the recorded runs: npm run bench:page writes it anew", () => {

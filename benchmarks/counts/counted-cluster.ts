@@ -56,8 +56,8 @@ interface Period {
 }
 
 const PROBE = new URL("./probe.mjs", import.meta.url).href;
-/** Each step of V8's incremental marking wakes the event loop by a write and a read, so one collection would add thousands of both. */
-const NODE_OPTIONS = ["--import", PROBE, "--no-incremental-marking"];
+/** Each task of V8's threads and each marking step wakes the event loop by a write. One garbage collection would add thousands of them. */
+const NODE_OPTIONS = ["--import", PROBE, "--single-threaded", "--no-incremental-marking"];
 const PROBE_MILLIS_MAX = 60_000;
 /** The time that backups get for their work after the last reply. */
 const SETTLE_MILLIS = 250;
