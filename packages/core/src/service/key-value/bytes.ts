@@ -27,6 +27,13 @@ export function readChoice<T>(input: Reader, choices: readonly T[], first = 0): 
   return choice;
 }
 
+/** Reads a count, and then so many items of at least one byte each. */
+export function readList<T>(input: Reader, read: (input: Reader) => T, max: number = input.remaining): T[] {
+  const items: T[] = [];
+  for (let left = input.count(max, 1); left > 0; left -= 1) items.push(read(input));
+  return items;
+}
+
 /** The keys from `start` (inclusive) to `end` (exclusive). */
 export interface Interval {
   readonly start: Uint8Array;

@@ -4,12 +4,20 @@ import { DecodeError, Reader } from "../../wire/reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
 import { MalformedOperation } from "../service.ts";
-import { readChoice, type Selection } from "./bytes.ts";
+import { readChoice, readList, type Selection } from "./bytes.ts";
 import { KEY_BYTES_MAX, STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 
 export const OPERATORS = ["=", "!=", "<", ">"] as const;
-const TARGETS = ["value", "digest", "exists", "version", "createRevision", "modRevision", "lease"] as const;
-const STEPS = ["get", "range", "put", "delete", "deleteRange"] as const;
+export const TARGETS = [
+  "value",
+  "digest",
+  "exists",
+  "version",
+  "createRevision",
+  "modRevision",
+  "lease",
+] as const;
+export const STEPS = ["get", "range", "put", "delete", "deleteRange"] as const;
 const REQUESTS = [
   "transaction",
   "grant",
@@ -29,11 +37,6 @@ const NUMBER_MAX = 2 ** 48 - 1;
 const MARGIN_BYTES = 64;
 
 export type Operator = (typeof OPERATORS)[number];
-
-/** Whether an operator holds between two things, of which the first is lower if `order` is negative. */
-export function satisfies(operator: Operator, order: number): boolean {
-  return { "=": order === 0, "!=": order !== 0, "<": order < 0, ">": order > 0 }[operator];
-}
 
 /** A condition on one key. `digest` is the SHA-256 of the value, and `exists` is 0 or 1. */
 export type Comparison = { readonly key: string; readonly operator: Operator } & (
@@ -224,16 +227,9 @@ function readRequest(input: Reader): StoreRequest {
     };
   }
   if (type !== "transaction") return { type, lease: input.u48() };
-  const list = <T>(read: (input: Reader) => T): T[] =>
-    Array.from({ length: input.count(STORE_LIMITS.stepsMax, 1) }, () => read(input));
-  const withRevisions = input.flag();
-  return {
-    type,
-    withRevisions,
-    compare: list(readComparison),
-    success: list(readStep),
-    failure: list(readStep),
-  };
+  const list = <T>(read: (input: Reader) => T): T[] => readList(input, read, STORE_LIMITS.stepsMax);
+  const [withRevisions, compare] = [input.flag(), list(readComparison)];
+  return { type, withRevisions, compare, success: list(readStep), failure: list(readStep) };
 }
 
 function readComparison(input: Reader): Comparison {

@@ -1,6 +1,6 @@
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import { readChoice } from "./bytes.ts";
+import { readChoice, readList } from "./bytes.ts";
 import { KEY_BYTES_MAX, STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 
 /** The metadata of a key: the revisions of its creation and its last change, its version and its lease. */
@@ -126,16 +126,8 @@ function writeStepResult(out: Writer, result: StepResult): void {
   out.u8(STEP_RESULTS.indexOf(result.type));
   if (result.type === "get") writeOptional(out, result.stored);
   else if (result.type === "deleteRange") out.u32(result.deleted).u8(Number(result.more));
-  else if (result.type === "range") {
-    const bytes = result.entries.reduce(
-      (sum, { key, value }) => sum + LISTED_BYTES + key.length + value.length,
-      5,
-    );
-    out.reserve(bytes).u32(result.entries.length);
-    for (const { key, revisions, value } of result.entries)
-      writeRevisions(out.bytes(key), revisions).bytes(value);
-    out.u8(Number(result.more));
-  } else out.u8(Number(result.existed));
+  else if (result.type === "range") writeListed(out, result.entries).u8(Number(result.more));
+  else out.u8(Number(result.existed));
 }
 
 function writeOptional(out: Writer, stored: Stored | null): Writer {
@@ -148,16 +140,11 @@ function readResult(input: Reader): StoreResult {
   if (type === "revoked") return { type, revision: input.u48(), deleted: input.u32() };
   if (type === "lease") {
     const [lease, ttlMillis, remainingMillis] = [input.u48(), input.u48(), input.u48()];
-    const keys = readList(input, STORE_LIMITS.leaseKeysMax, () => input.bytes(KEY_BYTES_MAX));
+    const keys = readList(input, () => input.bytes(KEY_BYTES_MAX), STORE_LIMITS.leaseKeysMax);
     return { type, lease, ttlMillis, remainingMillis, keys };
   }
   const [revision, succeeded] = [input.u48(), input.flag()];
-  return {
-    type,
-    revision,
-    succeeded,
-    results: readList(input, STORE_LIMITS.stepsMax, () => readStepResult(input)),
-  };
+  return { type, revision, succeeded, results: readList(input, readStepResult, STORE_LIMITS.stepsMax) };
 }
 
 function readStepResult(input: Reader): StepResult {
@@ -165,18 +152,23 @@ function readStepResult(input: Reader): StepResult {
   if (type === "get") return { type, stored: input.flag() ? readStored(input) : null };
   if (type === "deleteRange") return { type, deleted: input.u32(), more: input.flag() };
   if (type !== "range") return { type, existed: input.flag() };
-  const entries = readList(input, STORE_LIMITS.rangeKeysMax, () => ({
-    key: input.bytes(KEY_BYTES_MAX),
-    revisions: readRevisions(input),
-    value: input.bytes(VALUE_BYTES_MAX),
-  }));
-  return { type, entries, more: input.flag() };
+  return { type, entries: readList(input, readListed, STORE_LIMITS.rangeKeysMax), more: input.flag() };
 }
 
 function readStored(input: Reader): Stored {
   return { revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
 }
 
-function readList<T>(input: Reader, countMax: number, read: () => T): T[] {
-  return Array.from({ length: input.count(countMax, 1) }, read);
+/** Writes the keys of a range with their count, for either API. */
+export function writeListed(out: Writer, entries: readonly Listed[]): Writer {
+  const bytes = entries.reduce((sum, { key, value }) => sum + LISTED_BYTES + key.length + value.length, 5);
+  out.reserve(bytes).u32(entries.length);
+  for (const { key, revisions, value } of entries) writeRevisions(out.bytes(key), revisions).bytes(value);
+  return out;
+}
+
+/** Reads one key of a range. */
+export function readListed(input: Reader): Listed {
+  const key = input.bytes(KEY_BYTES_MAX);
+  return { key, revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
 }

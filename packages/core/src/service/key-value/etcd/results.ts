@@ -1,16 +1,15 @@
-import { LIMITS } from "../../../wire/limits.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { readChoice } from "../bytes.ts";
+import { readChoice, readList } from "../bytes.ts";
 import { type Replaced, readReplaced, writeReplaced } from "../change-history.ts";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../limits.ts";
+import { KEY_BYTES_MAX } from "../limits.ts";
 import {
   decodeResult,
   encodeResult,
   type Listed,
-  readRevisions,
+  readListed,
   type StoreResult,
-  writeRevisions,
+  writeListed,
 } from "../results.ts";
 
 const RESULTS = [
@@ -98,9 +97,7 @@ function writeBranch(out: Writer, { succeeded, results }: BranchResult): void {
   writeList(out.u8(Number(succeeded)), results, (result) => {
     out.u8(STEP_RESULTS.indexOf(result.type));
     if (result.type === "transaction") return writeBranch(out, result);
-    writeList(out.u48(result.revision).u32(result.count), result.entries, ({ key, revisions, value }) =>
-      writeRevisions(out.bytes(key), revisions).bytes(value),
-    );
+    writeListed(out.u48(result.revision).u32(result.count), result.entries);
     out.u8(Number(result.next !== null));
     if (result.next !== null) out.bytes(result.next);
   });
@@ -137,22 +134,7 @@ function readStepResult(input: Reader): EtcdStepResult {
   return { type, revision, count, entries, next: input.flag() ? input.bytes(KEY_BYTES_MAX) : null };
 }
 
-function readListed(input: Reader): Listed {
-  return {
-    key: input.bytes(KEY_BYTES_MAX),
-    revisions: readRevisions(input),
-    value: input.bytes(VALUE_BYTES_MAX),
-  };
-}
-
 function writeList<T>(out: Writer, items: readonly T[], write: (item: T) => void): void {
   out.u32(items.length);
   for (const item of items) write(item);
-}
-
-function readList<T>(input: Reader, read: (input: Reader) => T): T[] {
-  const count = input.count(LIMITS.resultBytesMax, 1);
-  const items: T[] = [];
-  while (items.length < count) items.push(read(input));
-  return items;
 }

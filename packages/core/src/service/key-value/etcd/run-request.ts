@@ -4,12 +4,13 @@ import { MalformedOperation } from "../../service.ts";
 import type { Rights } from "../access.ts";
 import { contains, intervalOfPrefix, NO_BYTES } from "../bytes.ts";
 import { type ChangeHistory, REPLACED_BYTES, type Replaced } from "../change-history.ts";
+import { checkTransaction } from "../evaluator.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { atomically, type RequestContext, runOnDraft } from "../run-request.ts";
 import type { StoreDraft } from "../store-draft.ts";
 import { type BlindPut, type EtcdRequest, isEtcdQuery } from "./requests.ts";
 import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.ts";
-import { checkEtcdAccess, EtcdTransactionRun } from "./run-transaction.ts";
+import { EtcdTransactionRun } from "./run-transaction.ts";
 
 /** The size of a result with changes, apart from the changes. */
 const CHANGES_HEAD_BYTES = 23;
@@ -39,7 +40,7 @@ function expectedChanges(request: EtcdRequest): number {
 }
 
 function checkAccess(request: EtcdRequest, rights: Rights): void {
-  if (request.type === "transaction") checkEtcdAccess(request, rights);
+  if (request.type === "transaction") checkTransaction(request, rights);
   else if (request.type === "puts") for (const { key } of request.puts) rights.checkKey("write", key);
   else if (request.type === "compact") rights.checkInterval("write", intervalOfPrefix(NO_BYTES));
   else if ("keys" in request) rights.checkInterval("read", request.keys);

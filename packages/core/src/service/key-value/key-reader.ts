@@ -1,18 +1,18 @@
-import { present } from "../../../kernel/invariant.ts";
-import { decodeUtf8 } from "../../../wire/utf8.ts";
-import { compareBytes, type Interval, remainderOf } from "../bytes.ts";
-import type { ChangeHistory, PastChange } from "../change-history.ts";
-import { ETCD_LIMITS, STORE_LIMITS } from "../limits.ts";
-import { StoreRefusal } from "../refusal.ts";
-import type { Revisions } from "../results.ts";
-import type { StoreDraft } from "../store-draft.ts";
+import { present } from "../../kernel/invariant.ts";
+import { decodeUtf8 } from "../../wire/utf8.ts";
+import { compareBytes, type Interval, remainderOf } from "./bytes.ts";
+import type { PastChange } from "./change-history.ts";
+import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
+import { StoreRefusal } from "./refusal.ts";
+import type { Revisions } from "./results.ts";
+import type { StoreDraft } from "./store-draft.ts";
 
 /** The index is read in batches of this many keys, because a reader may stop at any key. */
 const BATCH_KEYS = 256;
 /** Reading this many bytes of a value counts as the visit of one more key. */
 const BYTES_PER_VISIT = 4096;
 
-/** A key with its etcd revisions. `copy` is the value, if that is at hand. */
+/** A key with its revisions. `copy` is the value, if that is at hand. */
 export interface VisitedKey {
   readonly key: Uint8Array;
   readonly revisions: Revisions;
@@ -22,13 +22,12 @@ export interface VisitedKey {
 /** Reads keys at the newest or an older revision, and counts the work of one transaction. */
 export class KeyReader {
   readonly #draft: StoreDraft;
-  readonly #history: ChangeHistory;
-  #visitsLeft: number = ETCD_LIMITS.visitedKeysMax;
+  #visitsLeft: number;
   #changesLeft: number = ETCD_LIMITS.historyChangesMax + STORE_LIMITS.changesMax;
 
-  constructor(draft: StoreDraft, history: ChangeHistory) {
+  constructor(draft: StoreDraft, visitsMax: number) {
     this.#draft = draft;
-    this.#history = history;
+    this.#visitsLeft = visitsMax;
   }
 
   /** Counts the visit of one key. Returns false if the transaction may visit no more keys. */
@@ -43,7 +42,7 @@ export class KeyReader {
     return value;
   }
 
-  /** The keys of an interval in ascending order, as they were at a revision that is not compacted. The revision 0 is the newest. */
+  /** The keys of an interval in ascending order, as they were at an etcd revision that is not compacted. The revision 0 is the newest. */
   *keysAt(interval: Interval, revision = 0): Generator<VisitedKey> {
     const undone = revision === 0 ? [] : this.#firstChangesAfter(revision, interval);
     for (const current of this.#currentKeys(interval)) {
@@ -72,7 +71,8 @@ export class KeyReader {
   /** For each key of the interval that has changed after a revision, its first such change. The keys are in descending order. */
   #firstChangesAfter(revision: number, interval: Interval): PastChange[] {
     const first = new Map<string, PastChange>();
-    const { changes, visited } = this.#history.changesAfter(revision, interval);
+    const history = present(this.#draft.history, "a history for an old revision");
+    const { changes, visited } = history.changesAfter(revision, interval);
     this.#changesLeft -= visited;
     if (this.#changesLeft < 0) {
       const limit = `one transaction may look back over ${ETCD_LIMITS.historyChangesMax} changes`;
