@@ -170,6 +170,31 @@ test.concurrent("etcdctl's lock and election admit one at a time", async () => {
   }
 });
 
+test("POST /locks waits while etcdctl holds the lock under a lease whose hexadecimal id differs", async () => {
+  const post = (path: string): Promise<Response> =>
+    fetch(`${gateway.url}${path}`, { method: "POST", headers: { Authorization: `Bearer ${TOKEN}` } });
+  const leases = await Promise.all(
+    Array.from({ length: 10 }, () => client.leaseClient.leaseGrant({ TTL: 600 })),
+  );
+  const holder = start("lock shared");
+  await until("etcdctl has the lock", () => holder.output.startsWith("shared/"));
+  const lease = leases.find(({ ID }) => holder.output.trim() !== `shared/${ID}`)?.ID;
+  const contenders = (): Promise<number> => client.getAll().prefix("shared/").count();
+  let isHeld = false;
+  const lock = async (): Promise<boolean> => {
+    isHeld = (await post(`/locks/shared?lease=${lease}`)).ok;
+    return isHeld;
+  };
+  const locked = until("the HTTP client has the lock", lock);
+  await until("the HTTP client waits", async () => (await contenders()) === 2);
+  await etcdctl("get shared");
+  expect(isHeld).toBe(false);
+  holder.child.kill("SIGINT");
+  await locked;
+  expect(await contenders()).toBe(1);
+  await Promise.all(leases.map(({ ID }) => client.leaseClient.leaseRevoke({ ID })));
+});
+
 test("etcd3's lock, election and software transactions work", async () => {
   const lock = await client.lock("resource").acquire();
   await expect(client.lock("resource").acquire()).rejects.toThrow(EtcdLockFailedError);

@@ -1,4 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import { bytesOf } from "@destiny/client/store/parse-transaction";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/service/key-value";
 import { encodePutCommand } from "@destiny/core/service/key-value/plain-operations";
@@ -9,7 +11,6 @@ import type { Call } from "./call.ts";
 import type { EmittedEvent } from "./emitted-event.ts";
 import { DestinyError } from "./errors.ts";
 import { type EventOptions, eventStream, serviceEvents } from "./events.ts";
-import { bytesOf } from "./store/arguments.ts";
 import { CALL_NAMES } from "./store/option-names.ts";
 import { Store } from "./store/store.ts";
 import type { PutOptions } from "./store/types.ts";

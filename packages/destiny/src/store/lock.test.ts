@@ -115,3 +115,16 @@ test("a waiter outlasts an outage that ends its lease, and is never told of a lo
     true,
   ]);
 });
+
+test("a client waits for a holder whose key has the lease in hexadecimal, as etcd writes it", async () => {
+  const { db } = client("a");
+  for (let count = 0; count < 10; count += 1) await db.grantLease(60_000);
+  await db.put("job/a", "", { lease: 10 });
+  const got = vi.fn();
+  void db.lock("job").then(got);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(got).not.toHaveBeenCalled();
+  await db.revokeLease(10);
+  await vi.advanceTimersByTimeAsync(10);
+  expect(got).toHaveBeenCalledWith(expect.objectContaining({ key: "job/11" }));
+});

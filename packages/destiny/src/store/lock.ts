@@ -1,11 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import {
+  awaitTurn,
+  contendersOf,
+  type Listing,
   type LockEntry,
   lockKeyOf,
-  lockQueueOf,
   lockRangeOf,
-} from "@destiny/core/service/key-value/lock-queue";
+} from "@destiny/client/store/lock-queue";
 import { quoted } from "@destiny/core/service/key-value/refusal";
 import { DestinyError, type ErrorCode, hasCode } from "../errors.ts";
 import { badArgument, checkNames } from "./arguments.ts";
@@ -21,14 +23,6 @@ const TIMER_MILLIS_MAX = 2 ** 31 - 1;
 /** The errors of calls that a waiting client outlasts. */
 const PASSING: readonly ErrorCode[] = ["TIMEOUT", "OVERLOADED"];
 const RETRY_MILLIS = 100;
-
-/** A client's place in the queue of a lock. */
-interface Place {
-  readonly name: string;
-  readonly key: string;
-  /** The revision at which the key was created. */
-  readonly token: number;
-}
 
 /**
  * Takes a lock as etcd does. Each client puts the key `name/LEASE` under a lease of its own, and the key that was created first holds the
@@ -123,7 +117,16 @@ async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: A
       lease.lose(hasChanged ? `the key ${quoted(key)} was deleted or replaced` : "the connection was closed"),
     (error: Error) => lease.lose(`the key ${quoted(key)} cannot be watched: ${error.message}`, error),
   );
-  await awaitTurn(store, { name, key, token }, lease, signal);
+  const turn = await awaitTurn({
+    isOwn: (entry) => entry.key === key && entry.createRevision === token,
+    list: () => patiently(() => queueOf(store, name, signal), signal),
+    waitFor: (before, after) =>
+      nextChange(store, before, after, signal).then(
+        () => signal.throwIfAborted(),
+        (error: unknown) => (hasCode(error, "CURSOR_TOO_OLD") ? undefined : Promise.reject(error)),
+      ),
+  });
+  if (turn === null) lease.lose(`the key ${quoted(key)} was deleted or replaced`);
   await lease.guard(signal);
   const release = (): Promise<void> => lease.revoke();
   return {
@@ -134,40 +137,15 @@ async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: A
   };
 }
 
-async function awaitTurn(
-  store: StoreCalls,
-  place: Place,
-  lease: KeptLease,
-  signal: AbortSignal,
-): Promise<void> {
-  for (;;) {
-    const { queue, revision } = await patiently(() => queueOf(store, place.name, signal), signal);
-    const index = queue.findIndex(
-      ({ key, createRevision }) => key === place.key && createRevision === place.token,
-    );
-    if (index < 0) lease.lose(`the key ${quoted(place.key)} was deleted or replaced`);
-    signal.throwIfAborted();
-    const before = queue[index - 1];
-    if (before === undefined) return;
-    await nextChange(store, before.key, revision, signal).catch((error: unknown) => {
-      if (!hasCode(error, "CURSOR_TOO_OLD")) throw error;
-    });
-  }
-}
-
-/** The keys that hold or wait for a lock, in their turn, and the revision of the first page. Other keys under the name do not count. */
-async function queueOf(
-  store: StoreCalls,
-  name: string,
-  signal: AbortSignal,
-): Promise<{ queue: LockEntry[]; revision: number }> {
+/** The keys that hold or wait for a lock, and the revision of the first page. Other keys under the name do not count. */
+async function queueOf(store: StoreCalls, name: string, signal: AbortSignal): Promise<Listing> {
   const entries: LockEntry[] = [];
   let revision = 0;
   for await (const page of store.pages({ ...lockRangeOf(name), signal })) {
     revision ||= page.revision;
     entries.push(...page.entries);
   }
-  return { queue: lockQueueOf(name, entries), revision };
+  return { entries: contendersOf(name, entries), revision };
 }
 
 /** Resolves with true at the next change of a key, and with false if the signal or the connection ends first. */

@@ -1,4 +1,5 @@
 import type { Sequencing } from "@destiny/client/calls/sequencing";
+import { bytesOf, deletionOf, rangeOf, transactionOf } from "@destiny/client/store/parse-transaction";
 import {
   encodeRequest,
   hasShortResult,
@@ -14,16 +15,7 @@ import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Call } from "../call.ts";
 import { DestinyError } from "../errors.ts";
 import type { CallOptions, Operation, Reading } from "../transport.ts";
-import {
-  badArgument,
-  bytesOf,
-  callOptionsOf,
-  checkNames,
-  deletionOf,
-  rangeOf,
-  requestOf,
-  transactionOf,
-} from "./arguments.ts";
+import { badArgument, callOptionsOf, checkNames, requestOf } from "./arguments.ts";
 import { acquireLock } from "./lock.ts";
 import {
   CALL_NAMES,

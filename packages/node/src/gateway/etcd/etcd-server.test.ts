@@ -385,3 +385,27 @@ test("the service Lock admits contenders in their order, and drops those who hav
   expect(await ask("Lock/Lock", { name: b("n") })).toMatchObject({ key: b("n/5") });
   expect(await ask("Lock/Lock", { name: b("n"), lease: 99 })).toMatch(/lease not found/);
 });
+
+test.each([11, 16])(
+  "the service Lock with the lease %i and POST /locks with the lease 10 exclude each other",
+  async (lease) => {
+    await open();
+    for (let count = 0; count < 16; count += 1) await ask("Lease/LeaseGrant", { ttl: 60 });
+    const key = b(`m/${lease.toString(16)}`);
+    const waits = vi.spyOn(bed.context.backend.events, "read");
+    await ask("Lock/Lock", { name: b("m"), lease });
+    await bed.ask("DELETE /locks/m?lease=10");
+    const native = bed.ask("POST /locks/m?lease=10");
+    await expect.poll(() => waits.mock.calls.length, { timeout: 20_000 }).toBe(1);
+    await ask("Lock/Unlock", { key });
+    await native;
+    // The first request may have ended with 423 on a slow machine.
+    expect((await bed.ask("POST /locks/m?lease=10")).body).toMatchObject({ key: "m/10" });
+
+    const second = ask("Lock/Lock", { name: b("m"), lease });
+    await expect.poll(() => waits.mock.calls.length, { timeout: 20_000 }).toBe(2);
+    await bed.ask("DELETE /locks/m?lease=10");
+    expect(await second).toMatchObject({ key });
+    expect(await ask("KV/Range", ALL)).toMatchObject({ kvs: [{ key, lease }] });
+  },
+);

@@ -1,13 +1,14 @@
+import { awaitTurn, type Listing, type LockEntry } from "@destiny/client/store/lock-queue";
 import type { Interval } from "@destiny/core/service/key-value/bytes";
-import { NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
+import { type EtcdRange, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
 import { ofType } from "../store/ask-store.ts";
+import { nextChange } from "../store/lock-route.ts";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { GrpcCall } from "./grpc-call.ts";
 import { type Int64, leaseIdOf, numberOf } from "./messages.ts";
 import { checkedKeyToPut, intervalOfRange } from "./store-steps.ts";
 import type { WatchSettings } from "./watch-stream.ts";
-import { WatchedEvents } from "./watched-events.ts";
 
 /** A lock that is asked for without a lease gets one of this length, as in etcd. Nobody renews that lease. */
 const OWN_LEASE_MILLIS = 60_000;
@@ -30,18 +31,24 @@ export class LockService {
     const queue = intervalOfRange({ key: checkedKeyToPut(named("/")), rangeEnd: named("0") });
     const lease = numberOf(request.lease) === 0 ? await this.#grant() : leaseIdOf(request.lease);
     const key = checkedKeyToPut(named(`/${lease.toString(16)}`));
-    const compare = [
-      { keys: intervalOfKey(key), target: "createRevision", operator: "=", operand: 0 },
-    ] as const;
-    const success = [{ type: "put", key, value: Buffer.alloc(0), lease, withPrevious: false }] as const;
-    await this.#store.ask({ type: "transaction", compare, success, failure: [] }, "transaction");
-    let revision: number | null = null;
+    const [keys, name] = [intervalOfKey(key), key.toString("latin1")];
+    const gone = new AbortController();
+    call.onClose(() => gone.abort());
+    const waitFor = (other: string, revision: number): Promise<void> =>
+      this.#awaitChange(Buffer.from(other, "latin1"), revision, call, gone.signal);
+    for (let at = await this.#join(keys, lease); at !== null; at = await this.#join(keys, lease))
+      await waitFor(name, at);
     try {
-      revision = await this.#awaitTurn(queue, key, call);
-      return { header: this.#store.header(revision ?? 0), key };
-    } finally {
+      const isOwn = (entry: LockEntry): boolean => entry.key === name && [0, lease].includes(entry.lease);
+      const turn = await awaitTurn({ isOwn, list: () => this.#list(queue), waitFor });
+      if (turn === null || call.isOver) throw new GrpcError(Status.Unknown, "mutex: session is expired");
+      return { header: this.#store.header(turn.revision), key };
+    } catch (error) {
       // A client that gets no key cannot unlock. If this call fails too, the key goes with its lease.
-      if (revision === null) await this.unlock({ key }).catch(() => undefined);
+      const compare = [{ keys, target: "lease", operator: "=", operand: lease }] as const;
+      const success = [{ type: "delete", keys, withPrevious: false }] as const;
+      await this.#store.execute({ type: "transaction", compare, success, failure: [] }).catch(() => null);
+      throw error;
     }
   }
 
@@ -54,50 +61,36 @@ export class LockService {
     return { header: this.#store.header(revision) };
   }
 
-  /** Resolves with the revision at which the key is the oldest of the queue, or with null if the client has gone. */
-  async #awaitTurn(queue: Interval, key: Buffer, call: GrpcCall): Promise<number | null> {
-    const gone = new AbortController();
-    call.onClose(() => gone.abort());
-    for (;;) {
-      const { revision, entries, next } = await this.#store.runAlone({
-        type: "range",
-        keys: queue,
-        revision: 0,
-        take: NUMBER_MAX,
-        withValues: false,
-      });
-      if (call.isOver) return null;
-      if (next !== null)
-        throw etcdError("too large", "the lock has more contenders than fit into one result");
-      const ordered = entries.toSorted((a, b) => a.revisions.createRevision - b.revisions.createRevision);
-      const place = ordered.findIndex((entry) => key.equals(entry.key));
-      if (place < 0) throw new GrpcError(Status.Unknown, "mutex: session is expired");
-      const before = ordered[place - 1];
-      if (before === undefined) return revision;
-      await this.#awaitChange(intervalOfKey(new Uint8Array(before.key)), revision, call.address, gone.signal);
-    }
+  /** Creates a contender's key. Returns null, or the revision at which another lease has the key, as the lease 10 of a native lock has that of 16. */
+  async #join(keys: Interval, lease: number): Promise<number | null> {
+    const compare = [{ keys, target: "createRevision", operator: "=", operand: 0 }] as const;
+    const put = { type: "put", key: keys.start, value: Buffer.alloc(0), lease, withPrevious: false } as const;
+    const request = { type: "transaction", compare, success: [put], failure: [listingOf(keys)] } as const;
+    const { revision, answer } = await this.#store.ask(request, "transaction");
+    const found = answer.succeeded ? undefined : ofType(answer.results[0], "range").entries[0];
+    return [0, lease].includes(found?.revisions.lease ?? 0) ? null : revision;
   }
 
-  async #awaitChange(keys: Interval, revision: number, address: string, gone: AbortSignal): Promise<void> {
+  /** As in etcd, every key of the range is a contender. A key's text has one character for each byte. */
+  async #list(queue: Interval): Promise<Listing> {
+    const { revision, entries: found, next } = await this.#store.runAlone(listingOf(queue));
+    if (next !== null) throw etcdError("too large", "the lock has more contenders than fit into one result");
+    const entries = found.map((each) => ({
+      key: Buffer.from(each.key).toString("latin1"),
+      ...each.revisions,
+    }));
+    return { revision, entries };
+  }
+
+  async #awaitChange(key: Buffer, revision: number, call: GrpcCall, gone: AbortSignal): Promise<void> {
+    const keys = intervalOfKey(key);
     const { answer } = await this.#store.ask({ type: "locate", keys, revision: revision + 1 }, "located");
-    if (answer.compacted > revision || gone.aborted) return;
-    if (!this.#places.hasRoom(address))
-      throw etcdError("busy", "this address has reached its share of watches");
-    const free = this.#places.take(address);
-    const done = new AbortController();
-    gone.addEventListener("abort", () => done.abort(), { signal: done.signal });
-    try {
-      const events = new WatchedEvents(this.#store.events, {
-        keys,
-        after: answer.after,
-        signal: done.signal,
-        onReady: () => undefined,
-      });
-      await events.peek();
-    } finally {
-      done.abort();
-      free();
+    if (answer.compacted <= revision && !call.isOver) {
+      if (!this.#places.hasRoom(call.address))
+        throw etcdError("busy", "this address has reached its share of watches");
+      await nextChange(this.#store.events, key, answer.after, gone).finally(this.#places.take(call.address));
     }
+    if (call.isOver) throw etcdError("stopped");
   }
 
   async #grant(): Promise<number> {
@@ -108,4 +101,8 @@ export class LockService {
 
 function intervalOfKey(key: Uint8Array): Interval {
   return intervalOfRange({ key, rangeEnd: null });
+}
+
+function listingOf(keys: Interval): EtcdRange {
+  return { type: "range", keys, revision: 0, take: NUMBER_MAX, withValues: false };
 }

@@ -1,20 +1,23 @@
 import type { IncomingMessage } from "node:http";
 import { CursorTooOldError } from "@destiny/client/client-errors";
 import {
+  awaitTurn,
+  contendersOf,
+  type Listing,
   type LockEntry,
   lockKeyOf,
-  lockQueueOf,
   lockRangeOf,
-} from "@destiny/core/service/key-value/lock-queue";
-import { rangeStepOf } from "@destiny/core/service/key-value/range-steps";
-import { encodeKey, type RangeStep } from "@destiny/core/service/key-value/requests";
+} from "@destiny/client/store/lock-queue";
+import { rangeOf } from "@destiny/client/store/parse-transaction";
+import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
 import { sharingDeadline } from "../backend/execute.ts";
+import type { GatewayEvents } from "../backend/gateway-events.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
 import { badQuery, queryOf, wholeNumberOf } from "../http/target.ts";
-import { askStore, runStep, transact } from "./ask-store.ts";
+import { askStore, ofType, runStep, transact } from "./ask-store.ts";
 
 /**
  * `/locks/NAME?lease=ID`: `POST` waits for a lock, and `DELETE` releases it. The keys are those of the
@@ -32,7 +35,8 @@ export async function lockRoute(
     throw badQuery("A lock ends with a lease. Take one by POST /leases, and give its id as ?lease=ID.");
   const key = lockKeyOf(name, lease);
   if (request.method === "DELETE") {
-    const { headers } = await runStep({ type: "delete", key }, context);
+    const compare = [{ key, target: "lease", operator: "=", operand: lease }] as const;
+    const { headers } = await transact({ compare, success: [{ type: "delete", key }] }, context);
     return { status: 204, headers, body: "" };
   }
 
@@ -41,60 +45,49 @@ export async function lockRoute(
   const late = setTimeout(end, context.deadlineMillis / 2);
   try {
     const remaining = sharingDeadline(context);
-    // Put the key only if it does not have this lease yet, so that a repeated request keeps its place in the
-    // queue.
-    const compare = [{ key, target: "lease", operator: "!=", operand: lease }] as const;
-    const { result } = await transact(
-      { compare, success: [{ type: "put", key, value: new Uint8Array(0), lease }] },
-      remaining(),
-    );
-    // The put has not checked the lease, which may be from before a restore.
-    if (!result.succeeded) await askStore({ type: "timeToLive", lease }, "lease", remaining());
-    return await awaitTurn(name, key, remaining, signal);
+    const waitFor = async (other: string, after: number): Promise<void> => {
+      await nextChange(context.backend.events, encodeKey(other), after, signal);
+      if (!signal.aborted) return;
+      throw new HttpError(423, "locked", "Another lease holds the lock. Repeat the request to keep waiting.");
+    };
+    for (let at = await join(key, lease, remaining); at !== null; at = await join(key, lease, remaining))
+      await waitFor(key, at);
+    const isOwn = (entry: LockEntry): boolean => entry.key === key && entry.lease === lease;
+    const turn = await awaitTurn({ isOwn, list: () => readLockQueue(name, remaining), waitFor });
+    if (turn !== null) return json({ key, token: turn.own.createRevision }, turn.headers);
+    const message = "The lease has ended, or its key was deleted, during the wait.";
+    throw new HttpError(404, "no-such-lease", message);
   } finally {
     clearTimeout(late);
     end();
   }
 }
 
-/** Waits until the key holds the lock, and answers with the key and the revision at which the key was created. */
-async function awaitTurn(
-  name: string,
-  key: string,
-  remaining: () => RouteContext,
-  signal: AbortSignal,
-): Promise<Answer> {
-  for (;;) {
-    const { queue, revision, headers } = await readLockQueue(name, remaining);
-    const index = queue.findIndex((place) => place.key === key);
-    const [own, before] = [queue[index], queue[index - 1]];
-    if (own === undefined) {
-      throw new HttpError(
-        404,
-        "no-such-lease",
-        "The lease has ended, or its key was deleted, during the wait.",
-      );
-    }
-    if (before === undefined) return json({ key, token: own.createRevision }, headers);
-    if (!signal.aborted) await nextChange(before.key, revision, remaining(), signal);
-    if (signal.aborted) {
-      throw new HttpError(423, "locked", "Another lease holds the lock. Repeat the request to keep waiting.");
-    }
-  }
+/**
+ * Creates a contender's key; a repeated request keeps its place. Returns null, or the revision at which another lease has the
+ * key: etcd's lock writes `NAME/10` for the lease 16.
+ */
+async function join(key: string, lease: number, remaining: () => RouteContext): Promise<number | null> {
+  const compare = [{ key, target: "lease", operator: "=", operand: 0 }] as const;
+  const put = { type: "put", key, value: new Uint8Array(0), lease } as const;
+  // A key without a lease is deleted first, because its age would put the contender before the holder.
+  const success = [{ type: "delete", key }, put] as const;
+  const { result } = await transact({ compare, success, failure: [{ type: "get", key }] }, remaining());
+  if (result.succeeded) return null;
+  // No put has checked the lease, which may be from before a restore.
+  await askStore({ type: "timeToLive", lease }, "lease", remaining());
+  return ofType(result.results[0], "get").stored?.revisions.lease === lease ? null : result.revision;
 }
 
-/**
- * The keys that hold or wait for a lock, the holder first, and the store's revision when the first page of
- * them was read.
- */
+/** The keys that hold or wait for a lock, and the revision of the first page. */
 async function readLockQueue(
   name: string,
   remaining: () => RouteContext,
-): Promise<{ queue: LockEntry[]; revision: number; headers: Answer["headers"] }> {
+): Promise<Listing & Pick<Answer, "headers">> {
   const entries: LockEntry[] = [];
   let revision = 0;
   let headers: Answer["headers"] = {};
-  let step: RangeStep = rangeStepOf(lockRangeOf(name));
+  let step = rangeOf(lockRangeOf(name));
   for (let more = true; more; ) {
     const page = await runStep(step, remaining());
     revision ||= page.revision;
@@ -106,19 +99,20 @@ async function readLockQueue(
       step = { ...step, after: key };
     }
   }
-  return { queue: lockQueueOf(name, entries), revision, headers };
+  return { entries: contendersOf(name, entries), revision, headers };
 }
 
 /** Resolves at the next change of a key, when the signal aborts, or if the changes are no longer kept. */
-async function nextChange(
-  key: string,
+export async function nextChange(
+  events: GatewayEvents,
+  key: Uint8Array,
   after: number,
-  { backend }: RouteContext,
   signal: AbortSignal,
 ): Promise<void> {
-  const filter = { key: encodeKey(key), isPrefix: false };
+  if (signal.aborted) return;
+  const filter = { key, isPrefix: false };
   try {
-    for await (const _ of backend.events.read({ after, filter, signal, present: () => null })) return;
+    for await (const _ of events.read({ after, filter, signal, present: () => null })) return;
   } catch (error) {
     if (!(error instanceof CursorTooOldError)) throw error;
   }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { deletionOf, rangeOf } from "@destiny/client/store/parse-transaction";
 import { present } from "@destiny/core/kernel/invariant";
 import { onlyReads } from "@destiny/core/service/key-value/requests";
 import type { RouteContext } from "../backend/backend.ts";
@@ -8,7 +9,7 @@ import { readJsonBody } from "../http/read-json.ts";
 import { flagOf, queryOf, wholeNumberOf } from "../http/target.ts";
 import { runStep, transact } from "./ask-store.ts";
 import { stepJson } from "./store-json.ts";
-import { deletionStepOf, pageStepOf, transactionOf } from "./transaction-schema.ts";
+import { parsed, transactionOfJson } from "./transaction-schema.ts";
 
 const RANGE_PARAMETERS = ["prefix", "from", "to", "limit"] as const;
 const PAGE_PARAMETERS = [...RANGE_PARAMETERS, "after", "reverse", "keysOnly", ...READ_PARAMETERS] as const;
@@ -25,7 +26,7 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
     reverse: flagOf("reverse", query.reverse),
     keysOnly: flagOf("keysOnly", query.keysOnly),
   };
-  const step = method === "DELETE" ? deletionStepOf(range) : pageStepOf(range);
+  const step = parsed(() => (method === "DELETE" ? deletionOf(range) : rangeOf(range)));
   const { result, revision, headers } = await runStep(step, withConsistency(request, context, query));
   const { type: _, ...body } = stepJson(step, result);
   return json({ ...body, revision }, headers);
@@ -35,9 +36,8 @@ export async function rangeRoute(request: IncomingMessage, context: RouteContext
 export async function transactionRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "POST") throw methodNotAllowedError("POST");
   const query = queryOf(request, READ_PARAMETERS);
-  const transaction = transactionOf(await readJsonBody(request));
-  if (!onlyReads({ type: "transaction", withRevisions: true, ...transaction }))
-    refuseConsistency(query, "This transaction");
+  const transaction = transactionOfJson(await readJsonBody(request));
+  if (!onlyReads(transaction)) refuseConsistency(query, "This transaction");
   const { result, headers } = await transact(transaction, withConsistency(request, context, query));
   const { succeeded, revision } = result;
   const steps = succeeded ? transaction.success : transaction.failure;

@@ -158,6 +158,14 @@ test("a lease keeps its keys while it is renewed", async () => {
   expect(await bed.ask(`POST /leases/${id}`)).toMatchObject({ status: 404, code: "no-such-lease" });
 });
 
+test("a contender whose key was plain data before still waits for the lock's holder", async () => {
+  await open([], { deadlineMillis: 600 });
+  const [first, second] = [await grant(), await grant()];
+  await bed.ask(`PUT /kv/job/${second}`, "data");
+  await bed.ask(`POST /locks/job?lease=${first}`);
+  expect((await bed.ask(`POST /locks/job?lease=${second}`)).status).not.toBe(200);
+});
+
 test("a lock has one holder, and a waiter that repeats its request keeps its turn", async () => {
   await open([], { deadlineMillis: 600 });
   const [first, second, third] = [await grant(), await grant(), await grant()];

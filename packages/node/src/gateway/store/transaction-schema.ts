@@ -1,32 +1,10 @@
+import { transactionOf } from "@destiny/client/store/parse-transaction";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
-import {
-  checkedRangeStepOf,
-  deleteRangeStepOf,
-  type GivenRange,
-} from "@destiny/core/service/key-value/range-steps";
-import {
-  type Comparison,
-  type DeleteRangeStep,
-  OPERATORS,
-  type RangeStep,
-  type Step,
-  type TransactionRequest,
-} from "@destiny/core/service/key-value/requests";
-import { fromHex } from "@destiny/core/wire/hex";
+import { OPERATORS, type TransactionRequest } from "@destiny/core/service/key-value/requests";
+import { MalformedOperation } from "@destiny/core/service/service";
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { z } from "zod";
 import { HttpError } from "../http/http-error.ts";
-
-const COMPARISON_TARGETS = [
-  "value",
-  "valueBase64",
-  "digest",
-  "exists",
-  "version",
-  "createRevision",
-  "modRevision",
-  "lease",
-] as const;
 
 const textShape = z.string().refine(isWellFormed, "Half of a surrogate pair is no text");
 const countShape = z.int().min(0);
@@ -78,7 +56,7 @@ export function transactionJsonSchema(): object {
  * Reads a transaction in the form that the library takes, with `valueBase64` for bytes. Throws an
  * {@link HttpError}.
  */
-export function transactionOf(body: unknown): Pick<TransactionRequest, "compare" | "success" | "failure"> {
+export function transactionOfJson(body: unknown): TransactionRequest {
   const { data, error } = transactionShape.safeParse(body);
   if (data === undefined) {
     const [issue] = error.issues;
@@ -87,73 +65,31 @@ export function transactionOf(body: unknown): Pick<TransactionRequest, "compare"
     );
   }
   const { compare = [], success = [], failure = [] } = data;
-  return {
-    compare: compare.flatMap(comparisonsOf),
-    success: success.map(stepOf),
-    failure: failure.map(stepOf),
-  };
+  const steps = { success: success.map(stepWithBytes), failure: failure.map(stepWithBytes) };
+  return parsed(() => transactionOf({ compare: compare.flatMap(comparisonsWithBytes), ...steps }));
 }
 
-/** The step that reads a page of a range. Throws an {@link HttpError} if `after` is of another range. */
-export function pageStepOf(range: GivenRange): RangeStep {
-  return checkedRangeStepOf(range, (message) => invalidTransactionError(`${message}.`));
-}
-
-/** The step that deletes a range. Throws an {@link HttpError} if the range has no bound. */
-export function deletionStepOf(range: GivenRange): DeleteRangeStep {
-  const step = deleteRangeStepOf(range);
-  if (step === null) {
-    throw invalidTransactionError(
-      "Deleting a range needs prefix, from or to. To delete all keys, give an empty prefix.",
-    );
+/** Runs a parser of transactions or ranges, and throws its refusal as an {@link HttpError}. */
+export function parsed<T>(parse: () => T): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof MalformedOperation ? invalidTransactionError(`${error.message}.`) : error;
   }
-  if (range.limit === 0) throw invalidTransactionError("The limit is at least 1.");
-  return step;
 }
 
-function comparisonsOf(given: z.infer<typeof comparisonShape>): Comparison[] {
-  const targets = COMPARISON_TARGETS.filter((target) => given[target] !== undefined);
-  if (targets.length === 0)
-    throw invalidTransactionError(`A comparison needs one of ${COMPARISON_TARGETS.join(", ")}.`);
-  return targets.flatMap((target) => {
-    const each = given[target];
-    const operands = typeof each === "object" ? Object.entries(each) : [["=", each] as const];
-    if (operands.length === 0)
-      throw invalidTransactionError(`The condition on ${target} needs one of ${OPERATORS.join(" ")}.`);
-    return operands.map(
-      ([operator, operand]) => ({ key: given.key, operator, ...operandOf(target, operand) }) as Comparison,
-    );
-  });
+/** A comparison with both `value` and `valueBase64` becomes two comparisons. */
+function comparisonsWithBytes({ valueBase64, ...rest }: z.infer<typeof comparisonShape>): object[] {
+  if (valueBase64 === undefined) return [rest];
+  const operands = Object.entries(typeof valueBase64 === "string" ? { "=": valueBase64 } : valueBase64);
+  const value = Object.fromEntries(operands.map(([name, text]) => [name, Buffer.from(text, "base64")]));
+  return [...(rest.value === undefined ? [] : [{ key: rest.key, value: rest.value }]), { ...rest, value }];
 }
 
-function operandOf(
-  target: (typeof COMPARISON_TARGETS)[number],
-  operand: unknown,
-): Pick<Comparison, "target" | "operand"> {
-  if (typeof operand !== "string")
-    return { target: target as Comparison["target"], operand: Number(operand) };
-  if (target === "digest") return { target, operand: fromHex(operand) };
-  return { target: "value", operand: Buffer.from(operand, target === "value" ? "utf8" : "base64") };
-}
-
-function stepOf(step: z.infer<typeof stepShape>): Step {
-  if (step.put !== undefined) return putStepOf(step.put, step);
-  if (Object.keys(step).length !== 1) throw invalidStepError();
-  if (step.get !== undefined) return { type: "get", key: step.get };
-  if (step.delete !== undefined) return { type: "delete", key: step.delete };
-  if (step.range !== undefined) return pageStepOf(step.range);
-  if (step.deleteRange !== undefined) return deletionStepOf(step.deleteRange);
-  throw invalidStepError();
-}
-
-function putStepOf(key: string, { put: _, lease = 0, ...rest }: z.infer<typeof stepShape>): Step {
-  const given = rest.value ?? rest.valueBase64;
-  if (given === undefined || Object.keys(rest).length !== 1) throw invalidStepError();
-  return { type: "put", key, value: Buffer.from(given, rest.value === undefined ? "base64" : "utf8"), lease };
-}
-
-function invalidStepError(): HttpError {
-  return invalidTransactionError(`A step is invalid. ${stepShape.description}`);
+function stepWithBytes({ valueBase64, ...rest }: z.infer<typeof stepShape>): object {
+  if (Number(valueBase64 !== undefined) + Number("value" in rest) !== Number("put" in rest))
+    throw invalidTransactionError(`A step is invalid. ${stepShape.description}`);
+  return valueBase64 === undefined ? rest : { ...rest, value: Buffer.from(valueBase64, "base64") };
 }
 
 function invalidTransactionError(message: string): HttpError {
