@@ -34,6 +34,23 @@ test.each([
   expect(given.map((each) => token.matches(each))).toEqual([true, true, false, false]);
 });
 
+test.each([
+  "#k7Qp2vX9mL4zR8wT",
+  "k7Qp=2vX9mL4zR8wT",
+  "k7Qp2vX9mL4zR8w=T",
+  "'k7Q!p2vX9mL4zR8w",
+  'k7Q!p2vX9mL4zR8w"',
+])("a file with only the password %s has that whole password as its token", (password) => {
+  for (const content of [`${password}\n`, `Bearer ${password}`]) {
+    const token = read(content);
+    expect([password, password.slice(1), password.slice(5)].map((each) => token.matches(each))).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  }
+});
+
 test("an invalid file keeps the earlier tokens, and a changed file replaces them without a signal", async () => {
   const [token, fresh] = [read(TOKEN), "f".repeat(32)];
   const [log, end] = [{ info: vi.fn(), warn: vi.fn() }, vi.fn()];
@@ -54,6 +71,9 @@ test("an invalid file keeps the earlier tokens, and a changed file replaces them
 
 test.each([
   ["", "has no token"],
+  ["# write the token here", "has no token"],
+  ["$DESTINY_GATEWAY_TOKEN", "has a placeholder"],
+  ["s", "has 1 character,"],
   ["secret", "has 6 characters"],
   ["s".repeat(1_025), "has 1025 characters"],
   [`${TOKEN}\r${TOKEN} ${TOKEN}`, "line 2, must have one token of ASCII"],
