@@ -1,7 +1,7 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
+import { REQUEST_BYTES_MAX, REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
 import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { Backlog, lateError } from "./backlog.ts";
@@ -316,5 +316,6 @@ function flawOf(operations: readonly Uint8Array[]): string | null {
     if (operation.length > operationBytesMax) return `an operation has at most ${operationBytesMax} bytes`;
     size += 4 + operation.length;
   }
-  return size > requestBytesMax ? `a request has at most ${requestBytesMax} bytes` : null;
+  // Both sizes include a session, so the operations have the same room at every level.
+  return size > REQUEST_BYTES_MAX ? `a request has at most ${requestBytesMax} bytes` : null;
 }

@@ -126,3 +126,10 @@ test("what a batch did not execute goes first the next time, or makes room if it
   queue.giveBack(batch, any);
   expect(spell(queue.take(any))).toEqual(["b1"]);
 });
+
+test("a request that would take the encoded batch above 2 MiB begins the next batch", () => {
+  const queue = new RequestQueue({ ...limits, bytesMax: 2 ** 26, batchBytes: 2 ** 20 });
+  for (const [at, bytes] of [2 ** 20 - 1, 2 ** 20, 200].entries())
+    queue.add(request("a", at + 1, bytes), true);
+  expect([spell(queue.take(any)), spell(queue.take(any))]).toEqual([["a1"], ["a2"]]);
+});

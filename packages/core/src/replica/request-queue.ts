@@ -1,12 +1,15 @@
 import { isWithinShare } from "../kernel/fair-share.ts";
 import type { Digest } from "../kernel/ids.ts";
-import type { Request } from "../wire/request.ts";
+import { LIMITS } from "../wire/limits.ts";
+import { REQUEST_BYTES_MAX, type Request } from "../wire/request.ts";
 import { inTurns, RequestSizes } from "./work/fair-batches.ts";
 
 /** An identity's further requests stay in the queue while 4 MiB of its requests are proposed, so that others need not wait behind more. */
 const PROPOSED_BYTES_MAX = 4_194_304;
 /** Shorter requests do not count against that limit. Verifying their signatures limits their rate. */
 const COUNTED_BYTES_MIN = 4_096;
+/** An encoded batch has its count and a length for each request. Up to this size, the largest request still fits. */
+const OPEN_BATCH_BYTES_MAX = LIMITS.batchBytesMax - REQUEST_BYTES_MAX - 8;
 const NONE = { count: 0, bytes: 0 } as const;
 
 export interface IntakeLimits {
@@ -85,16 +88,18 @@ export class RequestQueue {
     const batch: Request[] = [];
     const later: Request[] = [];
     let bytes = 0;
+    let fullBytes = batchBytes;
     for (const request of this.#queuedBytes > batchBytes ? inTurns(this.#queue) : this.#queue) {
-      if (bytes >= batchBytes || this.#proposed?.hasAtLeast(request.identity, PROPOSED_BYTES_MAX))
+      if (bytes >= fullBytes || this.#proposed?.hasAtLeast(request.identity, PROPOSED_BYTES_MAX))
         later.push(request);
       else if (may(request)) {
         batch.push(request);
         bytes += request.bytes.length;
+        fullBytes = Math.min(batchBytes, OPEN_BATCH_BYTES_MAX - 4 * batch.length);
         if (request.bytes.length >= COUNTED_BYTES_MIN) this.#countProposed(request);
       } else this.#park(request);
     }
-    this.#requeue(later, bytes < batchBytes);
+    this.#requeue(later, bytes < fullBytes);
     return batch;
   }
 

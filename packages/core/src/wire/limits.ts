@@ -2,7 +2,7 @@
 export const LIMITS = {
   /** The maximum size of one command's operation: 512 KiB. */
   operationBytesMax: 524_288,
-  /** The maximum size of one signed request with all its commands: 1 MiB. */
+  /** The maximum size of one signed request with all its commands, without its session: 1 MiB. */
   requestBytesMax: 1_048_576,
   /** The maximum number of commands in one signed request. */
   requestCommandsMax: 4096,

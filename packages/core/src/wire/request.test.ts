@@ -66,3 +66,16 @@ test("a bundle is refused if one of its operations exceeds the limit", () => {
   const { bytes } = Request.create(fields, digestOf, () => new Uint8Array(64));
   expect(() => read(bytes)).toThrow(/above its limit of 524288/);
 });
+
+test.each([0, 16])(
+  "with a session of %i bytes, two operations may have 1,048,462 bytes and no more",
+  (session) => {
+    const withBytes = (total: number) => () => {
+      const operations = [new Uint8Array(2 ** 19), new Uint8Array(total - 2 ** 19)];
+      const fields = { client: "a".repeat(32 + session), timestamp: TIMESTAMP, operations };
+      read(Request.create(fields, digestOf, () => new Uint8Array(64)).bytes);
+    };
+    expect(withBytes(1_048_462)).not.toThrow();
+    expect(withBytes(1_048_463)).toThrow("above its limit");
+  },
+);

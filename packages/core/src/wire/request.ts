@@ -1,6 +1,6 @@
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
-import type { Rules } from "../kernel/rules.ts";
+import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../kernel/rules.ts";
 import type { Authenticity } from "./check.ts";
 import { type ClientId, clientIdOf, SESSION_BYTES, sessionOf } from "./client-id.ts";
 import { mayBeControl } from "./control-operations.ts";
@@ -18,6 +18,16 @@ const COUNT_BITS = 13;
 const SESSION_HEADER_BYTES = HEADER_BYTES + 2 + SESSION_BYTES;
 /** The most bytes that a request has beside its operations and their lengths. */
 export const REQUEST_OVERHEAD_BYTES: number = SESSION_HEADER_BYTES + SIGNATURE_BYTES;
+
+/** The maximum size of a signed request at a feature level. The session takes no room from the operations. */
+function requestBytesMaxOf(rules: Rules): number {
+  return LIMITS.requestBytesMax + (rules.clientSessions ? SESSION_HEADER_BYTES - HEADER_BYTES : 0);
+}
+
+/** The maximum size of a request at any level. */
+export const REQUEST_BYTES_MAX: number = requestBytesMaxOf(rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL }));
+/** Replicas of every version must agree on whether a request without a session is well-formed. */
+const SESSIONLESS_BYTES_MAX = requestBytesMaxOf(rulesOf());
 /** The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's clock. */
 export const PREDECESSOR_DISTANCE_MAX: number = 2 ** (32 - COUNT_BITS) - 1;
 
@@ -155,7 +165,7 @@ export class Request implements Authenticity {
 
   /** Reads the next request. Its operations are views into the reader's bytes. Throws {@link DecodeError}. */
   static read(input: Reader, hash: Hash): Request {
-    const bytes = input.bytes(LIMITS.requestBytesMax);
+    const bytes = input.bytes(REQUEST_BYTES_MAX);
     const body = new Reader(bytes);
     const identity = body.digest();
     const timestamp = body.u48();
@@ -163,6 +173,7 @@ export class Request implements Authenticity {
     const count = word % 2 ** COUNT_BITS || body.u16();
     if (count === 0) throw new DecodeError("a request without commands");
     const client = word % 2 ** COUNT_BITS === 0 ? clientIdOf(identity, body.raw(SESSION_BYTES)) : identity;
+    if (bytes.length > SESSIONLESS_BYTES_MAX) checkHasSession(client);
     const distance = word >>> COUNT_BITS;
     if (count > LIMITS.requestCommandsMax) throw new DecodeError("more items than allowed");
     if (distance > 0 && distance >= timestamp)
@@ -185,6 +196,11 @@ export class Request implements Authenticity {
       bytes,
     });
   }
+}
+
+function checkHasSession(client: ClientId): void {
+  if (client.length === DIGEST_BYTES)
+    throw new DecodeError(`a request above its limit of ${SESSIONLESS_BYTES_MAX}`);
 }
 
 /** Whether all replicas of an epoch with these rules can decode the request. Earlier versions know no predecessors or sessions. */

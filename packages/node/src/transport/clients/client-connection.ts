@@ -9,8 +9,8 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import { encodeFrame, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
-import { LIMITS } from "@destiny/core/wire/limits";
 import type { Refusal } from "@destiny/core/wire/reply";
+import { REQUEST_BYTES_MAX } from "@destiny/core/wire/request";
 import { Countdown } from "@destiny/system/time/running-time";
 import type { ClientFault, ClientLimits } from "./options.ts";
 import { ReplyQueue } from "./reply-queue.ts";
@@ -22,7 +22,7 @@ import type { Traffic } from "./traffic.ts";
  */
 const HELLO_BYTES = 2 + 32 + 64;
 /** The limit for frames after the hello: version, kind, length and the largest request. */
-const MESSAGE_BYTES_MAX: number = 2 + 4 + LIMITS.requestBytesMax;
+const MESSAGE_BYTES_MAX: number = 2 + 4 + REQUEST_BYTES_MAX;
 /** Time that a refused client gets to read the refusal before the socket is destroyed. */
 const LINGER_MILLIS = 1_000;
 const KEEP_ALIVE_MILLIS = 15_000;
