@@ -62,3 +62,8 @@ test.each([{ prefix: "j" }, { from: "k2" }, { to: "k1" }])(
     expect(() => page(5, null, { ...range, after: "" })).not.toThrow();
   },
 );
+
+test("a descending page of a collection refuses an empty after from level 5", () => {
+  expect(page(4, null, { reverse: true, after: "" }).entries).toEqual([]);
+  expect(() => page(5, null, { reverse: true, after: "" })).toThrow("no key follows an empty after");
+});

@@ -43,6 +43,9 @@ export function checkIndexCursor(index: string, rows: Range, cursor: string, err
 /** Throws unless a page of this range of a collection can have ended with `after`. */
 export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
   const { after } = range;
+  // The empty text begins an ascending page, but a descending page would look like that of an empty range.
+  if (after === "" && range.reverse && !isKey(after))
+    throw errorOf(`with reverse, no key follows an empty after: ${REMEDY}`);
   if (!after) return;
   if (TAG.test(after) && isRow(rowInCursor(after)) && !isKey(after))
     throw errorOf(`after belongs to an index: ${REMEDY}`);
