@@ -31,6 +31,7 @@ const ALLOWED = new Set([
     "tls",
     "tty",
     "util",
+    "worker_threads",
     "zlib",
   ].map((name) => `node:${name}`),
 ]);

@@ -113,6 +113,39 @@ test.each([
   await program.end();
 });
 
+/** After SIGUSR2, every sync hangs. */
+const HANGING_DISK = `import fs from "node:fs"; import { syncBuiltinESMExports } from "node:module";
+  process.on("SIGUSR2", () => {
+    fs.fdatasyncSync = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    syncBuiltinESMExports();
+    console.log("the disk hangs");
+  });`;
+
+test("a signer whose disk hangs at SIGTERM names the disk and ends, and an idle signer goes on", {
+  timeout: 120_000,
+}, async () => {
+  const startNew = async (): ReturnType<typeof start> => {
+    const folder = scratch();
+    const preload = `--import=data:text/javascript,${encodeURIComponent(HANGING_DISK)}`;
+    const command = (verb: string) => [process.execPath, preload, join(ROOT, FILE), verb, "--dir", "signer"];
+    await run(folder, ...command("new"), "--address", "localhost");
+    const binding = [
+      "--cluster",
+      "ab".repeat(32),
+      "--host-certificate",
+      new X509Certificate(HOST.cert).fingerprint256,
+    ];
+    await run(folder, ...command("bind"), ...binding, "--replica", "0", "--instances", "4");
+    return start(folder, command("start"));
+  };
+  const [idle, { program }] = [await startNew(), await startNew()];
+  program.child.kill("SIGUSR2");
+  await until("the disk hangs", () => program.output.includes("the disk hangs"));
+  program.child.kill("SIGTERM");
+  await expect(program.end()).rejects.toThrow(/the disk of .*signer has not answered for 15 s/);
+  expect(await certify(idle.port, 1)).toMatchObject({ isCertified: true });
+});
+
 test("the one file refuses keys that need BLS, and says what to use", async () => {
   const args = ["new", "--dir", "signer", "--address", "localhost", "--certificates", "multisig"];
   await expect(run(scratch(), process.execPath, join(ROOT, FILE), ...args)).rejects.toThrow(/has no BLS/);

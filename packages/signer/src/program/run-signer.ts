@@ -14,6 +14,7 @@ import {
 } from "../folder/external-folder.ts";
 import { lockFolder } from "../folder/folder-lock.ts";
 import { openSigner } from "../signer.ts";
+import { watchDisk } from "./disk-watchdog.ts";
 import { Options } from "./options.ts";
 import { die, say, serveUntilStopped } from "./serve.ts";
 
@@ -80,6 +81,7 @@ async function start(args: readonly string[], cryptography: SignerCryptography):
   const folder = readBoundFolder(directory);
   // Opening the journal would stop a signer that runs in this folder, so the lock comes first.
   const unlock = await lockFolder(directory);
+  watchDisk(directory);
   const signer = openSigner(directory, { tier: "T2", cryptography, onFailure: die });
   await serveUntilStopped({
     signer,
