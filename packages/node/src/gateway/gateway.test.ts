@@ -320,6 +320,7 @@ test("a command that is refused behind a backlog of 6.2 s gets Retry-After: 7", 
 
 test.each([
   [OutcomeCode.ServiceFailed, 500, "service-failed"],
+  [OutcomeCode.Overloaded, 503, "busy"],
   [OutcomeCode.Malformed, 400, "bad-operation"],
   [OutcomeCode.ResultTooLarge, 413, "result-too-large"],
 ])("outcome %i is answered with %i %s", async (outcome, status, code) => {

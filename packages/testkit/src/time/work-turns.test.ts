@@ -1,3 +1,5 @@
+import { defaultParameters } from "@destiny/core/parameters";
+import { RequestHandler } from "@destiny/core/replica/request-handler";
 import { WORK_LIMITS } from "@destiny/core/replica/work/limits";
 import { collection } from "@destiny/core/service/collection";
 import { defineService } from "@destiny/core/service/define-service";
@@ -10,7 +12,7 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import { PagedMap } from "@destiny/core/service/paged-map";
 import type { Service } from "@destiny/core/service/service";
 import { SESSION_BYTES } from "@destiny/core/wire/client-id";
-import { decodeOutcome, OutcomeCode } from "@destiny/core/wire/reply";
+import { decodeOutcome, OutcomeCode, RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";
 import { keyOf, request, Stage } from "./stage.ts";
 
@@ -126,6 +128,28 @@ test("without room to wait, the operations beyond the turn fail as overloaded an
   expect(replies.flat().slice(4).map(decodeOutcome)).toEqual(
     Array(81).fill({ ok: false, code: OutcomeCode.Overloaded }),
   );
+});
+
+test("an identity with many deferred requests gets Busy until they have run, and another identity does not", () => {
+  const { stage } = open();
+  const replies: Reply[] = [];
+  const { clients, executor, time } = stage.state;
+  const handler = new RequestHandler({
+    ...{ self: 0, clients, executor, time, parameters: defaultParameters(3) },
+    orderer: { routing: { coordinatorOf: () => 0, away: [] } },
+    reply: (reply: Reply) => replies.push(reply),
+  } as unknown as ConstructorParameters<typeof RequestHandler>[0]);
+  const sessionOf = (name: string): string => keyOf("a") + name.padEnd(SESSION_BYTES);
+  const submit = (client: string): unknown => {
+    handler.submit(calls(client, ["cheap"]));
+    return replies.pop() ?? handler.takeBatch().length;
+  };
+  stage.execute(calls("a", ["long", "next"]));
+  expect(submit(sessionOf("early"))).toBe(1);
+  stage.execute(...numbered("", 10).map((name) => calls(sessionOf(name), ["x".repeat(500_000)])));
+  expect([submit(sessionOf("late")), submit("b")]).toMatchObject([{ code: RefusalCode.Busy }, 1]);
+  drain(stage);
+  expect(submit(sessionOf("late"))).toBe(1);
 });
 
 test("costly scheduled commands are spread over rounds", () => {

@@ -3,6 +3,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:h
 import { connect as connectTcp } from "node:net";
 import { Random } from "@destiny/core/kernel/random";
 import { encodePut } from "@destiny/core/service/key-value";
+import { OutcomeCode } from "@destiny/core/wire/reply";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, expect, test, vi } from "vitest";
@@ -133,6 +134,15 @@ async function ask(method: string, request: object, headers: object = {}): Promi
   const status = await call.status;
   return status === "0" ? call.responses[0] : status;
 }
+
+test("an overloaded outcome gives RESOURCE_EXHAUSTED over gRPC, and 503 with Retry-After over HTTP", async () => {
+  await open();
+  vi.spyOn(store, "execute").mockReturnValue({ ok: false, code: OutcomeCode.Overloaded });
+  expect(await ask("KV/Put", PUT)).toBe("8 etcdserver: too many requests");
+  expect(await ask("KV/Range", ALL)).toBe("8 etcdserver: too many requests");
+  const { status, headers } = await bed.send("PUT /kv/a", "1");
+  expect([status, headers.get("Retry-After")]).toEqual([503, "1"]);
+});
 
 test("malformed frames and messages get a status and change nothing", async () => {
   await open();
