@@ -17,8 +17,10 @@ export interface ProgramCode {
   readonly mayDiffer: boolean;
   /** The approved program, if the replica has started with the program for the next upgrade. */
   readonly copy?: LoadedCopy | undefined;
-  /** Saves a copy of the program, which is the approved one. May throw. */
-  readonly keep?: ((approved: string, service: ServiceId | null) => void) | undefined;
+  /** Saves a copy of the program, which has the approved digest, or runs an epoch without a digest. May throw. */
+  readonly keep?: ((approved: string | null, service: ServiceId | null) => void) | undefined;
+  /** Removes a copy that was saved without a digest. May throw. */
+  readonly forget?: (() => void) | undefined;
 }
 
 /** Decides which code may run an epoch (docs/adr/approved-code.md). */
@@ -40,13 +42,7 @@ export class ApprovedCode {
    */
   open(epoch: Genesis): ServiceVersion | undefined {
     const { programDigest: approved, service = null } = epoch;
-    if (approved === undefined) {
-      if (rulesOf(parametersOf(epoch)).loadedDigests && service && !isSameService(service, this.#newest))
-        this.#log("warn", "no digest binds the running version, so its rules come from the new program", {
-          version: service.version,
-        });
-      return undefined;
-    }
+    if (approved === undefined) return this.#openUnbound(epoch);
     this.check(epoch, epoch);
     if (this.#has(approved)) {
       this.#keep(approved, service);
@@ -90,23 +86,57 @@ export class ApprovedCode {
     );
   }
 
+  /** As {@link open}, for an epoch without a digest. Its version may be edited until the program gets a later version. */
+  #openUnbound(epoch: Genesis): ServiceVersion | undefined {
+    const { service } = epoch;
+    if (!(service && rulesOf(parametersOf(epoch)).loadedDigests)) return undefined;
+    if (isSameService(service, this.#newest)) {
+      this.#keep(null, service);
+      return undefined;
+    }
+    const { version } = service;
+    const copied = this.#copyFor(epoch);
+    if (copied !== undefined) {
+      this.#log("info", "the copy of the previous program runs until the upgrade", { version });
+      return copied;
+    }
+    const { copy } = this.#code;
+    this.#log("warn", "no digest binds the running version, so its rules come from the new program", {
+      version,
+      ...(copy && "failure" in copy && { why: copy.failure }),
+    });
+    this.#forget();
+    return undefined;
+  }
+
+  /** Once other code has run, an older copy must not bring its rules back. */
+  #forget(): void {
+    try {
+      this.#code.forget?.();
+    } catch (error) {
+      this.#log("warn", "cannot remove the copy of an earlier program", { why: String(error) });
+    }
+  }
+
   #has(digest: string): boolean {
     return digest === this.#code.sourceDigest || digest === this.#code.loadedDigest();
   }
 
   #copyFor({ programDigest, service }: Genesis): ServiceVersion | undefined {
     const { copy } = this.#code;
-    if (copy === undefined || "failure" in copy || copy.approved !== programDigest) return undefined;
+    if (copy === undefined || "failure" in copy || copy.approved !== (programDigest ?? null))
+      return undefined;
     return lineOf(copy.program).find((each) => isSameService(each, service ?? null));
   }
 
-  #keep(approved: string, service: ServiceId | null): void {
+  #keep(approved: string | null, service: ServiceId | null): void {
     try {
       this.#code.keep?.(approved, service);
     } catch (error) {
       this.#log("warn", "cannot save a copy of the approved program, which the next upgrade needs", {
         why: String(error),
       });
+      this.#forget();
     }
   }
 }

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { ServiceId } from "@destiny/core/service/service";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -14,8 +14,8 @@ const FORMAT = 1;
 
 /** The approved program, as a replica's folder keeps it. */
 export interface ProgramCopy {
-  /** The digest that the epoch names. */
-  readonly approved: string;
+  /** The digest that the epoch names; null if it names none, as for a founding version. */
+  readonly approved: string | null;
   /** The version that the epoch runs. */
   readonly service: ServiceId | null;
   readonly modules: readonly ProgramModule[];
@@ -23,7 +23,7 @@ export interface ProgramCopy {
 
 /** The service of a copy, or why the copy cannot run. */
 export type LoadedCopy =
-  | { readonly approved: string; readonly program: ServiceVersion }
+  | { readonly approved: string | null; readonly program: ServiceVersion }
   | { readonly failure: string };
 
 /** Replaces the copy in a replica's folder, unless the folder has this copy already. */
@@ -33,11 +33,18 @@ export function saveCopy(directory: string, copy: ProgramCopy): void {
   if (!existsSync(path) || readFileSync(path, "utf8") !== text) replaceFile(path, text, 0o600);
 }
 
+/** Removes the folder's copy if no digest binds that copy. */
+export function dropUnboundCopy(directory: string): void {
+  const path = join(directory, FILE_NAME);
+  if (existsSync(path) && JSON.parse(readFileSync(path, "utf8")).approved === null) rmSync(path);
+}
+
 /** The program that a process was started with. */
 export interface GivenProgram {
   readonly file: string;
   readonly program: Program;
   has(digest: string): boolean;
+  loadedDigest(): string | Error;
   /** Resolves when another program calls `serve`. */
   served(): Promise<Program>;
 }
@@ -50,6 +57,8 @@ export async function loadCopy(directory: string, given: GivenProgram): Promise<
   try {
     const { format, checksum, approved, service, modules } = JSON.parse(readFileSync(path, "utf8"));
     if (!earlier.some((each) => isSameService(each, service)) || given.has(approved)) return undefined;
+    // A program whose top level cannot run twice has no digest, and its copy could end this process.
+    if (approved === null && given.loadedDigest() instanceof Error) throw given.loadedDigest();
     if (format !== FORMAT || checksum !== digestOfModules(modules)) throw new Error("the file is damaged");
     return { approved, program: await serviceOf(modules, given) };
   } catch (error) {

@@ -1,11 +1,11 @@
 import { lstatSync } from "node:fs";
 import { dirname } from "node:path";
-import { type Program, versionsOf } from "../configuration/program.ts";
+import { isInstance, type Program, STORE_PROGRAM, versionsOf } from "../configuration/program.ts";
 import type { ProgramCode } from "./approved-code.ts";
 import { digestOfModules } from "./loading/program-digest.ts";
 import { type ProgramModule, traceProgram } from "./loading/program-trace.ts";
 import { sourceDigestOf } from "./loading/source-digest.ts";
-import { loadCopy, saveCopy } from "./program-copy.ts";
+import { dropUnboundCopy, loadCopy, saveCopy } from "./program-copy.ts";
 
 /** A program that this process has loaded for the replica in `directory`. */
 interface LoadedProgram {
@@ -15,6 +15,9 @@ interface LoadedProgram {
   readonly mayDiffer: boolean;
   served(): Promise<Program>;
 }
+
+/** Marks of CommonJS and of imports at run time, with which only running a program shows its modules. */
+const DYNAMIC_LOADING = /\b(import|require)\s*\(|\bcreateRequire\b|\bmodule\.exports\b|\bexports[.,[]/;
 
 type Trace = { readonly modules: readonly ProgramModule[]; readonly digest: string } | Error;
 
@@ -32,12 +35,22 @@ export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode
     const result = traced();
     return result instanceof Error ? result : result.digest;
   };
+  let read: Trace | undefined;
+  /** The modules of a program without a digest. Reading is quicker than a trace, and runs no code. */
+  const listed = (): Trace => {
+    read ??= trace ?? traceOf(file, "read");
+    return read instanceof Error || read.modules.some(({ content }) => DYNAMIC_LOADING.test(content))
+      ? traced()
+      : read;
+  };
   const has = (digest: string): boolean => digest === sourceDigest || digest === loadedDigest();
   return {
     ...{ sourceDigest, loadedDigest, mayDiffer },
-    copy: mayDiffer ? undefined : await loadCopy(directory, { ...loaded, has }),
+    copy: mayDiffer ? undefined : await loadCopy(directory, { ...loaded, has, loadedDigest }),
+    forget: () => dropUnboundCopy(directory),
     keep(approved, service) {
-      const result = traced();
+      if (approved === null && (program === STORE_PROGRAM || isInstance(program))) return;
+      const result = approved === null ? listed() : traced();
       if (result instanceof Error) throw result;
       saveCopy(directory, { approved, service, modules: result.modules });
     },
@@ -54,10 +67,10 @@ function sourceDigestIfReadable(file: string): string | undefined {
 }
 
 /** The modules of the program, if their files are still those that this process has loaded. */
-function traceOf(file: string): Trace {
+function traceOf(file: string, mode: "run" | "read" = "run"): Trace {
   try {
     const execArgv = process.execArgv.filter((option) => !/^--(inspect|watch)/.test(option));
-    const modules = traceProgram(file, { execArgv, args: process.argv.slice(2) });
+    const modules = traceProgram(file, { mode, execArgv, args: process.argv.slice(2) });
     const changed = [...linksIn(file), ...modules.map(({ path }) => path)].find(hasChangedSinceStart);
     if (changed !== undefined) return new Error(`${changed} has changed since the process started`);
     return { modules, digest: digestOfModules(modules) };

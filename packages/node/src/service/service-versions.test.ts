@@ -296,6 +296,22 @@ test("a digest that was approved at level 4 stays valid at level 5", async () =>
   expect(withCode(v1, APPROVED).open(inForce).id?.version).toBe("1");
 });
 
+test("a founding version gets a copy from level 5, which is removed once other code has run", async () => {
+  const [keep, forget] = [vi.fn(), vi.fn()];
+  const open = async (program: Program, level: number): Promise<number[]> => {
+    const code = { loadedDigest: () => OTHER, mayDiffer: false, keep, forget };
+    new ServiceVersions(program, { log: () => undefined, code }).open(await epoch(0, v1, level));
+    return [keep, forget].map(({ mock }) => mock.calls.length);
+  };
+  expect(await open(v1, 4)).toEqual([0, 0]);
+  expect(await open(v1, 5)).toEqual([1, 0]);
+  expect(await open(v2, 5)).toEqual([1, 1]);
+  keep.mockImplementation(() => {
+    throw new Error("the disk is full");
+  });
+  expect(await open(v1, 5)).toEqual([2, 2]);
+});
+
 /** A schedule with one command that was scheduled below feature level 4, and a version that may declare that command. */
 function scheduledBefore(fromPrevious: "unchanged" | undefined) {
   const entries = new PartEntries(new StateTree(nodes), Part.Time);

@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/service";
 import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import { interceptReplicaProgram } from "../../process/replica-program.ts";
@@ -36,11 +37,11 @@ export async function openService(
     program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);
   const served = () => interceptReplicaProgram(loaded);
   const inspected =
-    program && loaded && directory && genesis.programDigest
+    program && loaded && directory && (genesis.programDigest || rulesOf(parametersOf(genesis)).loadedDigests)
       ? await inspectProgram({ file: resolve(program), program: loaded, directory, mayDiffer: false, served })
       : undefined;
   // An export must also work when the approved program is lost.
-  const code = inspected && { ...inspected, mayDiffer: true, keep: undefined };
+  const code = inspected && { ...inspected, mayDiffer: true, keep: undefined, forget: undefined };
   if (program !== undefined && executesCommands) hardenProcess();
   const versions = new ServiceVersions(loaded, { assumed, code, log: (_, event) => log(event) });
   return { service: versions.open(genesis), convert: versions.convert };
