@@ -5,6 +5,7 @@ import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options
 import type { CollectionProgress } from "@destiny/core/service/background-work";
 import { decodeJson, type Json } from "@destiny/core/service/canonical-json";
 import type { AnyEvents } from "@destiny/core/service/event-kinds";
+import { originalOf } from "@destiny/core/service/original-error";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { checkFoundingValue } from "@destiny/node/genesis/founding-data";
 import { Connection } from "./connection.ts";
@@ -87,7 +88,8 @@ const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true };
 const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { steps: true };
 
 /**
- * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors that a client would get.
+ * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors that a client would get,
+ * whose `cause` is what the service threw.
  * Built-in functions such as `Date.now` are replaced only while a function of the service runs. Throws a `DestinyError` if a replica
  * would not start with the service or the founding data.
  */
@@ -111,7 +113,7 @@ function testedOn<Commands, Queries, Events>(
       try {
         replica.upgrade(next);
       } catch (error) {
-        throw toDestinyError(error);
+        throw withCause(error, error);
       }
       replica.runSteps(steps);
       return testedOn(replica, next);
@@ -149,7 +151,7 @@ function start(service: Pick<Service<unknown, unknown>, "create">, options: Test
     if (founding !== undefined) checkFoundingValue(founding, "the option with");
     return new TestReplica(service.create(), founding as Json | undefined, time);
   } catch (error) {
-    throw toDestinyError(error);
+    throw withCause(error, error);
   }
 }
 
@@ -180,19 +182,29 @@ function transportTo(replica: TestReplica, key: string): Transport {
           `the call has ${bytes.length} bytes, and may have ${LIMITS.operationBytesMax}`,
         );
       }
-      const outcomes = [replica.execute(bytes, key)];
+      const { outcome, error } = replica.execute(bytes, key);
+      if (!outcome.ok) throw withCause(new OperationFailedError(outcome.code, outcome.text), error);
+      const outcomes = [outcome];
       return { reply: { client: "", timestamp: 0, seq: 0, entry: 0, outcomes, proof: null }, position: 0 };
     },
     close: async () => undefined,
   };
 }
 
-function toRun({ scheduled: { command, at }, outcome }: Ran): ScheduledRun {
+function toRun({ scheduled: { command, at }, outcome, error }: Ran): ScheduledRun {
   const [name] = decodeJson(command) as [string];
   if (outcome.ok) return { command: name, at };
   return {
     command: name,
     at,
-    error: toDestinyError(new OperationFailedError(outcome.code, outcome.text)) as DestinyError,
+    error: withCause(new OperationFailedError(outcome.code, outcome.text), error) as DestinyError,
   };
+}
+
+/** The error that a user gets for a failure, with what the service's own function threw as its cause. */
+function withCause(failure: unknown, thrown: unknown): unknown {
+  const error = toDestinyError(failure);
+  if (error instanceof DestinyError && error !== failure && thrown !== undefined)
+    error.cause = originalOf(thrown);
+  return error;
 }

@@ -37,6 +37,7 @@ import { localAdviceOf } from "../up/local-advice.ts";
 import { PageServer } from "../up/page-server.ts";
 import { adoptProtocolFile } from "../up/protocol-file.ts";
 import { ReplicaSwitches } from "../up/replica-switches.ts";
+import { showReports } from "../up/show-reports.ts";
 import { allLinked } from "../wan/all-linked.ts";
 import { LocalWan } from "../wan/local-wan.ts";
 import { regionsOf } from "../wan/regions.ts";
@@ -219,6 +220,7 @@ async function serve(
     acceptsChangedResults: options.acceptChangedResults,
     wanRelayPort: wan?.port,
     onSlow: progress.slow,
+    onReport: showReports(progress),
     onLost: (lost, exit) => {
       const position = cluster.positionOf(lost.directory);
       if (position === undefined) {

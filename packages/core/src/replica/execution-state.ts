@@ -26,6 +26,7 @@ import { WorkTurns } from "./work/work-turns.ts";
 type RequiredOption = "self" | "clientPolicy" | "replies" | "hash" | "service";
 type OptionalOption =
   | "explainsFailures"
+  | "onCall"
   | "onResults"
   | "observer"
   | "evicted"

@@ -29,8 +29,11 @@ export interface CollectionProgress {
 export interface BackgroundWork {
   /** Whether {@link step} has work. The answer depends only on the replicated state. */
   isPending(): boolean;
-  /** Does a bounded part of the work. Every replica must call it at the same position in the order. */
-  step(): void;
+  /**
+   * Does a bounded part of the work. Every replica must call it at the same position in the order. `onError`
+   * gets the error of each entry that fails, and must not throw.
+   */
+  step(onError?: (error: Error) => void): void;
   /** The collections that have unfinished work or failed entries. */
   progress(): CollectionProgress[];
   /** Throws a `ConfigurationError` if stored entries need a conversion that the program lacks. */

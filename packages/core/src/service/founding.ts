@@ -2,6 +2,7 @@ import { ConfigurationError } from "../kernel/configuration-error.ts";
 import { errorText } from "../kernel/thrown.ts";
 import type { Json } from "./canonical-json.ts";
 import type { HeldState, StateRules } from "./held-state.ts";
+import { withOriginal } from "./original-error.ts";
 import { copyData } from "./plain-data.ts";
 import { applySchema, type StandardSchema } from "./standard-schema.ts";
 
@@ -56,8 +57,7 @@ export function foundState<State>(
   try {
     return hold(rules, data);
   } catch (error) {
-    throw new ConfigurationError(
-      `the function initial of the service "${name}" failed: ${errorText(error)}${advice}`,
-    );
+    const message = `the function initial of the service "${name}" failed: ${errorText(error)}${advice}`;
+    throw withOriginal(new ConfigurationError(message), error);
   }
 }

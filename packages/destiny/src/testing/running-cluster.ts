@@ -7,6 +7,7 @@ import { type ClusterPlan, initCluster } from "@destiny/node/operator/init/init-
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { describeExit } from "@destiny/node/operator/local/replica-process";
+import { formatReport, withoutRepeats } from "@destiny/node/operator/local/service-reports";
 import { connect } from "../connect.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError, toDestinyError } from "../errors.ts";
@@ -55,6 +56,11 @@ class RunningCluster implements TestCluster {
     await initCluster({ ...plan, directory: this.directory }, () => undefined);
     this.#local = new LocalCluster(this.directory, {
       onSpawn: (spawned) => this.#folder.watch(spawned),
+      onReport: withoutRepeats((report) => {
+        // Tests cause errors on purpose, so an error whose text the caller gets is not shown.
+        const text = formatReport(report.isTold === true ? { ...report, error: undefined } : report);
+        if (text !== "") process.stderr.write(`${text}\n`);
+      }),
       onLost: ({ id }, exit) => this.#lost.push(`replica ${id} ${describeExit(exit)}`),
     });
     await this.#local.start();

@@ -10,6 +10,7 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core/service/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { withOriginal } from "@destiny/core/service/original-error";
 import type { Service } from "@destiny/core/service/service";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -22,20 +23,28 @@ import { inScope, setPortable } from "@destiny/node/service/built-ins/command-sc
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
 import { CallUpgrade } from "@destiny/node/service/call-upgrade";
 import { withDeterminismGuard } from "@destiny/node/service/determinism-guard";
+import { setFunctionObserver } from "@destiny/node/service/function-observer";
 import { runConversion, tryConversion } from "@destiny/node/service/guarded-conversion";
 import { runGuarded } from "@destiny/node/service/guarded-invocation";
 import { installPortableBuiltIns } from "@destiny/node/service/portable/portable-built-ins";
 import { refuseUse, setResourcePolicy } from "@destiny/node/service/resource-guard";
+import { unguardConsole } from "./unguarded-console.ts";
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;
 /** After so many scheduled commands, `advance` compares the built-ins only once more, at its end. */
 const CHECKED_RUNS_MAX = 1_000;
 
-/** A scheduled command that has run. */
-export interface Ran {
-  readonly scheduled: ScheduledCommand;
+/** How a call has ended. */
+export interface Ended {
   readonly outcome: Outcome;
+  /** What the service threw. */
+  readonly error: unknown;
+}
+
+/** A scheduled command that has run. */
+export interface Ran extends Ended {
+  readonly scheduled: ScheduledCommand;
 }
 
 /** Executes a service with a replica's own operation runner and guard, and with a clock that only `advance` moves. */
@@ -50,6 +59,8 @@ export class TestReplica {
   #builtIns: SavedBuiltIns | undefined;
   #now: number;
   #operations = 0;
+  /** What the last call or conversion threw. */
+  #thrown: unknown;
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
   constructor(service: Service, founding: Json | undefined, now: number) {
@@ -69,6 +80,9 @@ export class TestReplica {
       service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
       parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
       explainsFailures: true,
+      onCall: ({ error }) => {
+        this.#thrown = error;
+      },
       hash: digestOf,
       events: { append: (event) => this.events.push(event) },
       schedule: sinkOf(this.#schedule, () => this.#now),
@@ -96,10 +110,11 @@ export class TestReplica {
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
     const running = new Convertible(this.#service, line.slice(place), NEWEST_FEATURE_LEVEL);
     const calls = new CallUpgrade(line.slice(place), { featureLevel: NEWEST_FEATURE_LEVEL }, this.#schedule);
+    this.#thrown = undefined;
     const failure = calls.run(() =>
       this.#guarded(() => tryConversion(running, next.version) ?? runConversion(running, next.version)),
     );
-    if (failure !== null) throw new ConfigurationError(failure);
+    if (failure !== null) throw withOriginal(new ConfigurationError(failure), this.#thrown);
     service.state.load(pagesOf(running.service.state));
     this.#service = service;
   }
@@ -118,7 +133,7 @@ export class TestReplica {
   }
 
   /** Runs an operation of the caller with this name. */
-  execute(operation: Uint8Array, name: string): Outcome {
+  execute(operation: Uint8Array, name: string): Ended {
     const caller = digestOf(encodeUtf8(name));
     this.#names.set(caller, name);
     return this.#guarded(() => this.#run(operation, caller, false));
@@ -138,8 +153,8 @@ export class TestReplica {
         const next = this.#schedule.take();
         this.#now = next.at;
         const operation = encodeOperation(OperationKind.Command, next.command);
-        const outcome = this.#run(operation, next.caller, true);
-        ran.push({ scheduled: next, outcome });
+        const { outcome, error } = this.#run(operation, next.caller, true);
+        ran.push({ scheduled: next, outcome, error });
         const retryMillis = retryMillisOf(outcome);
         if (retryMillis !== undefined)
           this.#schedule.add({ ...next, at: next.at + retryMillis }, next.number);
@@ -155,6 +170,10 @@ export class TestReplica {
       const removePortableBuiltIns = installPortableBuiltIns();
       const wasPortable = setPortable(true);
       const policy = setResourcePolicy({ allow: this.#service.allow ?? [], onUse: refuseUse });
+      const observer = setFunctionObserver((_, error) => {
+        this.#thrown = error;
+      });
+      const restoreConsole = unguardConsole();
       const saved = new SavedBuiltIns();
       this.#builtIns = saved;
       try {
@@ -163,6 +182,8 @@ export class TestReplica {
         try {
           saved.refuseChanges();
         } finally {
+          restoreConsole();
+          setFunctionObserver(observer);
           setPortable(wasPortable);
           setResourcePolicy(policy);
           removePortableBuiltIns();
@@ -171,12 +192,14 @@ export class TestReplica {
     });
   }
 
-  #run(operation: Uint8Array, caller: Digest, isScheduled: boolean): Outcome {
+  #run(operation: Uint8Array, caller: Digest, isScheduled: boolean): Ended {
+    this.#thrown = undefined;
     this.#operations += 1;
     const seq = this.#operations;
     const origin = digestOf(encodeUtf8(`operation ${seq}`));
     const occasion = { caller, origin, isScheduled, seq, entry: 0, time: this.#now };
-    return present(this.#runner.runOne(operation, occasion, 0) ?? undefined, "a test always has a time");
+    const outcome = this.#runner.runOne(operation, occasion, 0) ?? undefined;
+    return { outcome: present(outcome, "a test always has a time"), error: this.#thrown };
   }
 }
 

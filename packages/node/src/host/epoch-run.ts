@@ -298,6 +298,7 @@ export class EpochRun {
         localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
+      ...this.shared.serviceLog?.follow(checked.wasExecuted),
       links: this.links,
       diskRoom: () => this.diskSpace?.roomBytes ?? null,
       ...withDescription(

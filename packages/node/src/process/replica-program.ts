@@ -14,6 +14,7 @@ import { guardProcess, guardService, hardenProcess } from "../service/guard-serv
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { inspectProgram } from "../service/program-files.ts";
 import { endProcess } from "./end-process.ts";
+import { tellParent } from "./parent-channel.ts";
 import { restartWith } from "./restart.ts";
 import {
   ACCEPT_CHANGED_RESULTS,
@@ -92,7 +93,8 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
       args: process.argv.slice(2),
       stdout: (line) => void process.stdout.write(`${line}\n`),
       stderr: (line) => void process.stderr.write(`${line}\n`),
-      reason: (text) => void process.send?.({ reason: text }, undefined, undefined, () => undefined),
+      ready: () => tellParent({ ready: true }),
+      reason: (reason) => tellParent({ reason }),
       told,
     },
     async (configuration, log) => {

@@ -50,6 +50,8 @@ export interface Surroundings {
   readonly stdout: (line: string) => void;
   /** Writes one line of human-readable output. */
   readonly stderr: (line: string) => void;
+  /** Tells the parent process that the replica serves. */
+  readonly ready?: () => void;
   /**
    * Tells the parent process why the replica failed or did not start. This also works when the log's disk is
    * full.
@@ -121,6 +123,7 @@ export async function runReplica(
     if (started === null) return reportRemoval(directory, surroundings);
     const { replica, member } = started;
     surroundings.stdout(readyLine(replica, member));
+    surroundings.ready?.();
     started.log.logger.info(
       { ...replica.addresses, pid: process.pid },
       member === null ? "listening" : "serving",
@@ -211,7 +214,7 @@ async function runUntilStopped(replica: Serving, surroundings: Surroundings, log
 }
 
 /**
- * The line of JSON that tells the parent process that the replica is ready, and at which addresses. A new
+ * The line of JSON that tells an operator's script that the replica is ready, and at which addresses. A new
  * machine has no number yet.
  */
 function readyLine({ addresses }: Serving, member: number | null): string {

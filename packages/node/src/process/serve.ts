@@ -16,10 +16,12 @@ import { hostLog, type Log } from "../observability/logger.ts";
 import { createMetrics } from "../observability/metrics.ts";
 import type { NodeAddresses } from "../observability/status-report.ts";
 import type { ProgramCode } from "../service/approved-code.ts";
+import { ServiceLog } from "../service/service-log.ts";
 import { ServiceVersions } from "../service/service-versions.ts";
 import { MovingListener, openStatusListener } from "./listeners.ts";
 import { OwnGateway } from "./own-gateway.ts";
 import { OwnStatus } from "./own-status.ts";
+import { tellParent } from "./parent-channel.ts";
 import { WatchedService } from "./watched-service.ts";
 
 /** A replica that serves, its gateway included. */
@@ -68,21 +70,33 @@ export async function serve(
   if (program === STORE_PROGRAM || program instanceof KeyValue)
     return serveWith(configuration, log, { services: new ServiceVersions(program, options), ...ties });
   const watched = new WatchedService({ replica: configuration.member, logger: log.logger, parent });
+  const serviceLog = new ServiceLog(
+    options.log,
+    parent === null ? undefined : (report) => tellParent({ report }),
+  );
+  const close = (): Promise<void> => {
+    serviceLog.close();
+    return watched.close();
+  };
   try {
     const serving = await serveWith(configuration, log, {
       services: new ServiceVersions(program, { ...options, watch: (service) => watched.watch(service) }),
       ...ties,
-      onExecuting: (delivery) => watched.onExecuting(delivery),
+      serviceLog,
+      onExecuting: (delivery) => {
+        watched.onExecuting(delivery);
+        serviceLog.onExecuting(delivery);
+      },
     });
-    return { ...serving, stop: () => serving.stop().finally(() => watched.close()) };
+    return { ...serving, stop: () => serving.stop().finally(() => close()) };
   } catch (error) {
-    await watched.close();
+    await close();
     throw error;
   }
 }
 
 /** A service, and an optional callback that is called before the service executes an entry. */
-type Executing = Pick<HostOptions, "services" | "stopping" | "openSocket"> &
+type Executing = Pick<HostOptions, "services" | "serviceLog" | "stopping" | "openSocket"> &
   Pick<BatchObserver, "onExecuting">;
 
 async function serveWith(
@@ -90,7 +104,7 @@ async function serveWith(
   log: Log,
   executing: Executing,
 ): Promise<Serving> {
-  const { services, stopping, openSocket } = executing;
+  const { services, serviceLog, stopping, openSocket } = executing;
   const metrics = createMetrics({ processMetrics: true });
   const live = new LiveView(createBatchTrace(configuration));
   const keyValue = services.versions[0]?.name === KEY_VALUE.name;
@@ -104,7 +118,7 @@ async function serveWith(
     // The status listener opens first, so that a supervisor can see that the replica is starting.
     await listenForStatus(configuration);
     const replica = await startReplica(configuration, {
-      ...{ log: hostLog(log), recorder: metrics, services, stopping, openSocket },
+      ...{ log: hostLog(log), recorder: metrics, services, serviceLog, stopping, openSocket },
       observerOf: (now) =>
         observerOf(now.listen.http === null ? undefined : live.follow(createBatchTrace(now)), executing),
     });

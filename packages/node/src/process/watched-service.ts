@@ -1,14 +1,13 @@
 import { Worker } from "node:worker_threads";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
-import { decodeJson } from "@destiny/core/service/canonical-json";
 import type { Service } from "@destiny/core/service/service";
 import { withState } from "@destiny/core/service/with-state";
 import { requestsOf } from "@destiny/core/wire/batch";
 import { toHex } from "@destiny/core/wire/hex";
-import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Logger } from "pino";
+import { functionNameOf } from "../service/function-name.ts";
 import { releaseStopSignals } from "./stop-requests.ts";
 
 /** The data that the watchdog's thread is started with. */
@@ -41,7 +40,6 @@ export interface WatchOptions extends Pick<WatchdogData, "replica" | "parent"> {
 
 const HOOK_SYMBOL_KEY = "destiny.stuck-call";
 const CALL_NUMBER_MAX = 0x7fff_ffff;
-const NAME_LENGTH_MAX = 200;
 /** The name under which a stuck background step is reported. */
 const BACKGROUND_STEP = "convertEach, repairEach or the key function of an index";
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -137,15 +135,6 @@ export class WatchedService {
     const request = requests.find(({ operations }) => operations.some(contains));
     return request === undefined ? null : toHex(request.identity);
   }
-}
-
-/**
- * The name of the function that an operation calls, if the service was made by `defineService`: such an
- * operation is a JSON list that begins with the name. Otherwise null.
- */
-function functionNameOf(body: Uint8Array): string | null {
-  const call = unlessMalformed(() => decodeJson(body));
-  return Array.isArray(call) && typeof call[0] === "string" ? call[0].slice(0, NAME_LENGTH_MAX) : null;
 }
 
 /**

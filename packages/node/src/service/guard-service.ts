@@ -1,6 +1,7 @@
 import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/canonical-json";
 import { KeyValue } from "@destiny/core/service/key-value";
+import { originalOf } from "@destiny/core/service/original-error";
 import type { PagedState, Service } from "@destiny/core/service/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
@@ -10,6 +11,8 @@ import { freezeBuiltIns } from "./built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "./built-ins/list-built-ins.ts";
 import { noteRefusedChange } from "./built-ins/refused-changes.ts";
 import { installDeterminismGuard, useUtc } from "./determinism-guard.ts";
+import { framesOf } from "./error-description.ts";
+import { BACKGROUND_STEP, observed } from "./function-observer.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 import { surviveLateErrors } from "./late-errors.ts";
 import { installPortableBuiltIns } from "./portable/portable-built-ins.ts";
@@ -74,7 +77,7 @@ export function guardService(
   const isGuarded = guardProcess({ featureLevel });
   setResourcePolicy({ allow, onUse: rulesOf({ featureLevel }).guardedResources ? refuseUse : onUse });
   const scope = isGuarded ? "guarded service" : "unguarded service";
-  inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues));
+  runInitial(() => inScope(scope, () => service.state.setFeatureLevel?.(featureLevel, founding, continues)));
   const enter: typeof runGuarded = isGuarded
     ? runGuarded
     : (invocation, call) => inScope(scope, () => call(invocation));
@@ -91,12 +94,26 @@ export function guardService(
     ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
     ...(service.mayReadEvents && {
       mayReadEvents: (client, filter) =>
-        inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
+        observed("mayReadEvents", () =>
+          inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
+        ),
     }),
     state: withUnguardedStore(service.state),
     apply: (operation, invocation) => run(invocation, (own) => service.apply(operation, own)),
     query: (question, invocation) => run(invocation, (own) => service.query(question, own)),
   };
+}
+
+/** Adds the place to an error of `initial`, because a replica that does not start shows only a message. */
+function runInitial(run: () => void): void {
+  try {
+    observed("initial", run);
+  } catch (error) {
+    const original = originalOf(error);
+    const [frame] = original === error ? [] : framesOf(original);
+    if (error instanceof Error && frame !== undefined) error.message += `; thrown ${frame.trim()}`;
+    throw error;
+  }
 }
 
 /**
@@ -130,7 +147,11 @@ function withUnguardedStore(state: PagedState): PagedState {
     get pageCount() {
       return state.pageCount;
     },
-    background: background && { ...background, step: () => runGuarded(undefined, () => background.step()) },
+    background: background && {
+      ...background,
+      step: () =>
+        observed(BACKGROUND_STEP, (onError) => runGuarded(undefined, () => background.step(onError))),
+    },
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),

@@ -4,6 +4,7 @@ import type { Convertible, StoreRead, Supervisor } from "@destiny/core/service/v
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { inScope } from "./built-ins/command-scope.ts";
 import { withDeterminismGuard } from "./determinism-guard.ts";
+import { observed } from "./function-observer.ts";
 import { runGuarded } from "./guarded-invocation.ts";
 
 /**
@@ -21,7 +22,7 @@ const ERROR_TEXT_LENGTH_MAX = 500;
 export function runConversion(running: Convertible, version: string): string | null {
   let commit: () => void;
   try {
-    commit = runUnderGuard(() => running.prepare(version));
+    commit = runUnderGuard(version, () => running.prepare(version));
   } catch (error) {
     return describeFailure(error, version);
   }
@@ -45,7 +46,7 @@ export function tryConversion(
     }
   };
   try {
-    runUnderGuard(() => running.prepare(version, supervise));
+    runUnderGuard(version, () => running.prepare(version, supervise));
   } catch (error) {
     if (error instanceof InvariantViolation) throw error;
     return describeFailure(error, version);
@@ -94,8 +95,10 @@ function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result
  * Runs a conversion under the determinism guard, without agreed time or random numbers. The guard is
  * installed for the call if necessary, because a cluster below feature level 3 runs without it.
  */
-function runUnderGuard<Result>(run: () => Result): Result {
-  return withDeterminismGuard(() => runGuarded(undefined, run));
+function runUnderGuard<Result>(version: string, run: () => Result): Result {
+  return observed(`the conversion to version ${version}`, () =>
+    withDeterminismGuard(() => runGuarded(undefined, run)),
+  );
 }
 
 function describeFailure(error: unknown, version: string): string {

@@ -12,6 +12,11 @@ let followsContinuations = false;
 let log: HostLog | undefined;
 let errorCount = 0;
 
+/** Whether a function of the service is running, or the continuation of one of its promises. */
+export function isServiceRunning(): boolean {
+  return isInContinuation || currentScope() !== "replica";
+}
+
 /**
  * Keeps the process running when a promise of the service is rejected, or when a callback uses the state
  * after its command. Such errors are logged. Every other unhandled error still ends the process, because it

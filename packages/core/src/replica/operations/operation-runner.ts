@@ -11,6 +11,17 @@ import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wi
 import { isKeyed, type KeyedRunner } from "../idempotency/keyed-runner.ts";
 import { type InvocationOptions, type Occasion, RunningInvocation } from "./running-invocation.ts";
 
+/** One run of a command or query. Its arrays are valid only while the observer runs. */
+export interface ObservedCall {
+  /** The `OperationKind`, followed by the bytes that the service got. */
+  readonly operation: Uint8Array;
+  readonly occasion: Occasion;
+  /** Null if the run was discarded, and is repeated when the order has given it a time. */
+  readonly outcome: Outcome | null;
+  /** What the service threw. Unlike the outcome, it may differ between replicas. */
+  readonly error: unknown;
+}
+
 export interface OperationRunnerOptions extends InvocationOptions {
   readonly service: Service;
   /** Runs commands with idempotency keys; absent below feature level 5. */
@@ -20,10 +31,13 @@ export interface OperationRunnerOptions extends InvocationOptions {
    * replicas, because replies are part of the replicated state.
    */
   readonly explainsFailures?: boolean | undefined;
+  /** Called after each run of a command or query. Must neither throw nor change anything that it gets. */
+  readonly onCall?: ((call: ObservedCall) => void) | undefined;
 }
 
 /** Maximum UTF-8 bytes per UTF-16 code unit. */
 const UTF8_BYTES_MAX = 3;
+const TOO_LARGE: Outcome = { ok: false, code: OutcomeCode.ResultTooLarge };
 const MALFORMED: Outcome = { ok: false, code: OutcomeCode.Malformed };
 
 /** What the next operation of a request waits for: the agreed time, or a turn of its identity. */
@@ -90,7 +104,9 @@ export class OperationRunner {
       return this.#runKeyed(operation, occasion, index);
     this.#invocation?.begin(occasion, index);
     const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
-    return isForReceipt ? this.#callForReceipt(operation.subarray(1), occasion) : this.#call(operation);
+    return isForReceipt
+      ? this.#callForReceipt(operation.subarray(1), occasion)
+      : this.#call(operation, occasion);
   }
 
   #runKeyed(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
@@ -105,8 +121,9 @@ export class OperationRunner {
   runUnordered(operation: Uint8Array, caller: Digest): Outcome | null {
     if (operation[0] !== OperationKind.Query) return MALFORMED;
     this.work.units = 0;
-    this.#invocation?.begin({ caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null }, 0);
-    const outcome = this.#call(operation);
+    const occasion = { caller, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
+    this.#invocation?.begin(occasion, 0);
+    const outcome = this.#call(operation, occasion);
     if (this.#invocation?.needsTime === true) return null;
     // The result is copied, because a service may use its buffer again before the answer has left.
     return outcome?.ok === true ? { ok: true, result: new Uint8Array(outcome.result) } : outcome;
@@ -117,17 +134,18 @@ export class OperationRunner {
    * agreed time. Returns null while the time is not agreed. An outcome without a stamp means that nothing has
    * run.
    */
-  #callForReceipt(operation: Uint8Array, { time }: Occasion): Outcome | null {
+  #callForReceipt(operation: Uint8Array, occasion: Occasion): Outcome | null {
+    const { time } = occasion;
     if (operation[0] !== OperationKind.Command && operation[0] !== OperationKind.Query) return MALFORMED;
     if (time === null) return null;
     if (typeof time === "string") return { ok: false, code: OutcomeCode.ServiceFailed, text: time };
-    const outcome = this.#call(operation);
+    const outcome = this.#call(operation, occasion);
     return outcome && { ...outcome, stamp: { operation: this.#options.hash(operation), time } };
   }
 
   /** Passes a command or a query to the service. */
-  #call(operation: Uint8Array): Outcome | null {
-    const { service } = this.#options;
+  #call(operation: Uint8Array, occasion: Occasion): Outcome | null {
+    const { service, onCall } = this.#options;
     const invocation = this.#invocation;
     const isCommand = operation[0] === OperationKind.Command;
     if (!isCommand && operation[0] !== OperationKind.Query) return MALFORMED;
@@ -137,13 +155,16 @@ export class OperationRunner {
     try {
       result = isCommand ? service.apply(body, invocation) : service.query(body, invocation);
     } catch (error) {
-      return invocation?.endCommand(false) ?? this.#failure(error);
+      const failure = invocation?.endCommand(false) ?? this.#failure(error);
+      onCall?.({ operation, occasion, outcome: failure, error });
+      return failure;
     }
     // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
-    const refusal = invocation?.endCommand(true);
-    if (refusal) return refusal;
-    if (result.length > LIMITS.resultBytesMax) return { ok: false, code: OutcomeCode.ResultTooLarge };
-    return { ok: true, result };
+    const outcome: Outcome =
+      invocation?.endCommand(true) ??
+      (result.length > LIMITS.resultBytesMax ? TOO_LARGE : { ok: true, result });
+    onCall?.({ operation, occasion, outcome, error: undefined });
+    return outcome;
   }
 
   #failure(error: unknown): Outcome | null {

@@ -17,13 +17,15 @@ const VISIT_BYTES = 32;
 export class BackgroundStep {
   readonly #storage: Storage;
   readonly #tree: TreeView | undefined;
+  readonly #onError: ((error: Error) => void) | undefined;
   #entries = 0;
   #bytes = 0;
 
   /** `tree` is undefined if the state is not in a tree, as in `testService`. */
-  constructor(storage: Storage, tree: TreeView | undefined) {
+  constructor(storage: Storage, tree: TreeView | undefined, onError?: (error: Error) => void) {
     this.#storage = storage;
     this.#tree = tree;
+    this.#onError = onError;
   }
 
   /** Must run inside a change of the state. */
@@ -91,7 +93,7 @@ export class BackgroundStep {
 
   #update(table: Table, layout: Layout, key: string, entry: StoredEntry): void {
     const { failed } = layout;
-    this.#bytes += table.update(layout, key, entry);
+    this.#bytes += table.update(layout, key, entry, this.#onError);
     // The list of failed keys costs as much as an index.
     this.#entries +=
       1 + COLLECTION_LIMITS.indexWeight * (layout.indexes.length + Math.abs(layout.failed - failed));

@@ -124,8 +124,10 @@ export class CollectionsState<State> implements HeldState<State> {
   #backgroundWork(): BackgroundWork {
     return {
       isPending: () => this.read(() => this.#storage.catalog.hasWork),
-      step: () =>
-        this.change(() => new BackgroundStep(this.#storage, this.#map.entries?.tree).run(this.#tables)),
+      step: (onError) =>
+        this.change(() =>
+          new BackgroundStep(this.#storage, this.#map.entries?.tree, onError).run(this.#tables),
+        ),
       progress: () => this.read(() => progressOf(this.#storage.catalog, this.#tables)),
       checkProgram: () => this.read(() => checkProgram(this.#tables.values())),
     };

@@ -2,6 +2,7 @@
 import { decodeJson, type Json } from "../canonical-json.ts";
 import { quoted } from "../key-value/refusal.ts";
 import { VALUE_BYTES_MAX } from "../key-value.ts";
+import { withOriginal } from "../original-error.ts";
 import { encodeData } from "../plain-data.ts";
 import type { Layout } from "./catalog.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
@@ -42,6 +43,7 @@ export function convertEntry(
 ): Uint8Array {
   let { json } = entry;
   let failure: string | null = null;
+  let thrown: unknown;
   const run = (convert: EntryFunction, subject: string): string | null => {
     try {
       const value = synchronous(convert(decodeJson(json), key), "the function");
@@ -49,6 +51,7 @@ export function convertEntry(
       json = encodeValue(layout.name, key, value);
       return null;
     } catch (error) {
+      thrown = error;
       return `${subject} failed for the entry ${quoted(key)} of ${layout.name}: ${causeOf(error)}`;
     }
   };
@@ -68,7 +71,7 @@ export function convertEntry(
       [json, failure] = [inputs.get(undoes) as Uint8Array, null];
   }
   if (failure === null) return json;
-  throw conversionFailed({ collection: layout.name }, failure);
+  throw withOriginal(conversionFailed({ collection: layout.name }, failure), thrown);
 }
 
 /** The keys of a value in the indexes of its collection. Throws {@link indexKeyFailed}. */
@@ -87,7 +90,8 @@ export function indexKeysOf(
       if (indexKey !== undefined && indexKey !== null) keys[id] = encodeIndexKey(indexKey);
     } catch (error) {
       const subject = `the key function of the index ${name} failed for the entry ${quoted(key)} of ${layout.name}`;
-      throw indexKeyFailed({ collection: layout.name, index: name }, `${subject}: ${causeOf(error)}`);
+      const message = `${subject}: ${causeOf(error)}`;
+      throw withOriginal(indexKeyFailed({ collection: layout.name, index: name }, message), error);
     }
   }
   return keys;

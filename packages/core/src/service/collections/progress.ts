@@ -1,6 +1,7 @@
 // What operators learn of the background work: its progress, and why it cannot begin or continue.
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { CollectionProgress } from "../background-work.ts";
+import { withOriginal } from "../original-error.ts";
 import type { Catalog, Layout } from "./catalog.ts";
 import { conversionFailed } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
@@ -57,14 +58,16 @@ export function checkProgram(tables: Iterable<Table>): void {
 
 /** Throws if the first entries of a collection are all outdated, and none of them can be brought up to date. */
 export function checkSample(table: Table, layout: Layout): void {
-  const failures: string[] = [];
+  const failures: Error[] = [];
   for (const [key, entry] of table.entriesFrom("")) {
     const updated = entry.generation < layout.generation ? table.tryUpdate(layout, key, entry) : entry;
-    if (typeof updated !== "string") return;
+    if (!(updated instanceof Error)) return;
     if (failures.push(updated) === COLLECTION_LIMITS.sampleEntries) break;
   }
-  if (failures.length > 1) throw new Error(`${failures[0]}; the next ${failures.length - 1} failed too`);
-  if (failures.length === 1) throw new Error(failures[0]);
+  const [first, ...others] = failures;
+  if (first === undefined) return;
+  const more = others.length === 0 ? "" : `; the next ${others.length} failed too`;
+  throw withOriginal(new Error(first.message + more), first);
 }
 
 /** Throws if `version` takes back a conversion, has no `repairEach`, and still cannot read one of the first failed entries. */

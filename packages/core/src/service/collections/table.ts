@@ -90,9 +90,9 @@ export class Table {
   }
 
   /** Converts and indexes an outdated entry, or marks the entry as failed. Returns the size of the JSON that was written. */
-  update(layout: Layout, key: string, entry: StoredEntry): number {
+  update(layout: Layout, key: string, entry: StoredEntry, onError?: (error: Error) => void): number {
     const updated = this.tryUpdate(layout, key, entry);
-    if (typeof updated !== "string") {
+    if (!(updated instanceof Error)) {
       this.#replace(layout, key, entry, updated);
       return updated.json.length;
     }
@@ -100,16 +100,17 @@ export class Table {
       this.#failedKeys.add(key);
       layout.failed += 1;
     }
-    this.#changes.set(this.prefix + key, encodeEntry({ ...entry, failure: [layout.pass, updated] }));
+    this.#changes.set(this.prefix + key, encodeEntry({ ...entry, failure: [layout.pass, updated.message] }));
+    onError?.(updated);
     return entry.json.length;
   }
 
   /** The entry as it would be up to date, or the reason why a user's function fails for it. */
-  tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | string {
+  tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | Error {
     try {
       return this.#upToDate(layout, key, this.#convert(layout, key, entry));
     } catch (error) {
-      if (conversionFailed.is(error) || indexKeyFailed.is(error)) return error.message;
+      if (conversionFailed.is(error) || indexKeyFailed.is(error)) return error;
       throw error;
     }
   }

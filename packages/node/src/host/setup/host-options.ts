@@ -3,6 +3,7 @@ import type { BatchObserver } from "@destiny/core/ordering/orderer";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import type { HostLog } from "../../observability/host-log.ts";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
+import type { ServiceLog } from "../../service/service-log.ts";
 import type { ServiceVersions } from "../../service/service-versions.ts";
 
 /** The objects that a replica needs from its process, beside its configuration. */
@@ -10,6 +11,8 @@ export interface HostOptions {
   readonly log: HostLog;
   readonly recorder: HostRecorder;
   readonly services: ServiceVersions;
+  /** Absent for the key-value store. */
+  readonly serviceLog?: ServiceLog | undefined;
   /** Ends a wait for an external signer. */
   readonly stopping?: AbortSignal | undefined;
   /** Opens the TCP connections to other machines; direct ones by default. */

@@ -35,7 +35,7 @@ interface HistoryParts {
  * starts.
  */
 export function withHistory(
-  { service, onResults }: CheckedService,
+  { service, onResults }: Pick<CheckedService, "service" | "onResults">,
   { genesis, limits }: Pick<ReplicaConfiguration, "genesis" | "limits">,
   { store, identity }: HistoryParts,
 ): HistoryHooks {

@@ -38,6 +38,8 @@ interface ReplicaLifetime {
 export interface CheckedService {
   readonly service: Service;
   readonly onResults: ReplayCheck["onResults"];
+  /** Whether an earlier process has executed the entry that is executing. */
+  readonly wasExecuted: ResultLog["has"];
 }
 
 /** Opens the result log for one epoch's replica, whose state the store must hold. */
@@ -68,7 +70,7 @@ export function openReplayCheck(
     recorder.schedule();
     return resultChecksums;
   };
-  return { service: checksums.service, onResults };
+  return { service: checksums.service, onResults, wasExecuted: (entry) => results.has(entry) };
 }
 
 /**

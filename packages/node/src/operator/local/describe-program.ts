@@ -7,6 +7,8 @@ import type { Json } from "@destiny/core/service/canonical-json";
 import type { ServiceId } from "@destiny/core/service/service";
 import { entryPath } from "../../process/launch.ts";
 import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "../../process/run-replica.ts";
+import { reportText } from "../../service/service-report.ts";
+import { formatReport } from "./service-reports.ts";
 
 /**
  * Returns the id of the service that `destiny start --program` would run for this file. The file is loaded in
@@ -33,7 +35,7 @@ async function askProgram(
 ): Promise<ServiceId> {
   const path = resolve(file);
   const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags], {
-    stdio: [founding === undefined ? "ignore" : "pipe", "ignore", "pipe", "ipc"],
+    stdio: [founding === undefined ? "ignore" : "pipe", "pipe", "pipe", "ipc"],
     ...(execArgv && { execArgv }),
   });
   // Ignore write errors: a program that cannot be loaded exits without reading its input, and gives the
@@ -43,7 +45,8 @@ async function askProgram(
   child.on("message", (message: ServiceId | null) => {
     reportedId = message;
   });
-  const [errorOutput, [code]] = await Promise.all([
+  const [output, errorOutput, [code]] = await Promise.all([
+    child.stdout === null ? "" : text(child.stdout),
     child.stderr === null ? "" : text(child.stderr),
     once(child, "exit"),
   ]);
@@ -53,7 +56,7 @@ async function askProgram(
       `the service of ${path} does not say what it is: make it with defineService, or give it an id`,
     );
   }
-  throw new ConfigurationError(
-    errorOutput.trim().replace(/^destiny: /, "") || `${path} ended with status ${code}`,
-  );
+  const reason = errorOutput.trim().replace(/^destiny: /, "") || `${path} ended with status ${code}`;
+  const printed = formatReport({ subject: "the program", output: reportText(output.trimEnd()) });
+  throw new ConfigurationError(output === "" ? reason : `${reason}\n${printed}`);
 }

@@ -1,5 +1,8 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
+/** The `msg` of a log record that has a line of the replica's standard output. Such a line explains no exit. */
+export const PROGRAM_PRINTED = "the program printed";
+
 /** Number of bytes that are read from the end of a log. */
 const TAIL_BYTES = 8_192;
 const LINE_LENGTH_MAX = 400;
@@ -15,7 +18,10 @@ export function lastLineOf(path: string): string {
     .replace(ERROR_PROPERTIES_PATTERN, "")
     .split("\n")
     .map((line) => line.trim())
-    .filter((line) => line !== "" && !/^(at |Node\.js v)/.test(line));
+    .filter(
+      (line) =>
+        line !== "" && !line.includes(`"msg":"${PROGRAM_PRINTED}"`) && !/^(at |Node\.js v)/.test(line),
+    );
   return extractMessage(lines.at(-1) ?? "").slice(0, LINE_LENGTH_MAX);
 }
 

@@ -13,7 +13,7 @@ import type { Intent } from "../changes/intent.ts";
 import { ClusterMachines } from "./cluster-machines.ts";
 import { fetchStatus, statusAddressOf } from "./fetch-status.ts";
 import { createLocalMachine } from "./local-machine.ts";
-import { type Exit, ReplicaProcess } from "./replica-process.ts";
+import { type Exit, ReplicaProcess, type ReplicaProcessOptions } from "./replica-process.ts";
 
 /** How a cluster's processes are run. */
 export interface LocalClusterOptions {
@@ -39,6 +39,8 @@ export interface LocalClusterOptions {
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
   /** Called as soon as a replica's process exists, before the replica serves. */
   readonly onSpawn?: ((spawned: ReplicaProcess) => void) | undefined;
+  /** Called for each replica with what its service has printed or thrown. `withoutRepeats` merges the reports. */
+  readonly onReport?: ReplicaProcessOptions["onReport"];
 }
 
 /**

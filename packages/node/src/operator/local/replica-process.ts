@@ -1,13 +1,15 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
-import { closeSync, openSync, statSync } from "node:fs";
+import { EventEmitter, once } from "node:events";
+import { appendFileSync, closeSync, openSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { Countdown } from "@destiny/system/time/running-time";
 import { entryPath, RUNTIME_OPTIONS } from "../../process/launch.ts";
-import { lastLineOf } from "./last-line.ts";
+import type { ParentMessage } from "../../process/parent-channel.ts";
+import { reportText, type ServiceReport } from "../../service/service-report.ts";
+import { lastLineOf, PROGRAM_PRINTED } from "./last-line.ts";
 
 /** Name of the file in a replica's folder that its process logs to. */
 export const LOG_FILE = "replica.log";
@@ -18,6 +20,9 @@ const LOG_BYTES_MAX = 67_108_864;
 const REMIND_SECONDS = 30;
 /** Time from SIGTERM to SIGKILL. */
 const GRACE_MILLIS = 10_000;
+
+/** The line that a replica writes to standard output for scripts. It may follow a program's unfinished line. */
+const READY_LINE = /\{"event":"ready","replica":\w+,"pid":\d+,.*\}$/;
 
 /** How a process ended: by itself with a code, or by a signal. */
 export interface Exit {
@@ -67,6 +72,8 @@ export interface ReplicaProcessOptions {
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
   /** Called as soon as the process exists, before the replica serves. */
   readonly onSpawn?: ((spawned: ReplicaProcess) => void) | undefined;
+  /** Called with what the replica's service has printed or thrown. */
+  readonly onReport?: ((report: ServiceReport, pid: number) => void) | undefined;
 }
 
 /**
@@ -81,6 +88,7 @@ export class ReplicaProcess {
   readonly logPath: string;
   readonly exited: Promise<Exit>;
   readonly #child: ChildProcess;
+  readonly #events = new EventEmitter();
   #isRunning = true;
   #failureReason = "";
 
@@ -89,9 +97,13 @@ export class ReplicaProcess {
     this.directory = options.directory;
     this.logPath = join(options.directory, LOG_FILE);
     this.#child = launch(options, this.logPath);
-    this.#child.on("message", ({ reason }: { readonly reason: string }) => {
-      this.#failureReason = reason;
+    this.#child.on("message", (message: ParentMessage | null) => {
+      if (message?.ready === true) this.#events.emit("ready");
+      if (typeof message?.reason === "string") this.#failureReason = message.reason;
+      if (typeof message?.report?.subject === "string") options.onReport?.(message.report, this.pid);
     });
+    const { stdout } = this.#child;
+    if (stdout) createInterface({ input: stdout }).on("line", (line) => this.#onLine(line, options));
     // Wait for "close", because "exit" may be emitted before the child's last message.
     this.exited = once(this.#child, "close").then(
       ([code, signal]) => this.#onExit(code as number | null, signal as NodeJS.Signals | null),
@@ -106,7 +118,7 @@ export class ReplicaProcess {
     const started = new ReplicaProcess(options);
     options.onSpawn?.(started);
     try {
-      await started.#awaitReadyLine(options.onSlow, signal);
+      await started.#awaitReady(options.onSlow, signal);
     } catch (error) {
       started.#killGroup();
       await started.exited;
@@ -164,29 +176,39 @@ export class ReplicaProcess {
     }
   }
 
-  /** Waits for the first line of standard output, which a replica writes once it is serving. */
-  async #awaitReadyLine(
-    onSlow: ReplicaProcessOptions["onSlow"],
-    signal: AbortSignal | undefined,
-  ): Promise<void> {
-    const { stdout } = this.#child;
-    if (stdout === null) return;
+  /** Passes on what the program prints outside the service's functions, for example while it is loaded. */
+  #onLine(line: string, { onReport }: ReplicaProcessOptions): void {
+    const printed = line.replace(READY_LINE, "");
+    // A replica before version 0.5.0 sends no message when it serves, nor does one that has replaced its process.
+    if (printed !== line) this.#events.emit("ready");
+    if (printed === "") return;
+    const output = reportText(printed);
+    onReport?.({ subject: "the program", output }, this.pid);
+    const record = { level: "info", time: new Date(), replica: this.id, part: "service", output };
+    try {
+      appendFileSync(this.logPath, `${JSON.stringify({ ...record, msg: PROGRAM_PRINTED })}\n`);
+    } catch {
+      // The replica also drops lines that its disk refuses.
+    }
+  }
+
+  async #awaitReady(onSlow: ReplicaProcessOptions["onSlow"], signal: AbortSignal | undefined): Promise<void> {
     const waiting = new AbortController();
     const either = signal === undefined ? waiting.signal : AbortSignal.any([waiting.signal, signal]);
-    const firstLine = once(createInterface({ input: stdout }), "line", { signal: either });
+    const ready = once(this.#events, "ready", { signal: either });
     let seconds = 0;
     const reminder = setInterval(() => {
       seconds += REMIND_SECONDS;
       onSlow?.(this.id, seconds);
     }, REMIND_SECONDS * 1_000);
-    const end = await Promise.race([firstLine, this.exited])
+    const end = await Promise.race([ready, this.exited])
       .catch((error: unknown) => {
         throw signal?.reason ?? error;
       })
       .finally(() => {
         clearInterval(reminder);
         waiting.abort();
-        firstLine.catch(() => undefined);
+        ready.catch(() => undefined);
       });
     if (Array.isArray(end)) return;
     throw new ReplicaStartError(

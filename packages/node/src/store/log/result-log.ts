@@ -66,6 +66,11 @@ export class ResultLog {
     this.#deleteCoveredSegments();
   }
 
+  /** Whether {@link take} would return a record. */
+  has(place: Pick<EntryResults, "seq" | "entry">): boolean {
+    return this.#earlierResults.has(keyOf(place));
+  }
+
   /** Removes and returns the newest record that an earlier process wrote for this entry. */
   take(place: Pick<EntryResults, "seq" | "entry">): EntryResults | undefined {
     if (this.#earlierResults.size === 0) return undefined;
