@@ -2,19 +2,15 @@ import { setTimeout } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { divergences } from "@destiny/node/gateway/live/divergences";
 import type { StatusReport } from "@destiny/node/observability/status-report";
+import {
+  type RequestedCheckpoint,
+  requestCheckpoint,
+} from "@destiny/node/operator/export/request-checkpoint";
 import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { admittedKey } from "./admitted-key.ts";
 
-/** A query that no service has. It fills a slot, changes nothing, and has the same result under any code. */
-const FILLER = encodeOperation(OperationKind.Query, new Uint8Array(0));
-/**
- * How many fillers are sent between two polls of the replicas. They are sent one by one, so that each takes a
- * slot.
- */
-const FILLERS = 8;
 const DEADLINE_MILLIS = 20_000;
 const POLL_MILLIS = 20;
 
@@ -39,13 +35,14 @@ export async function checkpointBeforeStop(
 }
 
 /**
- * Fills slots until every running replica has a stable checkpoint that covers all commands. Returns whether
- * that happened in time.
+ * Requests a checkpoint that covers all commands. Returns whether it became stable in time at every running
+ * replica.
  */
 async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
   if (cluster.processes.size < cluster.description.faults.quorum) return false;
   const signal = AbortSignal.timeout(DEADLINE_MILLIS);
   let client: Client | undefined;
+  let requested: RequestedCheckpoint | undefined;
   try {
     const target = Math.max(...(await statusesOf(cluster)).map(({ executed }) => executed));
     client = await openClient({
@@ -56,14 +53,15 @@ async function reachCheckpoint(cluster: LocalCluster): Promise<boolean> {
     for (;;) {
       const statuses = await statusesOf(cluster);
       if (statuses.every(({ stable }) => stable >= target)) return true;
-      const isTaken = statuses.some(({ checkpoint }) => checkpoint.seq >= target);
-      if (isTaken) await setTimeout(POLL_MILLIS, undefined, { signal });
-      else for (let sent = 0; sent < FILLERS; sent += 1) await client.submit(FILLER, { signal });
+      if (statuses.some(({ checkpoint }) => checkpoint.seq >= target)) requested?.stop();
+      else requested ??= await requestCheckpoint(client, signal);
+      await setTimeout(POLL_MILLIS, undefined, { signal });
     }
   } catch {
     // The cluster stops anyway, and its next start checks what it replays.
     return false;
   } finally {
+    requested?.stop();
     await client?.close();
   }
 }

@@ -84,6 +84,8 @@ const FIRST_LEVEL = {
   guardedResources: 5,
   /** An upgrade names a digest of all modules that its program loads, packages included. Earlier versions cannot compute that digest. */
   loadedDigests: 5,
+  /** A client can request a checkpoint before the period ends. */
+  requestedCheckpoints: 5,
   /** Work is counted, and limited for each request, slot and identity. */
   workLimits: 5,
   /** The state has a quota, and identities may have shares of it. */

@@ -5,6 +5,7 @@ import type { BatchObserver, Delivery } from "../ordering/orderer.ts";
 import { admissionOf } from "../wire/admission.ts";
 import { requestsOf } from "../wire/batch.ts";
 import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../wire/client-id.ts";
+import { Control } from "../wire/control-operations.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { MerkleTree } from "../wire/merkle.ts";
 import type { AssignRequest } from "../wire/messages.ts";
@@ -99,6 +100,8 @@ export interface Execution {
  * `ClientTable`, and returns the root, for which `ExecutionProofs` collects a proof.
  */
 export class Executor {
+  /** Requests for a checkpoint since the start. Their outcome is `Malformed`, as at levels that ignore them. */
+  checkpointRequests = 0;
   readonly #options: ExecutorOptions;
   readonly #runner: RequestRunner;
   /** Commands executed since the start, for status reports. */
@@ -307,7 +310,9 @@ export class Executor {
 
   #run(request: Request, entry: RunningEntry): void {
     if (!request.mayBeControl) return this.#runner.run(request, entry);
-    const { epoch } = this.#options;
+    const { epoch, parameters } = this.#options;
+    if (request.soleOperation?.[0] === Control.Checkpoint && rulesOf(parameters).requestedCheckpoints)
+      this.checkpointRequests += 1;
     const isChange = epoch?.accepts(request) === true;
     if (!isChange && !this.isAdmission(request)) return this.#runner.run(request, entry);
     // The same key may have deferred requests, and a client's replies are recorded in the order of their timestamps.

@@ -79,9 +79,15 @@ function execute(ordered: Delivery, parts: SuperiorParts): void {
   parts.pump.onExecuted();
   parts.window?.onTaken(ordered.value);
   const delivery = fromGenesis(ordered, epoch);
-  const { commands, steps } = executor;
+  const { commands, steps, checkpointRequests } = executor;
   const execution = executor.execute(delivery);
-  parts.work.add(delivery.value.bytes.length, executor.commands - commands, executor.steps - steps);
+  parts.work.add(
+    delivery.value.bytes.length,
+    executor.commands - commands,
+    executor.steps - steps,
+    ordered.seq,
+  );
+  if (executor.checkpointRequests > checkpointRequests) parts.work.request();
   parts.history?.onExecuted(ordered, execution?.root ?? null);
   if (execution !== null) {
     const waiting = handler.onExecuted(execution.answered);

@@ -3,6 +3,7 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Parameters } from "@destiny/core/parameters";
 import { Anchor } from "@destiny/core/wire/anchor";
+import { Control } from "@destiny/core/wire/control-operations";
 import { CheckpointProof, CheckpointSig, type Message, MessageKind } from "@destiny/core/wire/messages";
 import { FetchState, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
@@ -530,5 +531,31 @@ test.each(TESTED_PROTOCOLS)(
     // Ninety commands, one in each batch, and a checkpoint after every seventh.
     expect(new Set(signed).size).toBe(12);
     expect(scene.cluster.replica(scene.late).status().transfers).toBeGreaterThan(0);
+  },
+);
+
+test.each([
+  ...TESTED_PROTOCOLS.map(({ name }) => ({ name, featureLevel: 5, checkpoints: 1 })),
+  { name: "destiny", featureLevel: 4, checkpoints: 0 },
+])(
+  "$name at level $featureLevel: a request for a checkpoint, a restart and 40 slots give one checkpoint only at level 5",
+  ({ name, featureLevel, checkpoints }) => {
+    const sizes = { checkpointPeriod: 256, orderWindow: 512, disseminationWindow: 512 };
+    const scene = new Scene(name, 4, { ...sizes, featureLevel });
+    scene.cluster.client(0).submit([Uint8Array.of(Control.Checkpoint)]);
+    scene.cluster.run(2 * SECOND);
+    scene.cluster.crash(scene.late);
+    scene.comeBack();
+    scene.load(10 * SECOND, SECOND / 4);
+    scene.expectRejoined();
+
+    const signed = scene.cluster.sent.flatMap(({ message }) =>
+      message instanceof CheckpointSig ? [message.seq] : [],
+    );
+    expect(new Set(signed).size).toBe(checkpoints);
+    expect(scene.cluster.replica(scene.late).status()).toMatchObject({
+      stable: signed[0] ?? 0,
+      transfers: 0,
+    });
   },
 );

@@ -5,7 +5,6 @@ import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { extendFrom } from "@destiny/client/epochs/epoch-follower";
 import { fetchEpochPage } from "@destiny/client/epochs/fetch-epochs";
-import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { ExportError } from "../../host/export/format.ts";
@@ -13,15 +12,8 @@ import { download, type MinimumSpeed, SourceError } from "./download.ts";
 import { checkTarget, saveExport } from "./export-file.ts";
 import type { ExportFacts, OnProgress } from "./export-reader.ts";
 import type { ExportHead } from "./header-check.ts";
+import { requestCheckpoint } from "./request-checkpoint.ts";
 
-/** A query that no service has. It fills a slot and changes nothing. */
-const FILLER_QUERY = encodeOperation(OperationKind.Query, new Uint8Array(0));
-/**
- * The number of fillers that are sent without a pause. No checkpoint period has more slots, so further
- * fillers are sent slowly.
- */
-const FILLERS_WITHOUT_PAUSE = 256;
-const FILLER_PAUSE_MILLIS = 100;
 const EPOCHS_TIMEOUT_MILLIS = 2_000;
 const ROUND_PAUSE_MILLIS = 1_000;
 
@@ -37,7 +29,7 @@ const MINIMUM_SPEED_BY_ROUND: readonly MinimumSpeed[] = [
 /** How a running cluster is exported. */
 export interface FetchExportOptions {
   readonly cluster: ClusterDescription;
-  /** The client that submits the filler queries, which make the cluster reach its next checkpoint. */
+  /** The client that requests the checkpoint. */
   readonly client: Pick<Client, "submit">;
   /** The seed of an administrator's key. */
   readonly administrator: Uint8Array;
@@ -57,34 +49,19 @@ export interface FetchExportOptions {
  * call. Throws {@link ExportError} if no replica gives one, `ConfigurationError` if the file cannot be
  * written, and the client's errors.
  *
- * The function first orders a filler query, whose slot the export must include, and goes on ordering fillers
- * so that the cluster reaches a checkpoint. Meanwhile `download` asks one replica, whose `ExportServer` waits
+ * The function first requests a checkpoint. The export must include the slot of that request.
+ * Then `download` asks one replica, whose `ExportServer` waits
  * for a stable checkpoint at or after that slot and streams its state. `saveExport` verifies the bytes while
  * it writes them. If the replica fails, is too slow or sends wrong bytes, the next replica is asked.
  */
 export async function fetchExport(options: FetchExportOptions): Promise<ExportFacts> {
   const { client, signal = new AbortController().signal } = options;
   checkTarget(options.out);
-  const { seq: slot } = await client.submit(FILLER_QUERY, { signal });
-  const stable = new AbortController();
-  const filling = submitFillers(client, AbortSignal.any([signal, stable.signal]));
+  const { slot, stop } = await requestCheckpoint(client, signal);
   try {
-    return await new ExportFetcher({ ...options, signal, slot, onStable: () => stable.abort() }).run();
+    return await new ExportFetcher({ ...options, signal, slot, onStable: stop }).run();
   } finally {
-    stable.abort();
-    await filling;
-  }
-}
-
-/**
- * An idle cluster never reaches its next checkpoint, so this function fills slots until the signal aborts.
- */
-async function submitFillers(client: FetchExportOptions["client"], signal: AbortSignal): Promise<void> {
-  for (let sent = 0; !signal.aborted; sent += 1) {
-    // Failures are ignored here: a cluster that orders nothing reaches no checkpoint, and the download
-    // reports that.
-    const isOrdered = await client.submit(FILLER_QUERY, { signal }).then(Boolean, () => false);
-    if (!isOrdered || sent >= FILLERS_WITHOUT_PAUSE) await setTimeout(FILLER_PAUSE_MILLIS);
+    stop();
   }
 }
 
