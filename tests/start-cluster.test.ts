@@ -1,5 +1,9 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { openClient } from "@destiny/client/calls/open-client";
+import { parseClusterDescription } from "@destiny/client/cluster-description";
+import { readClientKey } from "@destiny/node/configuration/key-files";
+import { fetchExport } from "@destiny/node/operator/export/fetch-export";
 import { childrenOf } from "@destiny/node/operator/local/resource-use";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { type ClusterOptions, startCluster, testId } from "destiny/testing";
@@ -18,6 +22,23 @@ function isAlive(pid: number): boolean {
   }
 }
 
+/** Exports with a client that takes at most 40 slots, far fewer than a checkpoint period. */
+async function exportWithFewSlots(directory: string, keyFile: string): Promise<void> {
+  const cluster = parseClusterDescription(JSON.parse(readFileSync(join(directory, "client.json"), "utf8")));
+  const client = await openClient({ cluster, seed: readClientKey(keyFile) });
+  let [left, isBusy] = [40, false];
+  const submit: typeof client.submit = async (...args) => {
+    if (isBusy || left === 0) throw new Error("no slot for this operation");
+    [left, isBusy] = [left - 1, true];
+    const reply = await client.submit(...args);
+    isBusy = false;
+    return reply;
+  };
+  const administrator = readClientKey(join(directory, "admin.key"));
+  const out = join(dirname(directory), "early-backup");
+  await fetchExport({ cluster, client: { submit }, administrator, out }).finally(() => client.close());
+}
+
 test("one call starts a service for listed clients, status needs only client.json, and nothing stays", async () => {
   const before = childrenOf(process.pid);
   await using cluster = await startCluster({ program: NOTES_FILE, clients: ["alice", "bob"] });
@@ -32,6 +53,7 @@ test("one call starts a service for listed clients, status needs only client.jso
   });
   expect(await (await fetch(`${cluster.gateways[0]}/call`)).json()).toMatchObject({ name: "notes" });
 
+  await exportWithFewSlots(cluster.directory, cluster.keyFile("bob"));
   const elsewhere = join(dirname(cluster.directory), "elsewhere");
   mkdirSync(elsewhere);
   copyFileSync(join(cluster.directory, "client.json"), join(elsewhere, "client.json"));
