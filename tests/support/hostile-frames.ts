@@ -5,8 +5,6 @@ import { COUNTER_MAX, type Digest, type InstanceId, ROOT } from "@destiny/core/k
 import {
   AssignRequest,
   Certificate,
-  CheckpointProof,
-  CheckpointSig,
   type Evidence,
   ExecProof,
   ExecSig,
@@ -14,9 +12,9 @@ import {
   MessageKind,
   Proposal,
   Pull,
-  Status,
   Vote,
 } from "@destiny/core/wire/messages";
+import { CheckpointProof, CheckpointSig, Status } from "@destiny/core/wire/progress";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 

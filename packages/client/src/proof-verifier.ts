@@ -3,7 +3,7 @@ import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import { checkpointClaim } from "@destiny/core/wire/checkpoint-claim";
 import { statementOf } from "@destiny/core/wire/claim";
 import type { CertifiedRead } from "@destiny/core/wire/client-reads";
-import type { CheckpointProof } from "@destiny/core/wire/messages";
+import type { CheckpointProof } from "@destiny/core/wire/progress";
 import { subjectOf } from "@destiny/core/wire/read-messages";
 import { sameBytes } from "@destiny/core/wire/reply";
 import {

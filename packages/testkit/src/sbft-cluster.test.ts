@@ -1,7 +1,8 @@
 import { ROOT } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { defaultParameters } from "@destiny/core/parameters";
-import { CheckpointProof, MessageKind } from "@destiny/core/wire/messages";
+import { MessageKind } from "@destiny/core/wire/messages";
+import { CheckpointProof } from "@destiny/core/wire/progress";
 import { matrixLatency } from "@destiny/simulator/network/latency";
 import { describe, expect, test } from "vitest";
 import { Cluster } from "./cluster.ts";

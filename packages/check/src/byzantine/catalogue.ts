@@ -1,6 +1,7 @@
 import { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import type { InstanceId } from "@destiny/core/kernel/ids";
-import { type Message, Proposal, Status } from "@destiny/core/wire/messages";
+import { type Message, Proposal } from "@destiny/core/wire/messages";
+import { Status } from "@destiny/core/wire/progress";
 import { RefusalCode, type Reply } from "@destiny/core/wire/reply";
 import {
   type Behaviour,

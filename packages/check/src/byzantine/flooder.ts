@@ -1,7 +1,8 @@
 import { MESSAGES } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { VOTE } from "@destiny/core/wire/common-codecs";
-import { CheckpointSig, ExecSig, type Message, Pull, Status, Vote } from "@destiny/core/wire/messages";
+import { ExecSig, type Message, Pull, Vote } from "@destiny/core/wire/messages";
+import { CheckpointSig, Status } from "@destiny/core/wire/progress";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Behaviour, Powers } from "./behaviour.ts";
 

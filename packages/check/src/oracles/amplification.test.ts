@@ -1,5 +1,6 @@
 import type { Effect } from "@destiny/core/effects/effects";
-import { type Message, MessageKind, Pull, Status, Vote } from "@destiny/core/wire/messages";
+import { type Message, MessageKind, Pull, Vote } from "@destiny/core/wire/messages";
+import { Status } from "@destiny/core/wire/progress";
 import { digest, trippedBy } from "@destiny/testkit/oracles/test-bed";
 import { expect, test } from "vitest";
 import { Amplification, ANSWERS_MAX, ECHOES_MAX, Fingerprints } from "./amplification.ts";

@@ -5,12 +5,12 @@ import { checkpointOf } from "@destiny/core/wire/checkpoint-claim";
 import type { ContainedMessage } from "@destiny/core/wire/message-table";
 import {
   type Certificate,
-  type CheckpointProof,
   type ExecProof,
   type Message,
   MessageKind,
   type Proposal,
 } from "@destiny/core/wire/messages";
+import type { CheckpointProof } from "@destiny/core/wire/progress";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
 import type { Observer } from "../harness/observer.ts";

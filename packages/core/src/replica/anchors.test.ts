@@ -6,7 +6,7 @@ import { ROOT } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
 import { Anchor, pageLeaf } from "../wire/anchor.ts";
 import { MerkleTree } from "../wire/merkle.ts";
-import { CheckpointProof } from "../wire/messages.ts";
+import { CheckpointProof } from "../wire/progress.ts";
 import { Anchors, type Opening } from "./anchors.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");

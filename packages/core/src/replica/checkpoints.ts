@@ -7,7 +7,7 @@ import { invariant } from "../kernel/invariant.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
 import { strideOf } from "../kernel/stride.ts";
 import { checkpointClaim } from "../wire/checkpoint-claim.ts";
-import { CheckpointProof, CheckpointSig } from "../wire/messages.ts";
+import { CheckpointProof, CheckpointSig } from "../wire/progress.ts";
 
 /** Distance between consecutive collectors, as a fraction of the cluster size. */
 const COLLECTOR_DISTANCE = 0.5;

@@ -209,6 +209,6 @@ export class MemoryCheck {
   }
 
   #milestonesMessage(asks: boolean): Milestones {
-    return new Milestones(asks, [...this.#newestMilestones]);
+    return new Milestones({ asks, newest: [...this.#newestMilestones] });
   }
 }

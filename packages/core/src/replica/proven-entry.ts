@@ -3,7 +3,7 @@ import { type EntryProof, verifyProof } from "../state-tree/proof.ts";
 import { type Anchor, pageLeaf } from "../wire/anchor.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { rootFromPath } from "../wire/merkle.ts";
-import { CheckpointProof } from "../wire/messages.ts";
+import { CheckpointProof } from "../wire/progress.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import type { Hash } from "../wire/value.ts";
 import { Writer } from "../wire/writer.ts";

@@ -15,7 +15,8 @@ import type {
 import { defaultParameters } from "../parameters.ts";
 import type { Service } from "../service/service.ts";
 import type { Anchor } from "../wire/anchor.ts";
-import { CheckpointProof, ExecSig, MessageKind, Pull, Status } from "../wire/messages.ts";
+import { ExecSig, MessageKind, Pull } from "../wire/messages.ts";
+import { CheckpointProof, Status } from "../wire/progress.ts";
 import { RefusalCode, type Reply } from "../wire/reply.ts";
 import { Request } from "../wire/request.ts";
 import { Replica } from "./replica.ts";

@@ -5,16 +5,10 @@ import { Anchor, anchorCheck, checkpointCheck } from "../wire/anchor.ts";
 import type { Check } from "../wire/check.ts";
 import { Forward, forwardChecks } from "../wire/forward.ts";
 import { FetchAnchor, HandoverShare } from "../wire/handover.ts";
-import {
-  CheckpointProof,
-  CheckpointSig,
-  ExecProof,
-  ExecSig,
-  type Message,
-  Status,
-} from "../wire/messages.ts";
+import { ExecProof, ExecSig, type Message } from "../wire/messages.ts";
 import { Milestones } from "../wire/milestones.ts";
 import { Poll, PollAnswer } from "../wire/poll-messages.ts";
+import { CheckpointProof, CheckpointSig, Status } from "../wire/progress.ts";
 import { ReadAsk, ReadShare } from "../wire/read-messages.ts";
 import { FetchNodes, FetchState, StateDigests, StatePages } from "../wire/state-transfer.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";

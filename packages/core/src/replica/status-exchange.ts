@@ -4,7 +4,8 @@ import type { ReplicaId, SequenceNumber } from "../kernel/ids.ts";
 import type { Orderer } from "../ordering/orderer.ts";
 import { COMMON_MESSAGES } from "../wire/common-messages.ts";
 import type { MessageTable } from "../wire/message-table.ts";
-import { type Message, Status } from "../wire/messages.ts";
+import type { Message } from "../wire/messages.ts";
+import { Status } from "../wire/progress.ts";
 import type { Anchors } from "./anchors.ts";
 import type { Silence } from "./silence.ts";
 

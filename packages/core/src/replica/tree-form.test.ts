@@ -5,7 +5,7 @@ import { encodePut, KeyValue } from "../service/key-value.ts";
 import type { PagedState } from "../service/service.ts";
 import { HotNodes } from "../state-tree/hot-nodes.ts";
 import { Anchor, openAnchor } from "../wire/anchor.ts";
-import { CheckpointProof } from "../wire/messages.ts";
+import { CheckpointProof } from "../wire/progress.ts";
 import { DecodeError } from "../wire/reader.ts";
 import type { StatePages } from "../wire/state-transfer.ts";
 import { ClientTable } from "./client-table.ts";

@@ -2,10 +2,11 @@ import type { FaultModel } from "../kernel/fault-model.ts";
 import { DIGEST_BYTES, type Digest, type SequenceNumber } from "../kernel/ids.ts";
 import type { Check } from "./check.ts";
 import { checkpointClaim } from "./checkpoint-claim.ts";
-import { bytes, certificate, codecOf, digest, type Field, list, made, u32, u48 } from "./fields.ts";
+import { bytes, codecOf, digest, type Field, list, made, u32 } from "./fields.ts";
 import { Leaf, PATH_MAX, rootFromPath } from "./merkle.ts";
 import type { MessageTable } from "./message-table.ts";
-import { CheckpointProof, type Message, MessageKind } from "./messages.ts";
+import { type Message, MessageKind } from "./messages.ts";
+import { CheckpointProof } from "./progress.ts";
 import { unlessMalformed } from "./reader.ts";
 import type { Hash } from "./value.ts";
 import { Writer } from "./writer.ts";
@@ -74,14 +75,9 @@ export function checkpointCheck(faults: FaultModel, proof: CheckpointProof): Che
   return { type: "certificate", claim: checkpointClaim(faults, proof), aggregate: proof.aggregate };
 }
 
-export const CHECKPOINT_PROOF: Field<CheckpointProof> = made(
-  { seq: u48, root: digest, aggregate: certificate },
-  (fields) => new CheckpointProof(fields),
-);
-
 export const ANCHOR: Field<Anchor> = made(
   {
-    proof: CHECKPOINT_PROOF,
+    proof: CheckpointProof.field,
     part: bytes(PART_BYTES_MAX),
     pageCount: u32,
     path: list(digest, PATH_MAX, DIGEST_BYTES),

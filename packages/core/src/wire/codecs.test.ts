@@ -14,6 +14,7 @@ import {
 } from "./client-protocol.ts";
 import { LIMITS } from "./limits.ts";
 import * as messages from "./messages.ts";
+import { CheckpointProof, CheckpointSig, Status } from "./progress.ts";
 import { DecodeError, Reader } from "./reader.ts";
 import { RefusalCode } from "./reply.ts";
 import { Request } from "./request.ts";
@@ -76,8 +77,8 @@ const message: fc.Arbitrary<messages.Message> = fc.oneof(
   fc
     .record({ seq: u48, entry: u16, root: digest, aggregate })
     .map((fields) => new messages.ExecProof(fields)),
-  record({ seq: u48, root: digest, share }).map((fields) => new messages.CheckpointSig(fields)),
-  record({ seq: u48, root: digest, aggregate }).map((fields) => new messages.CheckpointProof(fields)),
+  record({ seq: u48, root: digest, share }).map((fields) => new CheckpointSig(fields)),
+  record({ seq: u48, root: digest, aggregate }).map((fields) => new CheckpointProof(fields)),
   fc
     .record({
       executed: u48,
@@ -85,7 +86,7 @@ const message: fc.Arbitrary<messages.Message> = fc.oneof(
       decided: fc.array(u48, { maxLength: 20 }),
       views: fc.array(u48, { maxLength: 9 }),
     })
-    .map((fields) => new messages.Status(fields)),
+    .map((fields) => new Status(fields)),
   assign,
 );
 const frame: fc.Arbitrary<Frame> = record({ instance: u16, message });
@@ -308,7 +309,7 @@ describe("limits are inclusive, and what is above them is refused", () => {
     });
   };
   const status = (decided: number): messages.Message =>
-    new messages.Status({ executed: 0, stable: 0, decided: new Array<number>(decided).fill(1), views: [] });
+    new Status({ executed: 0, stable: 0, decided: new Array<number>(decided).fill(1), views: [] });
   const reads = (sent: messages.Message): unknown => decodeFrame(encodeFrame(0, sent), hash);
 
   test.each([

@@ -1,15 +1,16 @@
-import { ANCHOR_MESSAGES, CHECKPOINT_PROOF } from "./anchor.ts";
+import { ANCHOR_MESSAGES } from "./anchor.ts";
 import { ASSIGNMENT } from "./assignments.ts";
 import { CATCH_UP_MESSAGES } from "./catch-up.ts";
 import { CONTRADICTION_MESSAGES } from "./contradiction.ts";
-import { codecOf, digest, flag, messageOf, numbers, share, u48 } from "./fields.ts";
+import { codecOf, flag, messageOf, u48 } from "./fields.ts";
 import { FORWARD_MESSAGES } from "./forward.ts";
 import { EPOCH_MESSAGES } from "./handover.ts";
 import { LIMITS } from "./limits.ts";
 import { type MessageCodec, type MessageTable, mergeTables } from "./message-table.ts";
-import { CheckpointSig, ExecProof, ExecSig, MessageKind, Pull, Status } from "./messages.ts";
+import { ExecProof, ExecSig, MessageKind, Pull } from "./messages.ts";
 import { MILESTONE_MESSAGES } from "./milestones.ts";
 import { POLL_MESSAGES } from "./poll-messages.ts";
+import { CheckpointProof, CheckpointSig, Status } from "./progress.ts";
 import { READ_MESSAGES } from "./read-messages.ts";
 import { ROSTER_MESSAGES } from "./roster.ts";
 import { STATE_TRANSFER_MESSAGES } from "./state-transfer.ts";
@@ -56,24 +57,9 @@ export const COMMON_MESSAGES: MessageTable = mergeTables(
     },
     [MessageKind.ExecSig]: { name: "ExecSig", ...execSig, fixedSize: true },
     [MessageKind.ExecProof]: { name: "ExecProof", ...execProof, roles: ["proof"], fixedSize: true },
-    [MessageKind.CheckpointSig]: {
-      name: "CheckpointSig",
-      fixedSize: true,
-      ...messageOf({ seq: u48, root: digest, share }, (fields) => new CheckpointSig(fields)),
-    },
-    [MessageKind.CheckpointProof]: {
-      name: "CheckpointProof",
-      roles: ["proof", "answer"],
-      fixedSize: true,
-      ...codecOf(CHECKPOINT_PROOF),
-    },
-    [MessageKind.Status]: {
-      name: "Status",
-      ...messageOf(
-        { executed: u48, stable: u48, decided: numbers, views: numbers },
-        (fields) => new Status(fields),
-      ),
-    },
+    [MessageKind.CheckpointSig]: { ...CheckpointSig.entry, fixedSize: true },
+    [MessageKind.CheckpointProof]: { ...CheckpointProof.entry, roles: ["proof", "answer"], fixedSize: true },
+    [MessageKind.Status]: Status.entry,
     [MessageKind.AssignRequest]: { name: "AssignRequest", ...codecOf(ASSIGNMENT) },
   },
   CATCH_UP_MESSAGES,

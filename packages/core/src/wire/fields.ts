@@ -97,6 +97,18 @@ export function list<T>(field: Field<T>, countMax: number, bytesEach: number): F
   };
 }
 
+/** A field whose decoding throws `DecodeError` with `problem` for a value that is not valid. */
+export function checked<T>(field: Field<T>, isValid: (value: T) => boolean, problem: string): Field<T> {
+  return {
+    write: field.write,
+    read(input, hash) {
+      const read = field.read(input, hash);
+      if (!isValid(read)) throw new DecodeError(problem);
+      return read;
+    },
+  };
+}
+
 /** One of the values in `all`, encoded as its index. */
 export function oneOf<T>(all: readonly T[]): Field<T> {
   return {

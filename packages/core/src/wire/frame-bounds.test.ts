@@ -9,7 +9,8 @@ import { FaultModel } from "../kernel/fault-model.ts";
 import { defaultParameters } from "../parameters.ts";
 import { Anchor } from "./anchor.ts";
 import { LIMITS } from "./limits.ts";
-import { CheckpointProof, type Message, MessageKind, Proposal } from "./messages.ts";
+import { type Message, MessageKind, Proposal } from "./messages.ts";
+import { CheckpointProof } from "./progress.ts";
 
 // The longest messages that correct replicas send, in the largest cluster of the paper with the windows that it has by default.
 

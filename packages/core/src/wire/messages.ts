@@ -273,54 +273,6 @@ export class ExecProof implements Message {
   }
 }
 
-/** A replica's signature share over `root`, the digest of its state after slot `seq`. */
-export class CheckpointSig implements Message {
-  readonly kind: MessageKind = MessageKind.CheckpointSig;
-  readonly seq: SequenceNumber;
-  readonly root: Digest;
-  readonly share: Uint8Array;
-
-  constructor(fields: Omit<CheckpointSig, "kind">) {
-    this.seq = fields.seq;
-    this.root = fields.root;
-    this.share = fields.share;
-  }
-}
-
-/** Proof that enough replicas have the state `root` after slot `seq`, which makes that checkpoint stable. */
-export class CheckpointProof implements Message {
-  readonly kind: MessageKind = MessageKind.CheckpointProof;
-  readonly seq: SequenceNumber;
-  readonly root: Digest;
-  readonly aggregate: Uint8Array;
-
-  constructor(fields: Omit<CheckpointProof, "kind">) {
-    this.seq = fields.seq;
-    this.root = fields.root;
-    this.aggregate = fields.aggregate;
-  }
-}
-
-/** A replica's progress in all its instances, sent periodically (dqbft.md 8). It is a hint without proof. */
-export class Status implements Message {
-  readonly kind: MessageKind = MessageKind.Status;
-  /** The last slot of the global order that the sender has executed. */
-  readonly executed: SequenceNumber;
-  /** The slot of the newest stable checkpoint that the sender knows. */
-  readonly stable: SequenceNumber;
-  /** For each instance, the slot up to which the sender has decided all slots. */
-  readonly decided: readonly SequenceNumber[];
-  /** For each instance, the last view that the sender has entered. */
-  readonly views: readonly View[];
-
-  constructor(fields: Omit<Status, "kind">) {
-    this.executed = fields.executed;
-    this.stable = fields.stable;
-    this.decided = fields.decided;
-    this.views = fields.views;
-  }
-}
-
 /** A client's signed request for another coordinator, which is forwarded to the O-primary (DQBFT 3.2.6). */
 export class AssignRequest implements Message, Authenticity {
   readonly kind: MessageKind = MessageKind.AssignRequest;

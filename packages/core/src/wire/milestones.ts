@@ -1,4 +1,5 @@
-import { flag, messageOf, numbers } from "./fields.ts";
+import { flag, numbers } from "./fields.ts";
+import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 
@@ -8,8 +9,7 @@ import { type Message, MessageKind } from "./messages.ts";
  * replica itself remembers, the replica runs on an old copy of its data. The message is also written to the
  * log.
  */
-export class Milestones implements Message {
-  readonly kind: MessageKind = MessageKind.Milestones;
+export interface Milestones extends Message {
   /**
    * Whether the sender is waiting for its peers' milestones. On the wire this means that the sender has just
    * started; in the log, that the replica has lost its data.
@@ -17,17 +17,12 @@ export class Milestones implements Message {
   readonly asks: boolean;
   /** Indexed by replica id. */
   readonly newest: readonly number[];
-
-  constructor(asks: boolean, newest: readonly number[]) {
-    this.asks = asks;
-    this.newest = newest;
-  }
 }
+export const Milestones: MessageClass<Milestones> = messageClass("Milestones", MessageKind.Milestones, {
+  asks: flag,
+  newest: numbers,
+});
 
 export const MILESTONE_MESSAGES: MessageTable = {
-  [MessageKind.Milestones]: {
-    name: "Milestones",
-    ...messageOf({ asks: flag, newest: numbers }, ({ asks, newest }) => new Milestones(asks, newest)),
-    log: "state",
-  },
+  [MessageKind.Milestones]: { ...Milestones.entry, log: "state" },
 };

@@ -1,5 +1,6 @@
 import type { Digest } from "../kernel/ids.ts";
-import { bytes, digest, messageOf, share, u16 } from "./fields.ts";
+import { bytes, digest, share, u16 } from "./fields.ts";
+import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 import type { Hash } from "./value.ts";
@@ -16,39 +17,28 @@ export function subjectOf(topic: number, question: Uint8Array, hash: Hash): Dige
 }
 
 /** Asks a peer to answer a question from its own data, and to sign the answer. */
-export class ReadAsk implements Message {
-  readonly kind: MessageKind = MessageKind.ReadAsk;
+export interface ReadAsk extends Message {
   readonly topic: number;
   readonly question: Uint8Array;
-
-  constructor(fields: Omit<ReadAsk, "kind">) {
-    this.topic = fields.topic;
-    this.question = fields.question;
-  }
 }
+export const ReadAsk: MessageClass<ReadAsk> = messageClass("ReadAsk", MessageKind.ReadAsk, {
+  topic: u16,
+  question: bytes(QUESTION_BYTES_MAX),
+});
 
 /** A replica's share over a question and the digest of its answer. */
-export class ReadShare implements Message {
-  readonly kind: MessageKind = MessageKind.ReadShare;
+export interface ReadShare extends Message {
   readonly subject: Digest;
   readonly answer: Digest;
   readonly share: Uint8Array;
-
-  constructor(fields: Omit<ReadShare, "kind">) {
-    this.subject = fields.subject;
-    this.answer = fields.answer;
-    this.share = fields.share;
-  }
 }
+export const ReadShare: MessageClass<ReadShare> = messageClass("ReadShare", MessageKind.ReadShare, {
+  subject: digest,
+  answer: digest,
+  share,
+});
 
 export const READ_MESSAGES: MessageTable = {
-  [MessageKind.ReadAsk]: {
-    name: "ReadAsk",
-    ...messageOf({ topic: u16, question: bytes(QUESTION_BYTES_MAX) }, (fields) => new ReadAsk(fields)),
-  },
-  [MessageKind.ReadShare]: {
-    name: "ReadShare",
-    fixedSize: true,
-    ...messageOf({ subject: digest, answer: digest, share }, (fields) => new ReadShare(fields)),
-  },
+  [MessageKind.ReadAsk]: ReadAsk.entry,
+  [MessageKind.ReadShare]: { ...ReadShare.entry, fixedSize: true },
 };

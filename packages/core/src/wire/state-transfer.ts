@@ -1,8 +1,8 @@
 import { DIGEST_BYTES, type Digest, type SequenceNumber } from "../kernel/ids.ts";
-import { bytes, digest, list, u32, u48 } from "./fields.ts";
+import { bytes, checked, digest, type Field, list, record, u32, u48 } from "./fields.ts";
 import { PATH_MAX } from "./merkle.ts";
 import { type MessageClass, messageClass } from "./message-class.ts";
-import type { MessageCodec, MessageTable } from "./message-table.ts";
+import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 import { DecodeError } from "./reader.ts";
 
@@ -28,23 +28,27 @@ export interface Piece {
   readonly length: number;
 }
 
+const PIECES = checked(
+  list(record<Piece>({ index: u32, offset: u32, length: u32 }), PIECES_MAX, 12),
+  (pieces) => pieces.reduce((sum, { length }) => sum + length, 0) <= CHUNK_BYTES_MAX,
+  "more of a state than one request may ask for",
+);
+
 /** Asks for the replicated state after `seq`: for pieces of its pages, or for page digests if it names no piece. */
-export class FetchState implements Message {
-  readonly kind: MessageKind = MessageKind.FetchState;
+export interface FetchState extends Message {
   readonly seq: SequenceNumber;
   /** The requester's id for this request, which the answer repeats. */
   readonly ticket: number;
   /** The first page whose digest is asked for: a multiple of {@link DIGESTS_MAX}. */
   readonly first: number;
   readonly pieces: readonly Piece[];
-
-  constructor(fields: Omit<FetchState, "kind">) {
-    this.seq = fields.seq;
-    this.ticket = fields.ticket;
-    this.first = fields.first;
-    this.pieces = fields.pieces;
-  }
 }
+export const FetchState: MessageClass<FetchState> = messageClass("FetchState", MessageKind.FetchState, {
+  seq: u48,
+  ticket: u32,
+  first: u32,
+  pieces: PIECES,
+});
 
 /** The position of a node in the state tree: the first `depth` bits of a path. */
 export interface NodePlace {
@@ -53,38 +57,54 @@ export interface NodePlace {
   readonly path: string;
 }
 
+const PLACE: Field<NodePlace> = {
+  write({ depth, path }, out) {
+    out.u16(depth);
+    for (let i = 0; i < path.length; i += 1) out.u8(path.charCodeAt(i));
+  },
+  read(input) {
+    const depth = input.u16();
+    if (depth > 8 * DIGEST_BYTES) throw new DecodeError("a path longer than a digest");
+    return { depth, path: String.fromCharCode(...input.raw(Math.ceil(depth / 8))) };
+  },
+};
+
 /** Asks for nodes of the state tree after slot `seq`. The answer is a {@link StatePages}. */
-export class FetchNodes implements Message {
-  readonly kind: MessageKind = MessageKind.FetchNodes;
+export interface FetchNodes extends Message {
   readonly seq: SequenceNumber;
   /** The requester's id for this request, which the answer repeats. */
   readonly ticket: number;
   readonly places: readonly NodePlace[];
-
-  constructor(fields: Omit<FetchNodes, "kind">) {
-    this.seq = fields.seq;
-    this.ticket = fields.ticket;
-    this.places = fields.places;
-  }
 }
+export const FetchNodes: MessageClass<FetchNodes> = messageClass("FetchNodes", MessageKind.FetchNodes, {
+  seq: u48,
+  ticket: u32,
+  places: list(PLACE, PIECES_MAX, 2),
+});
+
+const CONTENTS: Field<readonly Uint8Array[]> = {
+  write(pieces, out) {
+    out.reserve(pieces.reduce((sum, piece) => sum + 4 + piece.length, 4)).u32(pieces.length);
+    for (const piece of pieces) out.bytes(piece);
+  },
+  read: (input) => Array.from({ length: input.count(PIECES_MAX, 4) }, () => input.bytes(CHUNK_BYTES_MAX)),
+};
 
 /**
  * The requested pieces, in the order of the request. They carry no proof, because the receiver already knows
  * the digests of their pages. Decoded pieces are views into the frame, so retaining one piece keeps the whole
  * frame in memory.
  */
-export class StatePages implements Message {
-  readonly kind: MessageKind = MessageKind.StatePages;
+export interface StatePages extends Message {
   readonly seq: SequenceNumber;
   readonly ticket: number;
   readonly pieces: readonly Uint8Array[];
-
-  constructor(fields: Omit<StatePages, "kind">) {
-    this.seq = fields.seq;
-    this.ticket = fields.ticket;
-    this.pieces = fields.pieces;
-  }
 }
+export const StatePages: MessageClass<StatePages> = messageClass("StatePages", MessageKind.StatePages, {
+  seq: u48,
+  ticket: u32,
+  pieces: CONTENTS,
+});
 
 /**
  * Digests of consecutive pages, with the Merkle path from their subtree to the certified root. An empty list
@@ -112,70 +132,9 @@ export const StateDigests: MessageClass<StateDigests> = messageClass(
   },
 );
 
-const fetchState: MessageCodec = {
-  write(message, out) {
-    const { seq, ticket, first, pieces } = message as FetchState;
-    out.u48(seq).u32(ticket).u32(first).u32(pieces.length);
-    for (const { index, offset, length } of pieces) out.u32(index).u32(offset).u32(length);
-  },
-  read(_kind, input) {
-    const place = { seq: input.u48(), ticket: input.u32(), first: input.u32() };
-    const count = input.count(PIECES_MAX, 12);
-    const pieces: Piece[] = [];
-    let bytes = 0;
-    for (let i = 0; i < count; i += 1) {
-      const piece = { index: input.u32(), offset: input.u32(), length: input.u32() };
-      bytes += piece.length;
-      if (bytes > CHUNK_BYTES_MAX) throw new DecodeError("more of a state than one request may ask for");
-      pieces.push(piece);
-    }
-    return new FetchState({ ...place, pieces });
-  },
-};
-
-const statePages: MessageCodec = {
-  write(message, out) {
-    const { seq, ticket, pieces } = message as StatePages;
-    out
-      .reserve(pieces.reduce((sum, piece) => sum + 4 + piece.length, 14))
-      .u48(seq)
-      .u32(ticket)
-      .u32(pieces.length);
-    for (const bytes of pieces) out.bytes(bytes);
-  },
-  read(_kind, input) {
-    const place = { seq: input.u48(), ticket: input.u32() };
-    const count = input.count(PIECES_MAX, 4);
-    const pieces: Uint8Array[] = [];
-    for (let i = 0; i < count; i += 1) pieces.push(input.bytes(CHUNK_BYTES_MAX));
-    return new StatePages({ ...place, pieces });
-  },
-};
-
-const fetchNodes: MessageCodec = {
-  write(message, out) {
-    const { seq, ticket, places } = message as FetchNodes;
-    out.u48(seq).u32(ticket).u32(places.length);
-    for (const { depth, path } of places) {
-      out.u16(depth);
-      for (let i = 0; i < path.length; i += 1) out.u8(path.charCodeAt(i));
-    }
-  },
-  read(_kind, input) {
-    const place = { seq: input.u48(), ticket: input.u32() };
-    const places: NodePlace[] = [];
-    for (let left = input.count(PIECES_MAX, 2); left > 0; left -= 1) {
-      const depth = input.u16();
-      if (depth > 8 * DIGEST_BYTES) throw new DecodeError("a path longer than a digest");
-      places.push({ depth, path: String.fromCharCode(...input.raw(Math.ceil(depth / 8))) });
-    }
-    return new FetchNodes({ ...place, places });
-  },
-};
-
 export const STATE_TRANSFER_MESSAGES: MessageTable = {
-  [MessageKind.FetchState]: { name: "FetchState", ...fetchState },
-  [MessageKind.FetchNodes]: { name: "FetchNodes", ...fetchNodes },
-  [MessageKind.StatePages]: { name: "StatePages", ...statePages, roles: ["answer"] },
+  [MessageKind.FetchState]: FetchState.entry,
+  [MessageKind.FetchNodes]: FetchNodes.entry,
+  [MessageKind.StatePages]: { ...StatePages.entry, roles: ["answer"] },
   [MessageKind.StateDigests]: { ...StateDigests.entry, roles: ["answer"] },
 };

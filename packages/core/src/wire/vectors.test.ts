@@ -21,6 +21,7 @@ import { FetchAnchor, HandoverShare } from "./handover.ts";
 import * as messages from "./messages.ts";
 import { Milestones } from "./milestones.ts";
 import { Poll, PollAnswer } from "./poll-messages.ts";
+import { CheckpointProof, CheckpointSig, Status } from "./progress.ts";
 import { ReadAsk, ReadShare } from "./read-messages.ts";
 import { Challenge, Health, Reinstate, Rejoin } from "./reinstatement.ts";
 import {
@@ -76,7 +77,7 @@ const assign = new messages.AssignRequest({
   signature: bytes(64, 0x80),
 });
 const anchor = new Anchor({
-  proof: new messages.CheckpointProof({ seq: 128, root: digest("root"), aggregate: bytes(6, 0xa0) }),
+  proof: new CheckpointProof({ seq: 128, root: digest("root"), aggregate: bytes(6, 0xa0) }),
   part: bytes(4, 0x30),
   pageCount: 3,
   path: [digest("a"), digest("b")],
@@ -138,14 +139,14 @@ describe("frames between replicas", () => {
     pull: new messages.Pull(4, 8, true),
     execSig: new messages.ExecSig({ seq: 11, entry: 1, root: digest("root"), share: bytes(3, 0x50) }),
     execProof: new messages.ExecProof({ seq: 11, entry: 1, root: digest("root"), aggregate: bytes(6, 0xa0) }),
-    checkpointSig: new messages.CheckpointSig({ seq: 128, root: digest("root"), share: bytes(3, 0x50) }),
-    checkpointProof: new messages.CheckpointProof({
+    checkpointSig: new CheckpointSig({ seq: 128, root: digest("root"), share: bytes(3, 0x50) }),
+    checkpointProof: new CheckpointProof({
       seq: 128,
       root: digest("root"),
       aggregate: bytes(6, 0xa0),
     }),
-    milestones: new Milestones(true, [3, 0, 2 ** 48 - 1]),
-    status: new messages.Status({ executed: 130, stable: 128, decided: [5, 6, 2 ** 48 - 1], views: [0, 7] }),
+    milestones: new Milestones({ asks: true, newest: [3, 0, 2 ** 48 - 1] }),
+    status: new Status({ executed: 130, stable: 128, decided: [5, 6, 2 ** 48 - 1], views: [0, 7] }),
     assignRequest: assign,
     fetchState: new FetchState({
       seq: 128,

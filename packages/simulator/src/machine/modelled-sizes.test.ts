@@ -47,7 +47,7 @@ test("batches weigh the same in every protocol, whatever message carries them", 
   );
   const messages = [
     block,
-    new HotStuffBlocks([block]),
+    new HotStuffBlocks({ blocks: [block] }),
     PrimeBatch.of({ coordinator: 1, number: 1, value, assignments: [] }, fastDigest),
     DispelBatch.of({ epoch: 1, proposer: 1, value, assignments: [] }, fastDigest),
   ];

@@ -102,7 +102,9 @@ test("2: a voucher for other bytes than the new view names counts for nothing", 
   cluster.heal();
   cluster.drop((letter) => letter.to === 0);
   for (const voucher of [1, 2, 3]) {
-    cluster.act(0, (agreement) => agreement.receive(voucher, new PbftViewChangeForward(forged)));
+    cluster.act(0, (agreement) =>
+      agreement.receive(voucher, new PbftViewChangeForward({ viewChange: forged })),
+    );
   }
   expect(cluster.agreement(0).active).toBe(false);
 });

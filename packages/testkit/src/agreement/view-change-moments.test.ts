@@ -1,7 +1,6 @@
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
-import { viewChangeContent } from "@destiny/core/agreement/pbft/codec";
-import { PbftViewChange } from "@destiny/core/agreement/pbft/messages";
+import { PbftViewChange, viewChangeContent } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
 import { newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";

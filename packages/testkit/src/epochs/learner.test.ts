@@ -8,8 +8,9 @@ import { encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { Anchor } from "@destiny/core/wire/anchor";
 import { FetchAnchor } from "@destiny/core/wire/handover";
-import { CheckpointProof, type Message, Status } from "@destiny/core/wire/messages";
+import type { Message } from "@destiny/core/wire/messages";
 import { Milestones } from "@destiny/core/wire/milestones";
+import { CheckpointProof, Status } from "@destiny/core/wire/progress";
 import { FetchNodes, StateDigests, StatePages } from "@destiny/core/wire/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { LightDisk } from "@destiny/simulator/disk/light-disk";
@@ -207,7 +208,7 @@ test("a member that has lost its data logs that before it saves a state", () => 
 test("a learner answers a member's question for milestones, and takes no votes", () => {
   const stage = new Stage();
   const learner = stage.start({ role: "member" });
-  learner.receive(1, ROOT, new Milestones(true, [0, 1, 0]));
+  learner.receive(1, ROOT, new Milestones({ asks: true, newest: [0, 1, 0] }));
   expect(stage.effects.at(-1)).toMatchObject({
     type: "send",
     to: 1,
@@ -222,7 +223,7 @@ test("a learner gives a guest no state and no milestones", () => {
   const learner = stage.start({ role: "member", self: 1, firstState: tree, leavers: 1 });
   stage.effects.length = 0;
   learner.receive(N, ROOT, new FetchNodes({ seq: 0, ticket: 1, places: ROOT_NODE }));
-  learner.receive(N, ROOT, new Milestones(true, [0, 0, 0]));
+  learner.receive(N, ROOT, new Milestones({ asks: true, newest: [0, 0, 0] }));
   expect(stage.effects).toEqual([]);
   expect(stage.answerOf(learner, 0)).toBeInstanceOf(StatePages);
 });

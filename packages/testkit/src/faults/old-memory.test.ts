@@ -178,7 +178,7 @@ test("f peers that lie about what a replica has signed are not believed", () => 
   const scene = new Scene("single-pbft", 4);
   const { network } = scene.cluster.world;
   scene.work(1);
-  const lie = new Milestones(false, [1_000, 1_000, 1_000, 1_000]);
+  const lie = new Milestones({ asks: false, newest: [1_000, 1_000, 1_000, 1_000] });
   network.send({ from: 1, to: 2, instance: ROOT, content: lie });
   scene.cluster.run(SECOND / 10);
   expect(scene.old).toEqual([]);

@@ -11,7 +11,7 @@ import { StateTree } from "@destiny/core/state-tree/state-tree";
 import { Anchor, pageLeaf } from "@destiny/core/wire/anchor";
 import { type Claim, statementOf } from "@destiny/core/wire/claim";
 import { MerkleTree } from "@destiny/core/wire/merkle";
-import { CheckpointProof } from "@destiny/core/wire/messages";
+import { CheckpointProof } from "@destiny/core/wire/progress";
 import { encodeRoster, GENESIS_ROSTER } from "@destiny/core/wire/roster";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";

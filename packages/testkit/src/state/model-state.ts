@@ -2,7 +2,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { encodeShape, shapeBytes } from "@destiny/core/replica/state-transfer/shape";
 import { Anchor, pageLeaf } from "@destiny/core/wire/anchor";
 import { MerkleTree } from "@destiny/core/wire/merkle";
-import { CheckpointProof } from "@destiny/core/wire/messages";
+import { CheckpointProof } from "@destiny/core/wire/progress";
 import { DIGESTS_MAX, type Piece, StateDigests } from "@destiny/core/wire/state-transfer";
 import type { Hash } from "@destiny/core/wire/value";
 

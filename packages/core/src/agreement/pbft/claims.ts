@@ -3,8 +3,8 @@ import type { StatementClaim } from "../../wire/claim.ts";
 import type { SlotDigest } from "../../wire/messages.ts";
 import { Writer } from "../../wire/writer.ts";
 import { type Signing, statement } from "../shared/untrusted/claims.ts";
-import { viewChangeContent } from "./codec.ts";
 import type { PbftViewChange } from "./messages.ts";
+import { viewChangeContent } from "./messages.ts";
 
 const Tag = {
   Prepare: 0x5052, // "PR"

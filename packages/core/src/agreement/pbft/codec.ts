@@ -1,74 +1,19 @@
 import { REPLICAS_MAX } from "../../kernel/ids.ts";
-import { ANCHOR } from "../../wire/anchor.ts";
 import { LISTED_CERTIFICATE, VOTE } from "../../wire/common-codecs.ts";
-import {
-  codecOf,
-  digest,
-  encoded,
-  list,
-  made,
-  messageOf,
-  nullable,
-  record,
-  share,
-  u16,
-  u48,
-} from "../../wire/fields.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { containedOf, type MessageTable, mergeTables } from "../../wire/message-table.ts";
-import type { Signed } from "../../wire/messages.ts";
 import { type Certificate, MessageKind } from "../../wire/messages.ts";
 import { Reader, unlessMalformed } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import { NEW_VIEW, UNTRUSTED_MESSAGES } from "../shared/untrusted/codec.ts";
-import { VIEW_CHANGE_SLOTS_MAX } from "../shared/untrusted/messages.ts";
+import { UNTRUSTED_MESSAGES } from "../shared/untrusted/codec.ts";
 import {
   CommitStatement,
-  DIGESTS_PER_SLOT_MAX,
   FetchStatement,
   PbftViewChange,
   PbftViewChangeForward,
   PbftViewState,
-  type PrePrepared,
   PreparedCertificate,
 } from "./messages.ts";
-
-const SIGNED = record<Signed>({ signer: u16, signature: share });
-
-const PREPARED = made(
-  {
-    view: u48,
-    seq: u48,
-    digest,
-    extension: u48,
-    certificate: share,
-    votes: list(SIGNED, REPLICAS_MAX, 6),
-  },
-  (fields) => new PreparedCertificate(fields),
-);
-
-/** The fields of a view change that its digest and its signature cover: all but the signature. */
-const VIEW_CHANGE_CONTENT = {
-  view: u48,
-  sender: u16,
-  count: u48,
-  anchor: nullable(ANCHOR),
-  prepared: list(PREPARED, VIEW_CHANGE_SLOTS_MAX, 58),
-  preprepared: list(
-    record<PrePrepared>({ seq: u48, digest, view: u48 }),
-    VIEW_CHANGE_SLOTS_MAX * DIGESTS_PER_SLOT_MAX,
-    44,
-  ),
-};
-
-const VIEW_CHANGE = made(
-  { ...VIEW_CHANGE_CONTENT, signature: share },
-  (fields) => new PbftViewChange(fields),
-);
-
-export function viewChangeContent(message: PbftViewChange): Uint8Array {
-  return encoded(record(VIEW_CHANGE_CONTENT), message);
-}
 
 /** Encodes commit statements as evidence. The caller passes one per signer, in ascending order of signers. */
 export function encodeStatements(statements: readonly CommitStatement[]): Uint8Array {
@@ -112,10 +57,9 @@ export const PBFT_MESSAGES: MessageTable = mergeTables(UNTRUSTED_MESSAGES, {
   },
   [MessageKind.PbftDecided]: { name: "PbftDecided", ...VOTE, log: "proof", fixedSize: true },
   [MessageKind.PbftEvidence]: { name: "PbftEvidence", ...LISTED_CERTIFICATE, evidence: "certificate" },
-  [MessageKind.PbftPrepared]: { name: "PbftPrepared", ...codecOf(PREPARED) },
+  [MessageKind.PbftPrepared]: PreparedCertificate.entry,
   [MessageKind.PbftViewChange]: {
-    name: "PbftViewChange",
-    ...codecOf(VIEW_CHANGE),
+    ...PbftViewChange.entry,
     roles: ["view-change"],
     leavesFor(message, from) {
       const { sender, view } = message as PbftViewChange;
@@ -127,24 +71,10 @@ export const PBFT_MESSAGES: MessageTable = mergeTables(UNTRUSTED_MESSAGES, {
     },
   },
   [MessageKind.PbftViewChangeForward]: {
-    name: "PbftViewChangeForward",
-    ...messageOf({ viewChange: VIEW_CHANGE }, ({ viewChange }) => new PbftViewChangeForward(viewChange)),
+    ...PbftViewChangeForward.entry,
     contains: (message, instance) => containedOf(instance, (message as PbftViewChangeForward).viewChange),
   },
-  [MessageKind.CommitStatement]: {
-    name: "CommitStatement",
-    ...messageOf(
-      { view: u48, seq: u48, digest, signer: u16, signature: share },
-      (fields) => new CommitStatement(fields),
-    ),
-  },
+  [MessageKind.CommitStatement]: CommitStatement.entry,
   [MessageKind.FetchStatement]: FetchStatement.entry,
-  [MessageKind.PbftViewState]: {
-    name: "PbftViewState",
-    log: "state",
-    ...messageOf(
-      { viewChange: VIEW_CHANGE, newView: nullable(NEW_VIEW) },
-      ({ viewChange, newView }) => new PbftViewState(viewChange, newView),
-    ),
-  },
+  [MessageKind.PbftViewState]: { ...PbftViewState.entry, log: "state" },
 });

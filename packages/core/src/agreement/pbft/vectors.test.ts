@@ -2,14 +2,8 @@ import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
 import { kindsWhere } from "../../frames.ts";
 import { Anchor } from "../../wire/anchor.ts";
-import {
-  Certificate,
-  CheckpointProof,
-  type Message,
-  MessageKind,
-  Proposal,
-  Vote,
-} from "../../wire/messages.ts";
+import { Certificate, type Message, MessageKind, Proposal, Vote } from "../../wire/messages.ts";
+import { CheckpointProof } from "../../wire/progress.ts";
 import { Value } from "../../wire/value.ts";
 import { PbftNewView, PbftStatus, PbftViewChangeAck } from "../shared/untrusted/messages.ts";
 import { decodeStatements, encodeStatements } from "./codec.ts";
@@ -100,12 +94,12 @@ const samples: Record<string, Message> = {
   firstViewChange: first,
   viewChangeAck: new PbftViewChangeAck({ view: 5, sender: 1, digest: digest("change") }),
   newView,
-  viewChangeForward: new PbftViewChangeForward(viewChange),
+  viewChangeForward: new PbftViewChangeForward({ viewChange }),
   commitStatement: statement,
   fetchStatement: new FetchStatement({ seq: 17 }),
-  status: new PbftStatus(5, [{ sender: 1, digest: digest("change") }]),
-  viewState: new PbftViewState(viewChange, newView),
-  firstViewState: new PbftViewState(first, null),
+  status: new PbftStatus({ view: 5, wanted: [{ sender: 1, digest: digest("change") }] }),
+  viewState: new PbftViewState({ viewChange, newView }),
+  firstViewState: new PbftViewState({ viewChange: first, newView: null }),
 };
 
 pinFrames(new URL("vectors.json", import.meta.url), samples);

@@ -8,7 +8,6 @@ import type { Instance } from "../shared/untrusted/instance.ts";
 import type { PbftNewView } from "../shared/untrusted/messages.ts";
 import type { Authentication } from "./checks.ts";
 import { viewChangeClaim } from "./claims.ts";
-import { viewChangeContent } from "./codec.ts";
 import { decide } from "./decide.ts";
 import {
   DIGESTS_PER_SLOT_MAX,
@@ -17,6 +16,7 @@ import {
   PbftViewState,
   type PrePrepared,
   type PreparedCertificate,
+  viewChangeContent,
 } from "./messages.ts";
 import type { Slot } from "./slot.ts";
 
@@ -107,11 +107,11 @@ export class PbftChanges implements ChangeRules<PbftViewChange> {
   }
 
   forward(change: PbftViewChange): PbftViewChangeForward {
-    return new PbftViewChangeForward(change);
+    return new PbftViewChangeForward({ viewChange: change });
   }
 
   state(change: PbftViewChange, newView: PbftNewView | null): PbftViewState {
-    return new PbftViewState(change, newView);
+    return new PbftViewState({ viewChange: change, newView });
   }
 
   decide(changes: readonly PbftViewChange[]): Decision | null {

@@ -1,9 +1,9 @@
 import { CERTIFICATE, VOTE } from "../../wire/common-codecs.ts";
-import { codecOf, messageOf, nullable } from "../../wire/fields.ts";
+import { codecOf } from "../../wire/fields.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { containedOf, type MessageEntry, type MessageTable, mergeTables } from "../../wire/message-table.ts";
 import { Certificate, MessageKind } from "../../wire/messages.ts";
-import { NEW_VIEW, UNTRUSTED_MESSAGES } from "../shared/untrusted/codec.ts";
+import { UNTRUSTED_MESSAGES } from "../shared/untrusted/codec.ts";
 import {
   SBFT_VIEW_CHANGE,
   SbftShare,
@@ -58,18 +58,10 @@ export const SBFT_MESSAGES: MessageTable = mergeTables(UNTRUSTED_MESSAGES, {
     },
   },
   [MessageKind.SbftViewChangeForward]: {
-    name: "SbftViewChangeForward",
-    ...messageOf({ viewChange: SBFT_VIEW_CHANGE }, ({ viewChange }) => new SbftViewChangeForward(viewChange)),
+    ...SbftViewChangeForward.entry,
     contains: (message, instance) => containedOf(instance, (message as SbftViewChangeForward).viewChange),
   },
-  [MessageKind.SbftViewState]: {
-    name: "SbftViewState",
-    log: "state",
-    ...messageOf(
-      { viewChange: SBFT_VIEW_CHANGE, newView: nullable(NEW_VIEW) },
-      ({ viewChange, newView }) => new SbftViewState(viewChange, newView),
-    ),
-  },
+  [MessageKind.SbftViewState]: { ...SbftViewState.entry, log: "state" },
 });
 
 function preparedIn({ seq, slow }: SlotReport): readonly Certificate[] {

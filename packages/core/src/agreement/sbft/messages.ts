@@ -13,10 +13,11 @@ import {
   u16,
   u48,
 } from "../../wire/fields.ts";
+import { type MessageClass, messageClass } from "../../wire/message-class.ts";
 import { type Message, MessageKind } from "../../wire/messages.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
-import { type PbftNewView, VIEW_CHANGE_SLOTS_MAX } from "../shared/untrusted/messages.ts";
+import { PbftNewView, VIEW_CHANGE_SLOTS_MAX } from "../shared/untrusted/messages.ts";
 
 const SLOT_BYTES_MIN = 49;
 
@@ -109,30 +110,6 @@ export class SbftViewChange implements Message {
   }
 }
 
-/** Forwards another replica's view change, which its own signature authenticates. */
-export class SbftViewChangeForward implements Message {
-  readonly kind: MessageKind = MessageKind.SbftViewChangeForward;
-  readonly viewChange: SbftViewChange;
-
-  constructor(viewChange: SbftViewChange) {
-    this.viewChange = viewChange;
-  }
-}
-
-/** A replica's durable state of view changes. It is written to the log and never sent. */
-export class SbftViewState implements Message {
-  readonly kind: MessageKind = MessageKind.SbftViewState;
-  /** The replica's own view change for the view that it is in or is changing to. */
-  readonly viewChange: SbftViewChange;
-  /** The NewView of the last view that the replica entered; null for view 0. */
-  readonly newView: PbftNewView | null;
-
-  constructor(viewChange: SbftViewChange, newView: PbftNewView | null) {
-    this.viewChange = viewChange;
-    this.newView = newView;
-  }
-}
-
 const SLOW = record({ view: u48, digest, aggregate: certificate });
 const FAST = record({ view: u48, digest, share });
 
@@ -163,4 +140,27 @@ const CONTENT = {
 export const SBFT_VIEW_CHANGE: Field<SbftViewChange> = made(
   { ...CONTENT, signature: share },
   SbftViewChange.of,
+);
+
+/** Forwards another replica's view change, which its own signature authenticates. */
+export interface SbftViewChangeForward extends Message {
+  readonly viewChange: SbftViewChange;
+}
+export const SbftViewChangeForward: MessageClass<SbftViewChangeForward> = messageClass(
+  "SbftViewChangeForward",
+  MessageKind.SbftViewChangeForward,
+  { viewChange: SBFT_VIEW_CHANGE },
+);
+
+/** A replica's durable state of view changes. It is written to the log and never sent. */
+export interface SbftViewState extends Message {
+  /** The replica's own view change for the view that it is in or is changing to. */
+  readonly viewChange: SbftViewChange;
+  /** The NewView of the last view that the replica entered; null for view 0. */
+  readonly newView: PbftNewView | null;
+}
+export const SbftViewState: MessageClass<SbftViewState> = messageClass(
+  "SbftViewState",
+  MessageKind.SbftViewState,
+  { viewChange: SBFT_VIEW_CHANGE, newView: nullable(PbftNewView.field) },
 );

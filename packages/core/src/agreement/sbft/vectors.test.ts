@@ -2,7 +2,8 @@ import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
 import { decodeFrame, encodeFrame, kindsWhere } from "../../frames.ts";
 import { Anchor } from "../../wire/anchor.ts";
-import { Certificate, CheckpointProof, type Message, MessageKind, Vote } from "../../wire/messages.ts";
+import { Certificate, type Message, MessageKind, Vote } from "../../wire/messages.ts";
+import { CheckpointProof } from "../../wire/progress.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import { PbftNewView } from "../shared/untrusted/messages.ts";
 import {
@@ -52,9 +53,9 @@ const samples: Record<string, Message> = {
   slow: certificate(MessageKind.SbftSlow),
   viewChange,
   firstViewChange: first,
-  viewChangeForward: new SbftViewChangeForward(viewChange),
-  viewState: new SbftViewState(viewChange, newView),
-  firstViewState: new SbftViewState(first, null),
+  viewChangeForward: new SbftViewChangeForward({ viewChange }),
+  viewState: new SbftViewState({ viewChange, newView }),
+  firstViewState: new SbftViewState({ viewChange: first, newView: null }),
 };
 
 pinFrames(new URL("vectors.json", import.meta.url), samples);

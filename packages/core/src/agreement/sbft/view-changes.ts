@@ -70,11 +70,11 @@ export class SbftChanges implements ChangeRules<SbftViewChange> {
   }
 
   forward(change: SbftViewChange): SbftViewChangeForward {
-    return new SbftViewChangeForward(change);
+    return new SbftViewChangeForward({ viewChange: change });
   }
 
   state(change: SbftViewChange, newView: PbftNewView | null): SbftViewState {
-    return new SbftViewState(change, newView);
+    return new SbftViewState({ viewChange: change, newView });
   }
 
   decide(changes: readonly SbftViewChange[]): Decision | null {

@@ -13,7 +13,8 @@ import { Postponement } from "../../kernel/transit.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { noop } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
-import type { Message, Status } from "../../wire/messages.ts";
+import type { Message } from "../../wire/messages.ts";
+import type { Status } from "../../wire/progress.ts";
 import type { Hash, Value } from "../../wire/value.ts";
 import { checksWithMoves } from "../batch-gate.ts";
 import type {

@@ -8,7 +8,8 @@ import type { Anchor } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
 import { Contradiction } from "../../wire/contradiction.ts";
 import { mergeTables } from "../../wire/message-table.ts";
-import { AssignRequest, type Message, type Status, Vote } from "../../wire/messages.ts";
+import { AssignRequest, type Message, Vote } from "../../wire/messages.ts";
+import type { Status } from "../../wire/progress.ts";
 import { Challenge, Health, Reinstate, Rejoin } from "../../wire/reinstatement.ts";
 import { Complaint } from "../../wire/suspicion.ts";
 import {

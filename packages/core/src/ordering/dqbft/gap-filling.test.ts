@@ -5,7 +5,7 @@ import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { ROOT } from "../../kernel/ids.ts";
 import { Anchor } from "../../wire/anchor.ts";
-import { CheckpointProof } from "../../wire/messages.ts";
+import { CheckpointProof } from "../../wire/progress.ts";
 import { GapFilling } from "./gap-filling.ts";
 import { Need } from "./messages.ts";
 import { OrderLog } from "./order-log.ts";

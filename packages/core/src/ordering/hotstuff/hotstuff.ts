@@ -7,7 +7,8 @@ import { proposalWindowOf } from "../../kernel/slot-ring.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 import { noop } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
-import { type Certificate, type Message, type Status, Vote } from "../../wire/messages.ts";
+import { type Certificate, type Message, Vote } from "../../wire/messages.ts";
+import type { Status } from "../../wire/progress.ts";
 import type { Value } from "../../wire/value.ts";
 import type {
   Batches,
@@ -283,9 +284,8 @@ class HotStuff implements Orderer {
         block.view === this.#pacemaker.view &&
         isAcceptable(block, this.#low, this.#context) &&
         this.#voter.allows(link)
-      ) {
+      )
         this.#voter.cast(link);
-      }
     }
   }
 

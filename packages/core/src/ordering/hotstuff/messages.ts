@@ -9,11 +9,11 @@ import { ASSIGNMENT_BYTES, ASSIGNMENTS } from "../../wire/assignments.ts";
 import { VOTE } from "../../wire/common-codecs.ts";
 import {
   certificate,
+  checked,
   codecOf,
   digest,
   list,
   made,
-  messageOf,
   nullable,
   record,
   share,
@@ -30,7 +30,6 @@ import {
   type MessageKind,
   Vote,
 } from "../../wire/messages.ts";
-import { DecodeError } from "../../wire/reader.ts";
 import type { Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 
@@ -172,19 +171,29 @@ export const HotStuffFetch: MessageClass<HotStuffFetch> = messageClass("HotStuff
   above: u48,
 });
 
-/** Answers a fetch with the requested block and as many of its ancestors as fit, newest first. */
-export class HotStuffBlocks implements Message {
-  readonly kind: MessageKind = HotStuffKind.Blocks;
-  readonly blocks: readonly HotStuffBlock[];
+const BLOCK = made(
+  { view: u48, justify: nullable(CERTIFICATE), value, assignments: ASSIGNMENTS, viewEnd: nullable(VIEW_END) },
+  HotStuffBlock.of,
+);
 
-  constructor(blocks: readonly HotStuffBlock[]) {
-    this.blocks = blocks;
-  }
+const BLOCKS = checked(
+  list(BLOCK, ANSWER_BLOCKS_MAX, BLOCK_BYTES_MIN),
+  (blocks) => blocks.length > 0,
+  "an answer without blocks",
+);
+
+/** Answers a fetch with the requested block and as many of its ancestors as fit, newest first. */
+export interface HotStuffBlocks extends Message {
+  readonly blocks: readonly HotStuffBlock[];
 }
+export const HotStuffBlocks: MessageClass<HotStuffBlocks> = messageClass(
+  "HotStuffBlocks",
+  HotStuffKind.Blocks,
+  { blocks: BLOCKS },
+);
 
 /** In the log only: the voting state that must survive a restart. */
-export class HotStuffState implements Message {
-  readonly kind: MessageKind = HotStuffKind.State;
+export interface HotStuffState extends Message {
   /** The last view in which the replica voted or timed out. */
   readonly votedView: View;
   /** The view of the block on which the replica is locked. */
@@ -192,24 +201,18 @@ export class HotStuffState implements Message {
   readonly high: Certificate | null;
   /** The block for which the replica voted last. */
   readonly voted: { readonly view: View; readonly seq: SequenceNumber; readonly digest: Digest } | null;
-
-  constructor(fields: Omit<HotStuffState, "kind">) {
-    this.votedView = fields.votedView;
-    this.lockedView = fields.lockedView;
-    this.high = fields.high;
-    this.voted = fields.voted;
-  }
 }
+export const HotStuffState: MessageClass<HotStuffState> = messageClass("HotStuffState", HotStuffKind.State, {
+  votedView: u48,
+  lockedView: u48,
+  high: nullable(CERTIFICATE),
+  voted: nullable(record({ view: u48, seq: u48, digest })),
+});
 
 /** The leader of a view. Leaders rotate round-robin. */
 export function leaderOf(view: View, n: number): ReplicaId {
   return view % n;
 }
-
-const BLOCK = made(
-  { view: u48, justify: nullable(CERTIFICATE), value, assignments: ASSIGNMENTS, viewEnd: nullable(VIEW_END) },
-  HotStuffBlock.of,
-);
 
 /** Messages of HotStuff. */
 export const HOTSTUFF_MESSAGES: MessageTable = {
@@ -225,27 +228,8 @@ export const HOTSTUFF_MESSAGES: MessageTable = {
   [HotStuffKind.Sync]: { ...HotStuffSync.entry, roles: ["answer"] },
   [HotStuffKind.Wish]: HotStuffWish.entry,
   [HotStuffKind.Fetch]: { ...HotStuffFetch.entry, limited: true },
-  [HotStuffKind.Blocks]: {
-    name: "HotStuffBlocks",
-    roles: ["answer"],
-    ...messageOf({ blocks: list(BLOCK, ANSWER_BLOCKS_MAX, BLOCK_BYTES_MIN) }, ({ blocks }) => {
-      if (blocks.length === 0) throw new DecodeError("an answer without blocks");
-      return new HotStuffBlocks(blocks);
-    }),
-  },
-  [HotStuffKind.State]: {
-    name: "HotStuffState",
-    log: "state",
-    ...messageOf(
-      {
-        votedView: u48,
-        lockedView: u48,
-        high: nullable(CERTIFICATE),
-        voted: nullable(record({ view: u48, seq: u48, digest })),
-      },
-      (fields) => new HotStuffState(fields),
-    ),
-  },
+  [HotStuffKind.Blocks]: { ...HotStuffBlocks.entry, roles: ["answer"] },
+  [HotStuffKind.State]: { ...HotStuffState.entry, log: "state" },
 };
 
 /** Builds a fetch answer from as many blocks as fit into 1 MiB, but at least one; null if there are none. */
@@ -258,7 +242,7 @@ export function answerWith(blocks: Iterable<HotStuffBlock>): HotStuffBlocks | nu
     if (chosen.length === ANSWER_BLOCKS_MAX || (room < 0 && chosen.length > 0)) break;
     chosen.push(block);
   }
-  return chosen.length > 0 ? new HotStuffBlocks(chosen) : null;
+  return chosen.length > 0 ? new HotStuffBlocks({ blocks: chosen }) : null;
 }
 
 const ANSWER_BYTES_MAX = 1_048_576;

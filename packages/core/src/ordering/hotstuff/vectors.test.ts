@@ -46,8 +46,8 @@ const samples: Record<string, Message> = {
   sync: new HotStuffSync({ high, viewEnd }),
   wish: new HotStuffWish({ view: 9 }),
   fetch: new HotStuffFetch({ digest: digest("block"), above: 12 }),
-  blocks: new HotStuffBlocks([block, first]),
-  smallestBlocks: new HotStuffBlocks([first]),
+  blocks: new HotStuffBlocks({ blocks: [block, first] }),
+  smallestBlocks: new HotStuffBlocks({ blocks: [first] }),
   state: new HotStuffState({ votedView: 5, lockedView: 3, high, voted: place }),
   firstState: new HotStuffState({ votedView: 1, lockedView: 0, high: null, voted: null }),
 };

@@ -127,18 +127,18 @@ export function summaryClaim(
   return { type: "statement", instance: ROOT, message };
 }
 
+const BATCH_NAME: Fields<BatchName> = { coordinator: u16, number: u48 };
+
 /** Requests the receiver's acknowledgements for each listed coordinator, from the given batch number on. */
-export class PrimePull implements Message {
-  readonly kind: MessageKind = PrimeKind.Pull;
+export interface PrimePull extends Message {
   readonly wanted: readonly BatchName[];
   /** Whether the receiver should send the batches as well as its acknowledgements. */
   readonly values: boolean;
-
-  constructor(wanted: readonly BatchName[], values: boolean) {
-    this.wanted = wanted;
-    this.values = values;
-  }
 }
+export const PrimePull: MessageClass<PrimePull> = messageClass("PrimePull", PrimeKind.Pull, {
+  values: flag,
+  wanted: list(record(BATCH_NAME), REPLICAS_MAX, WANTED_BYTES),
+});
 
 const STEPS = ["ping", "pong", "result"] as const;
 
@@ -174,7 +174,6 @@ export const PrimePace: MessageClass<PrimePace> = messageClass("PrimePace", Prim
 /** Stands for a duration that has not been measured. It is larger than every measured duration. */
 export const UNKNOWN = 0xffff_ffff;
 
-const BATCH_NAME: Fields<BatchName> = { coordinator: u16, number: u48 };
 const ACK = record<BatchAck>({ ...BATCH_NAME, digest, isCertified: flag });
 
 /** Messages of Prime. */
@@ -201,14 +200,7 @@ export const PRIME_MESSAGES: MessageTable = {
       (fields) => new PrimeSummary(fields),
     ),
   },
-  [PrimeKind.Pull]: {
-    name: "PrimePull",
-    limited: true,
-    ...messageOf(
-      { values: flag, wanted: list(record(BATCH_NAME), REPLICAS_MAX, WANTED_BYTES) },
-      ({ wanted, values }) => new PrimePull(wanted, values),
-    ),
-  },
+  [PrimeKind.Pull]: { ...PrimePull.entry, limited: true },
   [PrimeKind.Probe]: { ...PrimeProbe.entry, fixedSize: true },
   [PrimeKind.Pace]: { ...PrimePace.entry, fixedSize: true },
 };

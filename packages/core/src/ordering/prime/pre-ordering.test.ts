@@ -159,7 +159,7 @@ test("prime.md 7: who is asked says what it knows, and sends certified batches a
   for (const batch of [certified, open]) stage.preOrdering.onBatch(2, batch);
   stage.ack(certified, [1]);
   stage.take();
-  stage.repair.onPull(3, new PrimePull([{ coordinator: 2, number: 1 }], true));
+  stage.repair.onPull(3, new PrimePull({ wanted: [{ coordinator: 2, number: 1 }], values: true }));
   const answers = [certified, open].map(({ coordinator, number, digest: name }) => {
     return { coordinator, number, digest: name, isCertified: name === certified.digest };
   });
@@ -226,6 +226,6 @@ test("prime.md 7: a pull request that names a coordinator many times is answered
   stage.preOrdering.onBatch(2, batch);
   stage.take();
   const name = { coordinator: 2, number: 1 };
-  stage.repair.onPull(3, new PrimePull(new Array(1_000).fill(name), false));
+  stage.repair.onPull(3, new PrimePull({ wanted: new Array(1_000).fill(name), values: false }));
   expect(stage.take()).toEqual([[3, new PrimeAcks([{ ...name, digest: batch.digest, isCertified: false }])]]);
 });

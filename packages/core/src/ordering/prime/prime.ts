@@ -17,7 +17,8 @@ import { noop } from "../../wire/batch.ts";
 import type { Check } from "../../wire/check.ts";
 import { Contradiction } from "../../wire/contradiction.ts";
 import { mergeTables } from "../../wire/message-table.ts";
-import type { Message, Status } from "../../wire/messages.ts";
+import type { Message } from "../../wire/messages.ts";
+import type { Status } from "../../wire/progress.ts";
 import { Complaint } from "../../wire/suspicion.ts";
 import type { Value } from "../../wire/value.ts";
 import {
@@ -164,8 +165,7 @@ class Prime implements Orderer {
       const own = decodePart(part);
       const stable = anchor === null ? null : decodePart(anchor.part);
       this.#jumpTo(own);
-      const low = stable !== null && stable.seq <= own.seq ? stable : own;
-      this.#preOrdering.cover(low.eligible);
+      this.#preOrdering.cover(stable !== null && stable.seq <= own.seq ? stable.eligible : own.eligible);
       this.#agreement.startFrom(stable === null ? 0 : Math.min(stable.seq, own.seq), anchor, own.seq);
     }
     this.#recoverBatches(records);

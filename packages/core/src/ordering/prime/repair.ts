@@ -157,7 +157,7 @@ export class Repair {
     const sources = Math.min(longest - 1, faults.oneCorrect);
     for (const [i, peer] of this.#peers.entries()) {
       const rank = (i + this.#turn) % this.#peers.length;
-      port.send(peer, new PrimePull(wanted, rank < sources));
+      port.send(peer, new PrimePull({ wanted, values: rank < sources }));
     }
     this.#turn += sources;
   }

@@ -34,7 +34,7 @@ const samples: Record<string, Message> = {
     { coordinator: 2, number: 1, digest: digest("second"), isCertified: true },
   ]),
   summary,
-  pull: new PrimePull([{ coordinator: 1, number }], true),
+  pull: new PrimePull({ wanted: [{ coordinator: 1, number }], values: true }),
   ping: new PrimeProbe({ step: "ping", ticks: 7 }),
   result: new PrimeProbe({ step: "result", ticks: 9 }),
   pace: new PrimePace({ view: 3, turnaround: 12, bound: UNKNOWN }),

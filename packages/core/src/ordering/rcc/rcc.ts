@@ -14,7 +14,8 @@ import type { Check } from "../../wire/check.ts";
 import { assignCheck } from "../../wire/client-checks.ts";
 import { Contradiction, contradictionChecks } from "../../wire/contradiction.ts";
 import { mergeTables } from "../../wire/message-table.ts";
-import { AssignRequest, type Message, type Proposal, type Status, Vote } from "../../wire/messages.ts";
+import { AssignRequest, type Message, type Proposal, Vote } from "../../wire/messages.ts";
+import type { Status } from "../../wire/progress.ts";
 import {
   Challenge,
   Health,

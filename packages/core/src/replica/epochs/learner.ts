@@ -20,8 +20,9 @@ import { Anchor, anchorCheck, openAnchor } from "../../wire/anchor.ts";
 import type { Check } from "../../wire/check.ts";
 import { Forward } from "../../wire/forward.ts";
 import { FetchAnchor } from "../../wire/handover.ts";
-import { CheckpointProof, type Message } from "../../wire/messages.ts";
+import type { Message } from "../../wire/messages.ts";
 import { Milestones } from "../../wire/milestones.ts";
+import { CheckpointProof } from "../../wire/progress.ts";
 import type { Request } from "../../wire/request.ts";
 import { FetchNodes, StateDigests, StatePages } from "../../wire/state-transfer.ts";
 import type { Hash } from "../../wire/value.ts";
@@ -281,7 +282,7 @@ export class Learner implements Driven {
   }
 
   #emptyMilestones(asks: boolean): Milestones {
-    return new Milestones(asks, new Array<number>(this.#options.faults.n).fill(0));
+    return new Milestones({ asks, newest: new Array<number>(this.#options.faults.n).fill(0) });
   }
 }
 

@@ -9,7 +9,7 @@ import type { Branch } from "../../state-tree/node.ts";
 import { Sealing } from "../../state-tree/sealing.ts";
 import { StateTree } from "../../state-tree/state-tree.ts";
 import { Anchor } from "../../wire/anchor.ts";
-import { CheckpointProof } from "../../wire/messages.ts";
+import { CheckpointProof } from "../../wire/progress.ts";
 import type { FetchNodes, StatePages } from "../../wire/state-transfer.ts";
 import { indexLeft } from "./left-nodes.ts";
 import { TreeCollecting } from "./tree-collecting.ts";

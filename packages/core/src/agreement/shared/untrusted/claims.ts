@@ -3,8 +3,8 @@ import type { StatementClaim } from "../../../wire/claim.ts";
 import type { SlotContent } from "../../../wire/messages.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { InstanceAddress } from "../../agreement.ts";
-import { newViewContent } from "./codec.ts";
 import type { PbftNewView } from "./messages.ts";
+import { newViewContent } from "./messages.ts";
 
 const Tag = { PrePrepare: 0x5050, NewView: 0x4e56 } as const; // "PP", "NV"
 

@@ -3,7 +3,7 @@ import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
 import { FaultModel } from "../../../kernel/fault-model.ts";
 import { Anchor } from "../../../wire/anchor.ts";
-import { CheckpointProof } from "../../../wire/messages.ts";
+import { CheckpointProof } from "../../../wire/progress.ts";
 import { type AgreementContext, type AgreementProtocol, GENESIS_MEMBERS } from "../../agreement.ts";
 import { pbft } from "../../pbft/pbft.ts";
 import { sbft } from "../../sbft/sbft.ts";

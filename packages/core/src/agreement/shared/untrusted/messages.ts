@@ -1,6 +1,7 @@
 import type { Digest, ReplicaId, SequenceNumber, View } from "../../../kernel/ids.ts";
-import type { Anchor } from "../../../wire/anchor.ts";
-import { digest, u16, u48 } from "../../../wire/fields.ts";
+import { REPLICAS_MAX } from "../../../kernel/ids.ts";
+import { ANCHOR, type Anchor } from "../../../wire/anchor.ts";
+import { digest, encoded, list, nullable, record, share, u16, u48 } from "../../../wire/fields.ts";
 import { type MessageClass, messageClass } from "../../../wire/message-class.ts";
 import { type Message, MessageKind } from "../../../wire/messages.ts";
 
@@ -36,12 +37,23 @@ export interface Selection {
   readonly certificate: Uint8Array;
 }
 
+const NAMES = list(record<ViewChangeName>({ sender: u16, digest }), REPLICAS_MAX, 34);
+
+/** The fields of a NewView that its signature covers. */
+const NEW_VIEW_CONTENT = {
+  view: u48,
+  count: u48,
+  extension: u48,
+  anchor: nullable(ANCHOR),
+  changes: NAMES,
+  selections: list(record<Selection>({ seq: u48, digest, certificate: share }), VIEW_CHANGE_SLOTS_MAX, 42),
+};
+
 /**
  * The new primary starts a view. The message names the view changes that it is based on and the proposals
  * that follow from them. It is signed, so that other replicas can forward it.
  */
-export class PbftNewView implements Message {
-  readonly kind: MessageKind = MessageKind.PbftNewView;
+export interface PbftNewView extends Message {
   readonly view: View;
   /** The view changes on which the view is based, in ascending order of senders (`V` in PBFT). */
   readonly changes: readonly ViewChangeName[];
@@ -54,29 +66,25 @@ export class PbftNewView implements Message {
   /** The extension that every header of this view carries: the last slot of the view's probation. */
   readonly extension: number;
   readonly signature: Uint8Array;
+}
+export const PbftNewView: MessageClass<PbftNewView> = messageClass("PbftNewView", MessageKind.PbftNewView, {
+  ...NEW_VIEW_CONTENT,
+  signature: share,
+});
 
-  constructor(fields: Omit<PbftNewView, "kind">) {
-    this.view = fields.view;
-    this.changes = fields.changes;
-    this.anchor = fields.anchor;
-    this.selections = fields.selections;
-    this.count = fields.count;
-    this.extension = fields.extension;
-    this.signature = fields.signature;
-  }
+export function newViewContent(message: PbftNewView): Uint8Array {
+  return encoded(record(NEW_VIEW_CONTENT), message);
 }
 
 /**
  * Asks peers for the view changes that a NewView names and that the sender lacks. PBFT's status message lists
  * the view changes that are present instead (`vcHave` in pbft.md 2).
  */
-export class PbftStatus implements Message {
-  readonly kind: MessageKind = MessageKind.PbftStatus;
+export interface PbftStatus extends Message {
   readonly view: View;
   readonly wanted: readonly ViewChangeName[];
-
-  constructor(view: View, wanted: readonly ViewChangeName[]) {
-    this.view = view;
-    this.wanted = wanted;
-  }
 }
+export const PbftStatus: MessageClass<PbftStatus> = messageClass("PbftStatus", MessageKind.PbftStatus, {
+  view: u48,
+  wanted: NAMES,
+});

@@ -42,7 +42,8 @@ export class NewViewReview<C extends Change> {
   askMissing(newView: PbftNewView, own: ChangeWithDigest<C> | null): void {
     const held = this.#changesOf(newView, own);
     const wanted = newView.changes.filter((_, i) => held[i] === null);
-    if (wanted.length > 0) this.#instance.context.port.broadcast(new PbftStatus(newView.view, wanted));
+    if (wanted.length > 0)
+      this.#instance.context.port.broadcast(new PbftStatus({ view: newView.view, wanted }));
   }
 
   /** Whether the NewView matches the decision recomputed from the view changes that it names. */

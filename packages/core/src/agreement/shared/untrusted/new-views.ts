@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId, View } from "../../../kernel/ids.ts";
 import type { AgreementContext } from "../../agreement.ts";
-import { newViewContent } from "./codec.ts";
 import { isWellFormedNewView } from "./decision.ts";
 import type { PbftNewView, ViewChangeName } from "./messages.ts";
+import { newViewContent } from "./messages.ts";
 
 /** A received NewView, with the number of peers that sent it. */
 export interface Offer {

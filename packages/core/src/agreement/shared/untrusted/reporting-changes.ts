@@ -13,7 +13,7 @@ import { faded, type InstanceAddress } from "../../agreement.ts";
 import type { Change, ChangeRules, Forward } from "./changes.ts";
 import { identity, newViewChecks, proposalChecks } from "./checks.ts";
 import { statement } from "./claims.ts";
-import { NEW_VIEW, UNTRUSTED_MESSAGES } from "./codec.ts";
+import { UNTRUSTED_MESSAGES } from "./codec.ts";
 import { type Decision, decideSlots } from "./decision.ts";
 import type { Instance } from "./instance.ts";
 import { PbftNewView, PbftStatus, VIEW_CHANGE_SLOTS_MAX } from "./messages.ts";
@@ -179,7 +179,7 @@ export class ReportingChanges<Slot extends UntrustedSlot, Report> {
       },
       [kinds.state]: {
         name: `${name}ViewState`,
-        ...field.messageOf({ viewChange, newView: field.nullable(NEW_VIEW) }, (fields) =>
+        ...field.messageOf({ viewChange, newView: field.nullable(PbftNewView.field) }, (fields) =>
           withKind(kinds.state, fields),
         ),
         log: "state",
