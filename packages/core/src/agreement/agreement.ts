@@ -64,7 +64,9 @@ export interface Agreement {
   readonly primary: ReplicaId;
   /** The last view that this replica entered. */
   readonly standing: Standing;
-  /** Whether this replica may propose now: it is the primary, in its view, and the next slot is in the window. */
+  /**
+   * Whether this replica may propose now: it is the primary, in its view, and the next slot is in the window.
+   */
   readonly mayPropose: boolean;
   /** The slot that {@link propose} would use. */
   readonly nextSlot: SequenceNumber;
@@ -72,7 +74,10 @@ export interface Agreement {
    * Every slot up to this one is decided with its value known here, or is covered by this replica's state.
    */
   readonly decided: SequenceNumber;
-  /** The highest slot for which this replica has seen a proposal, a vote or a certificate, or which a NewView covers. */
+  /**
+   * The highest slot for which this replica has seen a proposal, a vote or a certificate, or which a NewView
+   * covers.
+   */
   readonly known: SequenceNumber;
   /** Whether this slot is decided here and its value known. */
   hasDecided(seq: SequenceNumber): boolean;
@@ -272,7 +277,10 @@ export interface AgreementProtocol {
    * sending a Pull to all replicas.
    */
   readonly primaryCollects?: boolean;
-  /** The names under which recordings show an instance's timers, by timer id. A timer without a name is shown by its number. */
+  /**
+   * The names under which recordings show an instance's timers, by timer id. A timer without a name is shown
+   * by its number.
+   */
   readonly timerNames?: Readonly<Record<TimerId, string>>;
   create(context: AgreementContext): Agreement;
   /** The checks that authenticate the message, or null if it does not belong to this protocol. */

@@ -59,7 +59,10 @@ export interface OrdererSuperior {
    * replicated state.
    */
   checkpoint(seq: SequenceNumber, part: Uint8Array): void;
-  /** Whether a checkpoint is due after the slot that has just executed, however recent the previous checkpoint is. */
+  /**
+   * Whether a checkpoint is due after the slot that has just executed, however recent the previous checkpoint
+   * is.
+   */
   isCheckpointDue(): boolean;
   /**
    * Called when an instance learns of a stable checkpoint above the slots that this replica has executed. The
@@ -82,7 +85,10 @@ export interface OrdererSuperior {
    * the batch's commands again (dqbft.md 4.1).
    */
   dropped(value: Value): void;
-  /** May be called when a quorum has a batch of this replica. Otherwise the batch counts as under way until it executes. */
+  /**
+   * May be called when a quorum has a batch of this replica. Otherwise the batch counts as under way until it
+   * executes.
+   */
   disseminated?(value: Value): void;
   /** Called when a view was entered, which may have changed the coordinators of clients. */
   moved(): void;
@@ -149,7 +155,10 @@ export interface InstanceStatus extends WatchAccount {
 
 /** Says which replica must propose a client's commands, and watches that the replica does so. */
 export interface Routing {
-  /** Whether every client is assigned a coordinator in the client table, and only that one's proposals of its commands count. */
+  /**
+   * Whether every client is assigned a coordinator in the client table, and only that one's proposals of its
+   * commands count.
+   */
   readonly partitioned: boolean;
   /**
    * The replica that must propose this client's commands now. `assigned` is the coordinator in the client
@@ -229,7 +238,9 @@ export interface Orderer {
    * missed.
    */
   pursue(from: ReplicaId, status: Status): void;
-  /** Called when the connection to a peer has closed, so that the peer's roles can pass on without a timeout. */
+  /**
+   * Called when the connection to a peer has closed, so that the peer's roles can pass on without a timeout.
+   */
   onLinkDown?(peer: ReplicaId): void;
   /**
    * Advances the low watermarks for a new stable checkpoint, and returns the slots up to which the log may be

@@ -19,9 +19,10 @@ export interface Broadcastable {
 
 /**
  * Independent runs of Bracha's reliable broadcast, each of one replica's batch (dispel.md 3). If one correct
- * replica delivers a batch, all correct replicas deliver the same batch. A replica echoes the first batch from
- * the proposer, votes ready after a quorum of echoes or f + 1 ready votes, and delivers after a quorum of ready
- * votes. Each array holds one element per broadcast, because one message has votes for many broadcasts.
+ * replica delivers a batch, all correct replicas deliver the same batch. A replica echoes the first batch
+ * from the proposer, votes ready after a quorum of echoes or f + 1 ready votes, and delivers after a quorum
+ * of ready votes. Each array holds one element per broadcast, because one message has votes for many
+ * broadcasts.
  */
 export class ReliableBroadcasts<Batch extends Broadcastable> {
   readonly #options: ReliableBroadcastsOptions;

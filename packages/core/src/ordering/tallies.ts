@@ -4,9 +4,9 @@ import type { Digest, ReplicaId } from "../kernel/ids.ts";
 const BITS = 30;
 
 /**
- * Records who has voted in each of several ballots, which are numbered from 0. One message carries a replica's
- * votes in many ballots, so the bits of one replica are adjacent in memory. With one object for each ballot,
- * large clusters spend most of their time waiting for memory.
+ * Records who has voted in each of several ballots, which are numbered from 0. One message carries a
+ * replica's votes in many ballots, so the bits of one replica are adjacent in memory. With one object for
+ * each ballot, large clusters spend most of their time waiting for memory.
  */
 export class Voters {
   readonly #ballots: number;

@@ -121,6 +121,8 @@ export interface GenesisMember {
   readonly bootEpoch: number;
   readonly identityKey: Uint8Array;
   readonly shareKey: Uint8Array;
-  /** Whether the subsystem is out of the host's reach, so that a new one needs the administrators' approval. */
+  /**
+   * Whether the subsystem is out of the host's reach, so that a new one needs the administrators' approval.
+   */
   readonly isExternal?: boolean | undefined;
 }

@@ -16,7 +16,9 @@ export interface Administrators {
   readonly threshold: number;
 }
 
-/** One administrator's signature over the digest of a change, or of the replacement of a trusted subsystem. */
+/**
+ * One administrator's signature over the digest of a change, or of the replacement of a trusted subsystem.
+ */
 export interface Approval extends Authenticity {
   readonly key: Digest;
   readonly signature: Uint8Array;
@@ -42,7 +44,10 @@ export function checksOfApprovals(approvals: readonly Approval[], statement: Cli
     }));
 }
 
-/** Whether enough different administrators have signed. The driver must have performed {@link checksOfApprovals}. */
+/**
+ * Whether enough different administrators have signed. The driver must have performed
+ * {@link checksOfApprovals}.
+ */
 export function hasEnoughApprovals(
   approvals: readonly Approval[],
   { keys, threshold }: Administrators,

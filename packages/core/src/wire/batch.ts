@@ -18,7 +18,10 @@ class Batch {
 
 /** A shorter batch has no summary, because hashing the batch itself takes no longer. */
 const SUMMARISED_BYTES_MIN = 1_024;
-/** The first four bytes of a summary or an escaped value, which a {@link Tag} follows. No batch has this many requests. */
+/**
+ * The first four bytes of a summary or an escaped value, which a {@link Tag} follows. No batch has this many
+ * requests.
+ */
 const MARK = 0xffff_ffff;
 const Tag = { Summary: 0, Escaped: 1 } as const;
 const TAG_BYTES = 5;

@@ -22,9 +22,15 @@ import { Writer } from "./writer.ts";
 export interface Change {
   /** The epoch that the change begins. */
   readonly epoch: number;
-  /** One more than the number of changes that the present epoch has accepted, so that a cancelled change cannot be replayed. */
+  /**
+   * One more than the number of changes that the present epoch has accepted, so that a cancelled change
+   * cannot be replayed.
+   */
   readonly serial: number;
-  /** The description of the next epoch, which the core does not read. An empty description cancels the pending change. */
+  /**
+   * The description of the next epoch, which the core does not read. An empty description cancels the pending
+   * change.
+   */
   readonly description: Uint8Array;
   /** The host keys of the next members that must be ready before the present epoch ends. */
   readonly required: readonly Digest[];
@@ -94,7 +100,10 @@ export function approvalChecks({ digest: change, approvals }: ApprovedChange): C
   return checksOfApprovals(approvals, { type: "approval", change });
 }
 
-/** Whether enough different administrators have approved. The driver must have performed {@link approvalChecks}. */
+/**
+ * Whether enough different administrators have approved. The driver must have performed
+ * {@link approvalChecks}.
+ */
 export function isApproved(approved: ApprovedChange, administrators: Administrators, hash: Hash): boolean {
   const isEnough = hasEnoughApprovals(approved.approvals, administrators);
   return isEnough && approved.digest === digestOfChange(approved.change, hash);

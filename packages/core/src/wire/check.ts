@@ -35,8 +35,9 @@ export interface ShareCheck {
 }
 
 /**
- * A client's signature. A bad signature does not invalidate the enclosing message. `applyVerdicts` records the verdict
- * in `subject`, so that the request can be refused on arrival or skipped at execution (dqbft.md H8, H32).
+ * A client's signature. A bad signature does not invalidate the enclosing message. `applyVerdicts` records
+ * the verdict in `subject`, so that the request can be refused on arrival or skipped at execution (dqbft.md
+ * H8, H32).
  */
 export interface ClientCheck {
   readonly type: "client";
@@ -47,8 +48,8 @@ export interface ClientCheck {
 }
 
 /**
- * The attestation of a new trusted subsystem. As with a client's signature, the verdict is recorded in `subject`
- * (hybster.md 10.1).
+ * The attestation of a new trusted subsystem. As with a client's signature, the verdict is recorded in
+ * `subject` (hybster.md 10.1).
  */
 export interface AdmissionCheck {
   readonly type: "admission";

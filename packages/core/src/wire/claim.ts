@@ -49,7 +49,10 @@ export interface SlotClaim {
   readonly value: CounterValue;
   /** The message to certify. The trusted subsystem computes its digest itself. */
   readonly message: Uint8Array;
-  /** In a request to certify: only the share is needed, so the individual certificate of the result may be empty. */
+  /**
+   * In a request to certify: only the share is needed, so the individual certificate of the result may be
+   * empty.
+   */
   readonly shareOnly?: boolean;
 }
 
@@ -65,7 +68,10 @@ export interface UniqueClaim {
   readonly message: Uint8Array;
 }
 
-/** A continuing certificate on the ordering counter: it reveals the value that the counter had before (hybster.md 1). */
+/**
+ * A continuing certificate on the ordering counter: it reveals the value that the counter had before
+ * (hybster.md 1).
+ */
 export interface SuccessionClaim {
   readonly type: "succession";
   readonly instance: InstanceId;

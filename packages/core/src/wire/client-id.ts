@@ -3,16 +3,19 @@ import { DecodeError, type Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
 /**
- * The sender of one sequence of requests, with one byte in each character: a public key, which is the client's identity, followed by
- * the random id of a client session. Below feature level 5, and for hosts and libraries before 0.5.0, the key stands alone
- * (docs/adr/client-sessions.md).
+ * The sender of one sequence of requests, with one byte in each character: a public key, which is the
+ * client's identity, followed by the random id of a client session. Below feature level 5, and for hosts and
+ * libraries before 0.5.0, the key stands alone (docs/adr/client-sessions.md).
  */
 export type ClientId = string;
 
 /** The length of a session's id. */
 export const SESSION_BYTES = 16;
 
-/** Where earlier versions encode a key, these bytes announce a session. Nobody can find the secret of a key that begins with them. */
+/**
+ * Where earlier versions encode a key, these bytes announce a session. Nobody can find the secret of a key
+ * that begins with them.
+ */
 const SESSION_MARK = "\xffclient session\xff";
 /** The session that stands for none. It lets a forged key that begins with the mark be encoded too. */
 const NO_SESSION = "\0".repeat(SESSION_BYTES);

@@ -19,8 +19,8 @@ export interface ClockReading {
 }
 
 /**
- * The rounds of the agreed time begin at 1. From feature level 5, a reading of this round is a report on the replica's disk, and its
- * `clock` is the size of state for which that disk has room (docs/adr/quota.md).
+ * The rounds of the agreed time begin at 1. From feature level 5, a reading of this round is a report on the
+ * replica's disk, and its `clock` is the size of state for which that disk has room (docs/adr/quota.md).
  */
 export const DISK_ROUND = 0;
 

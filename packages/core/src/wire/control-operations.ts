@@ -1,6 +1,6 @@
 /**
- * The first bytes of the operations that the replicas execute themselves, without the service. Such an operation must be the only one of
- * its request. The bytes differ from those of `OperationKind`.
+ * The first bytes of the operations that the replicas execute themselves, without the service. Such an
+ * operation must be the only one of its request. The bytes differ from those of `OperationKind`.
  */
 export const Control = { Admit: 2, Reading: 3, Propose: 5, Ready: 6, Checkpoint: 254 } as const;
 

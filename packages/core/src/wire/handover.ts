@@ -45,7 +45,10 @@ export function decodeHandover(bytes: Uint8Array, hash: Hash): Handover {
   return handover;
 }
 
-/** The claim that the members of the ended epoch sign. The digest of the change covers the number of the next epoch. */
+/**
+ * The claim that the members of the ended epoch sign. The digest of the change covers the number of the next
+ * epoch.
+ */
 export function handoverClaim(
   { slot, state, approved }: Omit<Handover, "aggregate">,
   hash: Hash,
@@ -76,7 +79,10 @@ export interface Epoch {
    */
   readonly slotsBefore: SequenceNumber;
   readonly administrators: Administrators;
-  /** In the first epoch of a cluster that was made from an export: the time of the restore, in milliseconds since 1970. */
+  /**
+   * In the first epoch of a cluster that was made from an export: the time of the restore, in milliseconds
+   * since 1970.
+   */
   readonly restoredAt?: number | undefined;
 }
 

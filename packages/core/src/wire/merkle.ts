@@ -63,7 +63,9 @@ export class MerkleTree {
   }
 }
 
-/** The root that a leaf at `index` of `count` leaves leads to along a path, or null if the path does not fit. */
+/**
+ * The root that a leaf at `index` of `count` leaves leads to along a path, or null if the path does not fit.
+ */
 export function rootFromPath(
   leaf: Digest,
   place: { readonly index: number; readonly count: number },

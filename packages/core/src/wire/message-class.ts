@@ -12,8 +12,8 @@ export interface MessageClass<T extends Message> {
 }
 
 /**
- * Derives the constructor and the codec of a rare message from its fields. Messages that are sent for every slot
- * or request have handwritten classes, whose constructors are faster. So have messages with methods or
+ * Derives the constructor and the codec of a rare message from its fields. Messages that are sent for every
+ * slot or request have handwritten classes, whose constructors are faster. So have messages with methods or
  * pooled parts, messages whose decoding needs the table, and `Pull`, whose constructor is public.
  */
 export function messageClass<T extends Message>(

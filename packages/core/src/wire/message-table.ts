@@ -70,7 +70,9 @@ export interface MessageEntry extends MessageCodec {
    * own. The simulator may count the votes on the replica's behalf.
    */
   readonly votesNeeded?: (faults: FaultModel) => number;
-  /** For a message that bundles votes: their number. A cost profile may charge each as a message of its own. */
+  /**
+   * For a message that bundles votes: their number. A cost profile may charge each as a message of its own.
+   */
   readonly votesIn?: (message: Message) => number;
   /** The view that the sender is changing to; null if the sender only forwards another replica's message. */
   readonly leavesFor?: (message: Message, sender: ReplicaId) => View | null;

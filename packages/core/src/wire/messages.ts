@@ -31,7 +31,10 @@ export const MessageKind = {
   Body: 10,
   /** Asks for the NewView of a view and the proof that the view is established. */
   FetchNewView: 11,
-  /** Linear Hybster, in the store's keys only: the certified header that completes the proposer's logged draft. */
+  /**
+   * Linear Hybster, in the store's keys only: the certified header that completes the proposer's logged
+   * draft.
+   */
   PrepareCertificate: 12,
   ExecSig: 16,
   ExecProof: 17,
@@ -128,7 +131,10 @@ export interface Message {
   readonly kind: MessageKind;
 }
 
-/** Transferable proof about a D-instance's slot that accompanies an O-proposal, outside its digest (dqbft.md 2). */
+/**
+ * Transferable proof about a D-instance's slot that accompanies an O-proposal, outside its digest
+ * (dqbft.md 2).
+ */
 export interface Evidence {
   readonly instance: InstanceId;
   /** A header (a proposal without its value) or a commit certificate. */

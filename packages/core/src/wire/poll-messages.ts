@@ -17,7 +17,10 @@ export class Poll implements Message {
   }
 }
 
-/** Repeats the fields of a {@link Poll}, and names the last entry that the sender has executed in its present run. */
+/**
+ * Repeats the fields of a {@link Poll}, and names the last entry that the sender has executed in its present
+ * run.
+ */
 export class PollAnswer implements Message {
   readonly kind: MessageKind = MessageKind.PollAnswer;
   readonly askerRun: number;

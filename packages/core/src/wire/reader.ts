@@ -19,8 +19,8 @@ export function unlessMalformed<T>(decode: () => T): T | null {
 }
 
 /**
- * Decodes the fields that {@link Writer} encodes. Throws {@link DecodeError} for malformed input. The bytes are
- * read one by one, because creating a DataView would take longer than reading most messages.
+ * Decodes the fields that {@link Writer} encodes. Throws {@link DecodeError} for malformed input. The bytes
+ * are read one by one, because creating a DataView would take longer than reading most messages.
  */
 export class Reader {
   readonly #bytes: Uint8Array;

@@ -21,7 +21,10 @@ export interface Stamp {
   readonly time: number;
 }
 
-/** Where a command with an idempotency key has executed. Only the outcome of a repeat, which has executed nothing, names it. */
+/**
+ * Where a command with an idempotency key has executed. Only the outcome of a repeat, which has executed
+ * nothing, names it.
+ */
 interface FirstExecution {
   readonly seq: SequenceNumber;
   readonly entry: number;
@@ -52,13 +55,24 @@ export const OutcomeCode = {
   Malformed: 2,
   /** The result is above its limit. */
   ResultTooLarge: 3,
-  /** The arguments do not fit the schema of the command or query. The text names the member. Only from feature level 3 on. */
+  /**
+   * The arguments do not fit the schema of the command or query. The text names the member. Only from feature
+   * level 3 on.
+   */
   InvalidArguments: 4,
-  /** The operation has not run, because too many requests wait for their turn. Only from feature level 5 on. */
+  /**
+   * The operation has not run, because too many requests wait for their turn. Only from feature level 5 on.
+   */
   Overloaded: 5,
-  /** The command would grow the state beyond its quota, the caller's share or the room on the disks. Only from feature level 5 on. */
+  /**
+   * The command would grow the state beyond its quota, the caller's share or the room on the disks. Only from
+   * feature level 5 on.
+   */
   QuotaExceeded: 6,
-  /** The idempotency key has the record of another command. This and the next two codes are only for `OperationKind.Keyed`. */
+  /**
+   * The idempotency key has the record of another command. This and the next two codes are only for
+   * `OperationKind.Keyed`.
+   */
   KeyReused: 7,
   /** The caller has no room for another idempotency key. The text is the number of seconds until it has. */
   KeysFull: 8,
@@ -122,7 +136,10 @@ export const RefusalCode = {
    * `away` lists other coordinators that cannot serve clients (dqbft.md H25).
    */
   NoHome: 9,
-  /** The request will not execute from now on, and the replica no longer knows whether it has. It must not be signed again. */
+  /**
+   * The request will not execute from now on, and the replica no longer knows whether it has. It must not be
+   * signed again.
+   */
   Expired: 10,
   /** The timestamp is far above both `CLOCK_TIMESTAMP_MAX` and the client's latest timestamp. */
   TooFarAhead: 11,
@@ -184,7 +201,10 @@ export function encodeOutcome(outcome: Outcome): Uint8Array {
   return new Writer(STAMP_BYTES + bytes.length).u8(STAMPED).digest(operation).u48(time).raw(bytes).finish();
 }
 
-/** Whether {@link encodeOutcome} gives these bytes for the outcome. A plain result is compared without being encoded. */
+/**
+ * Whether {@link encodeOutcome} gives these bytes for the outcome. A plain result is compared without being
+ * encoded.
+ */
 export function isEncodingOf(bytes: Uint8Array, outcome: Outcome): boolean {
   if (!outcome.ok || outcome.stamp !== undefined || outcome.first !== undefined)
     return sameBytes(bytes, encodeOutcome(outcome));
@@ -232,7 +252,10 @@ function textIn(bytes: Uint8Array): string {
   }
 }
 
-/** The leaf that was computed last, with a copy of its result. Most writes have the same result as the write before. */
+/**
+ * The leaf that was computed last, with a copy of its result. Most writes have the same result as the write
+ * before.
+ */
 let lastLeaf: { readonly hash: Hash; readonly result: Uint8Array; readonly leaf: Digest } | null = null;
 
 /** The Merkle leaf of one command's result, in the tree over the results of its request. */

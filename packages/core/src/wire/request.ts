@@ -12,9 +12,15 @@ import { Writer } from "./writer.ts";
 /** The size of the signature that ends a request. */
 export const SIGNATURE_BYTES = 64;
 const HEADER_BYTES = 32 + 6 + 4;
-/** One 32-bit word has the number of commands in its low bits, and the distance to the predecessor (0 for none) in the others. */
+/**
+ * One 32-bit word has the number of commands in its low bits, and the distance to the predecessor (0 for
+ * none) in the others.
+ */
 const COUNT_BITS = 13;
-/** A request of a client session has the count 0 in that word, and continues with its real count and its session. */
+/**
+ * A request of a client session has the count 0 in that word, and continues with its real count and its
+ * session.
+ */
 const SESSION_HEADER_BYTES = HEADER_BYTES + 2 + SESSION_BYTES;
 /** The most bytes that a request has beside its operations and their lengths. */
 export const REQUEST_OVERHEAD_BYTES: number = SESSION_HEADER_BYTES + SIGNATURE_BYTES;
@@ -28,10 +34,16 @@ function requestBytesMaxOf(rules: Rules): number {
 export const REQUEST_BYTES_MAX: number = requestBytesMaxOf(rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL }));
 /** Replicas of every version must agree on whether a request without a session is well-formed. */
 const SESSIONLESS_BYTES_MAX = requestBytesMaxOf(rulesOf());
-/** The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's clock. */
+/**
+ * The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's
+ * clock.
+ */
 export const PREDECESSOR_DISTANCE_MAX: number = 2 ** (32 - COUNT_BITS) - 1;
 
-/** The operations from which bundles were created. Simulated replicas share one request, and need not each decode it. */
+/**
+ * The operations from which bundles were created. Simulated replicas share one request, and need not each
+ * decode it.
+ */
 const CREATED_BUNDLES = new WeakMap<Request, readonly Uint8Array[]>();
 
 /**
@@ -46,15 +58,17 @@ export class Request implements Authenticity {
   /** Increases with every request of this client (DQBFT 3.2.6). */
   readonly timestamp: number;
   /**
-   * The timestamp of the client's previous request, or 0. This request is skipped until that timestamp is used up
-   * (docs/adr/call-order.md).
+   * The timestamp of the client's previous request, or 0. This request is skipped until that timestamp is
+   * used up (docs/adr/call-order.md).
    */
   readonly predecessor: number;
   /** The number of commands. */
   readonly count: number;
   /** The operation of a request with one command; undefined for a bundle. */
   readonly soleOperation: Uint8Array | undefined;
-  /** False if the request is certainly for the service, so that no check for a control operation is needed. */
+  /**
+   * False if the request is certainly for the service, so that no check for a control operation is needed.
+   */
   readonly mayBeControl: boolean;
   signature: Uint8Array;
   /** The digest that the client signs: the SHA-256 of all bytes before the signature. */
@@ -92,8 +106,9 @@ export class Request implements Authenticity {
   }
 
   /**
-   * One operation per command, in the order in which they execute. A decoded bundle makes new views of its bytes at each call: a
-   * replica keeps a request until the next checkpoint, and the garbage collector would copy and mark a view for each command.
+   * One operation per command, in the order in which they execute. A decoded bundle makes new views of its
+   * bytes at each call: a replica keeps a request until the next checkpoint, and the garbage collector would
+   * copy and mark a view for each command.
    */
   get operations(): readonly Uint8Array[] {
     if (this.soleOperation !== undefined) return [this.soleOperation];
@@ -107,7 +122,10 @@ export class Request implements Authenticity {
     return operations;
   }
 
-  /** Makes a decoded bundle a view of the copy of its bytes at offset `at` of a batch, so that the client's frame can be freed. */
+  /**
+   * Makes a decoded bundle a view of the copy of its bytes at offset `at` of a batch, so that the client's
+   * frame can be freed.
+   */
   moveInto(batch: Uint8Array, at: number): void {
     if (this.count === 1 || CREATED_BUNDLES.has(this)) return;
     this.bytes = batch.subarray(at, at + this.bytes.length);
@@ -203,7 +221,10 @@ function checkHasSession(client: ClientId): void {
     throw new DecodeError(`a request above its limit of ${SESSIONLESS_BYTES_MAX}`);
 }
 
-/** Whether all replicas of an epoch with these rules can decode the request. Earlier versions know no predecessors or sessions. */
+/**
+ * Whether all replicas of an epoch with these rules can decode the request. Earlier versions know no
+ * predecessors or sessions.
+ */
 export function isSupported({ client, identity, predecessor }: Request, rules: Rules): boolean {
   return (predecessor === 0 || rules.predecessors) && (client === identity || rules.clientSessions);
 }

@@ -34,7 +34,10 @@ const PIECES = checked(
   "more of a state than one request may ask for",
 );
 
-/** Asks for the replicated state after `seq`: for pieces of its pages, or for page digests if it names no piece. */
+/**
+ * Asks for the replicated state after `seq`: for pieces of its pages, or for page digests if it names no
+ * piece.
+ */
 export interface FetchState extends Message {
   readonly seq: SequenceNumber;
   /** The requester's id for this request, which the answer repeats. */

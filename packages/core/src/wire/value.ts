@@ -3,7 +3,10 @@ import type { Digest } from "../kernel/ids.ts";
 /** Computes SHA-256. The core contains no cryptography, so the driver supplies this function. */
 export interface Hash {
   (bytes: Uint8Array): Digest;
-  /** Makes the values, if a value's digest is not simply the hash of its bytes. See `hashingRequestsOnce`. `meaning` is the parsed form, if the caller has it. */
+  /**
+   * Makes the values, if a value's digest is not simply the hash of its bytes. See `hashingRequestsOnce`.
+   * `meaning` is the parsed form, if the caller has it.
+   */
   readonly toValue?: (bytes: Uint8Array, meaning?: object) => Value;
 }
 

@@ -3,8 +3,8 @@ import { violated } from "../kernel/invariant.ts";
 import { pooledBytes } from "./pooled-bytes.ts";
 
 /**
- * Writes little-endian fields into a growing buffer. A value out of range violates an invariant. The bytes are
- * written one by one, because creating a DataView would take longer than writing most messages.
+ * Writes little-endian fields into a growing buffer. A value out of range violates an invariant. The bytes
+ * are written one by one, because creating a DataView would take longer than writing most messages.
  */
 export class Writer {
   #bytes: Uint8Array;

@@ -31,7 +31,10 @@ function commit(signer: ReplicaId, view: View, digest = value.digest, seq = 1): 
   return new Vote({ kind: MessageKind.HybsterCommit, view, seq, digest, share });
 }
 
-/** One replica's second phase, and the `Ordering` that gives it the votes. The replica signs only when told to. */
+/**
+ * One replica's second phase, and the `Ordering` that gives it the votes. The replica signs only when told
+ * to.
+ */
 class Stage {
   readonly effects: Effect[] = [];
   readonly committed: Certificate[] = [];

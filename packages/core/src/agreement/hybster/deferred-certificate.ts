@@ -7,8 +7,8 @@ import { type CommitProof, commitCertificate, encodeProof } from "./codec.ts";
 const ENCODED_AT_ONCE_MAX = 16;
 
 /**
- * A commit certificate whose proof is encoded when `aggregate` is first read. A simulation without disks reads
- * hardly any, and the proofs of all slots at hundreds of replicas would take gigabytes.
+ * A commit certificate whose proof is encoded when `aggregate` is first read. A simulation without disks
+ * reads hardly any, and the proofs of all slots at hundreds of replicas would take gigabytes.
  */
 class DeferredCertificate extends Certificate {
   /** An own, enumerable property as in every certificate, so that copies of a certificate have the proof. */
@@ -36,7 +36,9 @@ class DeferredCertificate extends Certificate {
   }
 }
 
-/** The commit certificate of a Prepare and its authenticated Commits, which are in ascending order of signers. */
+/**
+ * The commit certificate of a Prepare and its authenticated Commits, which are in ascending order of signers.
+ */
 export function certificateOfVotes(proposal: Proposal, votes: readonly Vote[]): Certificate {
   if (votes.length > ENCODED_AT_ONCE_MAX) return new DeferredCertificate(proposal, votes);
   return commitCertificate(proposal, proofOfVotes(proposal.certificate, votes));

@@ -49,8 +49,9 @@ export class Collecting {
   }
 
   /**
-   * Returns the new commit certificate, which a collector also sends to its peers. Returns null if the slot has a
-   * certificate already, or if a share was invalid. In the latter case the remaining shares are combined again.
+   * Returns the new commit certificate, which a collector also sends to its peers. Returns null if the slot
+   * has a certificate already, or if a share was invalid. In the latter case the remaining shares are
+   * combined again.
    */
   onCombined(slot: Slot, result: Combined): Certificate | null {
     const combined = present(slot.combining, "shares were combined over a proposal");

@@ -37,7 +37,10 @@ function change(sender: number, view: View, memory: Memory, count = 0): PbftView
 
 const empty = (): Memory => ({ prepared: null, preprepared: new Map() });
 
-/** A slot's life over some views: correct replicas do as the protocol says, faulty ones and the network as they please. */
+/**
+ * A slot's life over some views: correct replicas do as the protocol says, faulty ones and the network as
+ * they please.
+ */
 class World {
   readonly faults: FaultModel;
   readonly memories: Memory[];
@@ -83,7 +86,10 @@ class World {
     if (count + f >= quorum) this.committed.add(digest);
   }
 
-  /** What any quorum of view changes lets a primary propose here; a fresh value if nobody shows a prepared one. */
+  /**
+   * What any quorum of view changes lets a primary propose here; a fresh value if nobody shows a prepared
+   * one.
+   */
   #proposable(authentication: Authentication): readonly Digest[] {
     const found: Digest[] = [];
     for (let i = 0; i < 2; i += 1) {

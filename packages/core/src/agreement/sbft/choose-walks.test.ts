@@ -29,7 +29,10 @@ class Walk {
     this.#prepared = new Array<Vote | null>(faults.available).fill(null);
   }
 
-  /** One view: whoever takes part accepts what follows from its NewView, of which a faulty primary makes several. */
+  /**
+   * One view: whoever takes part accepts what follows from its NewView, of which a faulty primary makes
+   * several.
+   */
   step(view: View): void {
     const { f, quorum, fastQuorum } = this.#faults;
     const equivocates = this.#random.chance(0.6);

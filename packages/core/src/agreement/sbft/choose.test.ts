@@ -106,7 +106,10 @@ interface Outcome {
   readonly reports: readonly SlotReport[];
 }
 
-/** One slot in one view of four replicas: an equivocating primary, and replica 3 lies, signs all and reports what it likes. */
+/**
+ * One slot in one view of four replicas: an equivocating primary, and replica 3 lies, signs all and reports
+ * what it likes.
+ */
 function played(random: Random): Outcome {
   const [main, other] = random.chance(0.5) ? [A, B] : [B, A];
   const seen = [0, 1, 2].map(() => (random.chance(0.2) ? null : random.chance(0.8) ? main : other));

@@ -152,7 +152,10 @@ export class Collecting {
     this.#stopTimerIfIdle();
   }
 
-  /** Counts one tick for each slot that waits for the fast path. Ignores timers other than `UntrustedTimer.FastPath`. */
+  /**
+   * Counts one tick for each slot that waits for the fast path. Ignores timers other than
+   * `UntrustedTimer.FastPath`.
+   */
   onTimer(timer: TimerId): void {
     if (timer !== UntrustedTimer.FastPath) return;
     this.#isTimerSet = false;

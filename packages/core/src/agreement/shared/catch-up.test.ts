@@ -183,7 +183,10 @@ test("an answer to a Pull is bounded in slots and in bytes; below the watermark 
   expect(stage.answered).toEqual([20, 21, 22, 23]);
 });
 
-/** A stage that knows of 20 slots and has none of their values. `senders` have bytes waiting for it, at first the leader. */
+/**
+ * A stage that knows of 20 slots and has none of their values. `senders` have bytes waiting for it, at first
+ * the leader.
+ */
 function lackingStage() {
   const senders = new Set([0]);
   const of = (peer: number) => ({

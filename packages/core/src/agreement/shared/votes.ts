@@ -7,8 +7,9 @@ interface Ballot {
   readonly view: View;
   readonly digest: Digest;
   /**
-   * All replicas that cast this same vote, if the driver has collected equal votes. No decoded message has this field: only the simulator
-   * collects votes, because a large cluster has too many to deliver one by one.
+   * All replicas that cast this same vote, if the driver has collected equal votes. No decoded message has
+   * this field: only the simulator collects votes, because a large cluster has too many to deliver one by
+   * one.
    */
   readonly voters?: ReplicaSet;
   /** By sender: the vote of each of the `voters`, if the votes differ in their signatures. */

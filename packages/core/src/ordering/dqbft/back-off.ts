@@ -14,7 +14,8 @@ export class BackOff {
   readonly #delay: Micros;
   #doublings = 0;
   /**
-   * After a pause come periods of probation, in which `#doublings` (the doublings) decays. At 0 the timer rests.
+   * After a pause come periods of probation, in which `#doublings` (the doublings) decays. At 0 the timer
+   * rests.
    */
   #phase: "rest" | "pause" | "probation" = "rest";
   #wasDisturbedInPeriod = false;

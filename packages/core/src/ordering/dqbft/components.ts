@@ -8,8 +8,8 @@ import { createState, type DqbftState } from "./state.ts";
 import { Timer } from "./timers.ts";
 
 /**
- * The parts of DQBFT. Calls go in one direction: each part calls only parts listed above it. The instances call no
- * part. They queue notices, which `NoticeRouter` passes on.
+ * The parts of DQBFT. Calls go in one direction: each part calls only parts listed above it. The instances
+ * call no part. They queue notices, which `NoticeRouter` passes on.
  */
 export interface Components {
   readonly state: DqbftState;
@@ -45,7 +45,9 @@ export function createComponents(environment: DqbftEnvironment): Components {
   return { state, failures, sequencer, orderPrimary };
 }
 
-/** The sequencer hands what is ready to the replica, and then tells the failure detector what has executed. */
+/**
+ * The sequencer hands what is ready to the replica, and then tells the failure detector what has executed.
+ */
 function createSequencer(
   { parameters, superior, observer }: OrdererContext,
   { limits, assignments }: DqbftState,

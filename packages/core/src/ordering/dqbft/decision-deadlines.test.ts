@@ -45,7 +45,10 @@ test("the only D-instance with clients is never slow", () => {
   expect(deadlines.isSlow(0)).toBe(false);
 });
 
-/** The D-instances that are slow after each has decided 100 slots, every slot in the time given for its D-instance. */
+/**
+ * The D-instances that are slow after each has decided 100 slots, every slot in the time given for its
+ * D-instance.
+ */
 function slowAmong(decisionTimes: readonly number[]): number[] {
   let timer = 0;
   const setTimer = (_: number, delay: number): void => {

@@ -52,7 +52,10 @@ class Dqbft implements Orderer {
   readonly #sequencer: Sequencer;
   readonly #orderPrimary: OrderPrimary;
   readonly #router: NoticeRouter;
-  /** Whether `Batches` has yet to hear that this replica's batches have executed, which sets the size of the next batch. */
+  /**
+   * Whether `Batches` has yet to hear that this replica's batches have executed, which sets the size of the
+   * next batch.
+   */
   #hasBatchInFlight = false;
 
   constructor(recipe: DqbftRecipe, context: OrdererContext) {
@@ -263,8 +266,8 @@ class Dqbft implements Orderer {
   }
 
   /**
-   * Handles the timer that detects a slow O-primary. The measurement is discarded if the window is full, links
-   * are busy or this replica is behind, because the order would then be delayed under any O-primary.
+   * Handles the timer that detects a slow O-primary. The measurement is discarded if the window is full,
+   * links are busy or this replica is behind, because the order would then be delayed under any O-primary.
    */
   #onPaceTimer(): void {
     const { orderPace, detector } = this.#failures;

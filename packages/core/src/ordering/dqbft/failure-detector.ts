@@ -110,7 +110,10 @@ export class FailureDetector {
     this.#blame.onLinkDown(peer);
   }
 
-  /** Complains about an O-primary that cannot keep up with the batches. `executed` is this replica's last executed slot. */
+  /**
+   * Complains about an O-primary that cannot keep up with the batches. `executed` is this replica's last
+   * executed slot.
+   */
   onStatus(from: ReplicaId, status: Status, executed: SequenceNumber): void {
     const { instances, context } = this.#options;
     if (from !== instances.order.primary) return;
@@ -230,9 +233,10 @@ export class FailureDetector {
   }
 
   /**
-   * Called after an event of an instance, or an O-slot that refers to it. Stopwatches advance only at ticks, and
-   * most waits end between two ticks. So while a tick is coming, the stopwatches are updated once, before that tick.
-   * A wait for the O-primary also counts slots, and is therefore updated at once. So is a wait for a coordinator that is down.
+   * Called after an event of an instance, or an O-slot that refers to it. Stopwatches advance only at ticks,
+   * and most waits end between two ticks. So while a tick is coming, the stopwatches are updated once, before
+   * that tick. A wait for the O-primary also counts slots, and is therefore updated at once. So is a wait for
+   * a coordinator that is down.
    */
   onProgress(instance: InstanceId): void {
     const mayWait = this.#unorderedSlots[instance] === 0 && !this.#options.context.unheard.has(instance);

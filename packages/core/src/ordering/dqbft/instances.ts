@@ -49,7 +49,10 @@ export class Instances {
   readonly #options: InstancesOptions;
   #notices: Notice[] = NO_NOTICES;
   readonly #ports: readonly Port[];
-  /** The last proposal of a D-instance that was judged. A backup asks twice: when it stores a proposal, and before it votes. */
+  /**
+   * The last proposal of a D-instance that was judged. A backup asks twice: when it stores a proposal, and
+   * before it votes.
+   */
   #lastJudged: { readonly proposal: Proposal; readonly verdict: Verdict } | null = null;
 
   constructor(options: InstancesOptions) {

@@ -51,7 +51,10 @@ export class OrderPace {
   #periods = 0;
   #periodsInSeries = 0;
   #punctualSamples = 0;
-  /** Each view change after a complaint doubles the period, so that a cluster in which every O-primary is slow stops changing views. */
+  /**
+   * Each view change after a complaint doubles the period, so that a cluster in which every O-primary is slow
+   * stops changing views.
+   */
   #doublings = 0;
   #hasComplained = false;
 

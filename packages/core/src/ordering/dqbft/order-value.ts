@@ -73,8 +73,8 @@ export function encodeOrderValue(entries: readonly Entry[], hash: Hash): Value {
 }
 
 /**
- * Decodes the entries of an O-value and caches the result in the value. Earlier versions cannot decode the assignment of a client
- * session, so under their `rules` a value with such an entry is malformed.
+ * Decodes the entries of an O-value and caches the result in the value. Earlier versions cannot decode the
+ * assignment of a client session, so under their `rules` a value with such an entry is malformed.
  */
 export function orderListOf(value: Value, rules?: Rules): OrderList {
   const list = value.meaning instanceof OrderList ? value.meaning : parse(value.bytes);

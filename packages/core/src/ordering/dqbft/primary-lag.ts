@@ -2,18 +2,25 @@ import type { SequenceNumber } from "../../kernel/ids.ts";
 
 /** An execution that is behind by a status period and this many slots is late. */
 const LAG_SLOTS = 8;
-/** A complaint needs this many late reports. Four punctual reports undo one, as a slow link is idle between batches. */
+/**
+ * A complaint needs this many late reports. Four punctual reports undo one, as a slow link is idle between
+ * batches.
+ */
 const LATE_REPORTS = 3;
 
 /**
- * Detects an O-primary that receives batches more slowly than a quorum does (dqbft.md 8). Either its execution falls behind until
- * its window stops the order, or it orders each batch late, and the whole cluster runs at the rate of its link.
+ * Detects an O-primary that receives batches more slowly than a quorum does (dqbft.md 8). Either its
+ * execution falls behind until its window stops the order, or it orders each batch late, and the whole
+ * cluster runs at the rate of its link.
  */
 export class PrimaryLag {
   #dueBefore: SequenceNumber = 0;
   #lateReports = 0;
 
-  /** Takes a status of the O-primary, and returns whether to complain. `due` is the last slot that is decided there and executed here. */
+  /**
+   * Takes a status of the O-primary, and returns whether to complain. `due` is the last slot that is decided
+   * there and executed here.
+   */
   onReport(executed: SequenceNumber, due: SequenceNumber, hasSlowLink: boolean): boolean {
     const isLate = hasSlowLink || executed + LAG_SLOTS < this.#dueBefore;
     this.#dueBefore = due;

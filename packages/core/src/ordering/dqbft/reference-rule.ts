@@ -10,7 +10,9 @@ import type { OrderLimits, OrderList, Reference } from "./order-value.ts";
  */
 export class ReferenceRule {
   readonly #limits: OrderLimits;
-  /** For each D-instance, the slot of the last reference that was taken. Only this class changes the array. */
+  /**
+   * For each D-instance, the slot of the last reference that was taken. Only this class changes the array.
+   */
   readonly cut: readonly SequenceNumber[];
   readonly #lastReferencedSlots: SequenceNumber[];
   readonly #referenceCounts: number[];

@@ -7,8 +7,8 @@ import type { InstanceTable } from "./instances.ts";
 import type { OrderLog } from "./order-log.ts";
 
 /**
- * The deadline for a decision adapts to the cluster, but is at least the pull delay (the wait before a replica
- * asks for a missing message) divided by this number.
+ * The deadline for a decision adapts to the cluster, but is at least the pull delay (the wait before a
+ * replica asks for a missing message) divided by this number.
  */
 const DEADLINES_PER_PULL = 5;
 
@@ -16,7 +16,9 @@ export interface SlowCoordinatorsOptions {
   readonly self: ReplicaId;
   /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
   readonly port: Port;
-  /** The id of the timer for the first dissemination instance (D-instance). D-instance j uses this id plus j. */
+  /**
+   * The id of the timer for the first dissemination instance (D-instance). D-instance j uses this id plus j.
+   */
   readonly firstTimer: TimerId;
   readonly pullDelay: Micros;
   /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */

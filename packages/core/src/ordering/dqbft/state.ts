@@ -9,7 +9,10 @@ import { OrderLog } from "./order-log.ts";
 import type { OrderLimits, Reference } from "./order-value.ts";
 import { Submissions } from "./submissions.ts";
 
-/** The instances, and the records of what the instances have accepted and decided. These parts call no other part. */
+/**
+ * The instances, and the records of what the instances have accepted and decided. These parts call no other
+ * part.
+ */
 export interface DqbftState {
   readonly limits: OrderLimits;
   readonly authenticator: Authenticator;

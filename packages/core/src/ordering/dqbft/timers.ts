@@ -1,6 +1,8 @@
 import type { TimerId } from "../../kernel/ids.ts";
 
-/** The ids of the timers that the DQBFT orderer sets itself, as opposed to those of its agreement instances. */
+/**
+ * The ids of the timers that the DQBFT orderer sets itself, as opposed to those of its agreement instances.
+ */
 export const Timer: Readonly<
   Record<"OrderBatch" | "Blame" | "Relay" | "Grace" | "Rejoin" | "Pace" | "Grant" | "Deadline", TimerId>
 > = {

@@ -164,7 +164,9 @@ class Stage {
     );
   }
 
-  /** Gives it its turn, with these batches waiting; `waiting` says that there are more, which are not ready. */
+  /**
+   * Gives it its turn, with these batches waiting; `waiting` says that there are more, which are not ready.
+   */
   propose(values: Value[] = [], waiting = false): void {
     this.orderer.propose({ waiting, next: () => values.shift() ?? null });
   }

@@ -69,7 +69,8 @@ type Notice =
  * belongs to one leader, and moves to the next leader at the end of each turn, a fixed run of slots (`Turns`,
  * `Schedule`). A leader proposes its clients' commands, the agreement decides the slot, and `LogExecution`
  * executes slots in order. If a leader stalls, `Blame` ends the epoch (a view of the agreement); the next
- * epoch excludes the leaders in `SuspectedLeaders`, and starts once `NewViewBroadcast` has agreed on its NewView.
+ * epoch excludes the leaders in `SuspectedLeaders`, and starts once `NewViewBroadcast` has agreed on its
+ * NewView.
  */
 class MirBft implements Orderer {
   readonly routing: Routing;

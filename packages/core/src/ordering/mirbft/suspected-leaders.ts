@@ -9,7 +9,9 @@ const DOUBLINGS_MAX = 10;
 interface Doubt {
   /** The first turn in which the replica may lead again. */
   readonly until: Turn;
-  /** How many exclusions the replica has had. Each one lasts twice as long as the one before, up to a limit. */
+  /**
+   * How many exclusions the replica has had. Each one lasts twice as long as the one before, up to a limit.
+   */
   readonly times: number;
 }
 

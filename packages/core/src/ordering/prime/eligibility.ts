@@ -48,7 +48,9 @@ function selectLargest(values: Float64Array, rank: number): number {
   return values.sort()[values.length - rank] as number;
 }
 
-/** Moves the values above `bound` to the front of a range. Returns the index after the last of these values. */
+/**
+ * Moves the values above `bound` to the front of a range. Returns the index after the last of these values.
+ */
 function partition(values: Float64Array, first: number, end: number, bound: number): number {
   let next = first;
   for (let index = first; index < end; index += 1) {

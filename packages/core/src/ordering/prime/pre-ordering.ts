@@ -31,7 +31,9 @@ export class PreOrdering {
   /** This replica's acknowledgements that have not been broadcast yet. */
   #unsent: BatchAck[] = [];
   #hasMoved = false;
-  /** Cache of the slots that were acknowledged last: hundreds of acknowledgements may arrive for one batch. */
+  /**
+   * Cache of the slots that were acknowledged last: hundreds of acknowledgements may arrive for one batch.
+   */
   readonly #cache: (BatchSlot | undefined)[];
 
   constructor(options: PreOrderingOptions) {

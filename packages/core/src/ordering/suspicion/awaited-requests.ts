@@ -19,16 +19,17 @@ export class AwaitedRequests {
    */
   readonly #proposedTimestamps = new Map<Digest, number>();
   /**
-   * For each awaited client, the timestamp up to which a proposed request is no progress. A coordinator could otherwise restart the
-   * stopwatch for ever by proposing requests that have executed long ago, or requests without their predecessors.
+   * For each awaited client, the timestamp up to which a proposed request is no progress. A coordinator could
+   * otherwise restart the stopwatch for ever by proposing requests that have executed long ago, or requests
+   * without their predecessors.
    */
   readonly #staleTimestamps = new Map<Digest, number>();
   /** For each awaited client, the timestamp up to which an executed request is no progress. */
   readonly #servedTimestamps = new Map<Digest, number>();
 
   /**
-   * A wait expires by time, or when the coordinator has made `slotsMax` proposals without the request. The second
-   * limit catches a coordinator that censors a client while it keeps the timer paused (dqbft.md H23).
+   * A wait expires by time, or when the coordinator has made `slotsMax` proposals without the request. The
+   * second limit catches a coordinator that censors a client while it keeps the timer paused (dqbft.md H23).
    */
   constructor(watch: Watch, slotsMax: number) {
     this.#watch = watch;

@@ -12,7 +12,10 @@ import { Duty } from "./stopwatches.ts";
 import { Watch } from "./watch.ts";
 import type { WatchContext, WatchOptions } from "./watch-options.ts";
 
-/** Ticks in one suspicion delay, which sets the resolution of all timeouts. A tick lasts at least one round trip. */
+/**
+ * Ticks in one suspicion delay, which sets the resolution of all timeouts. A tick lasts at least one round
+ * trip.
+ */
 export const TICKS_PER_DELAY = 8;
 
 export interface BlameOptions {
@@ -102,7 +105,10 @@ export class Blame {
     this.#watches.get(complaint.instance)?.receive(complaint);
   }
 
-  /** Starts the failover from a peer whose connection has closed. A replica that misses more than f peers is itself cut off. */
+  /**
+   * Starts the failover from a peer whose connection has closed. A replica that misses more than f peers is
+   * itself cut off.
+   */
   onLinkDown(peer: ReplicaId): void {
     const { unheard, faults } = this.#options;
     if (unheard.size > faults.f) return;

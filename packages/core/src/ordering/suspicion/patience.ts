@@ -34,7 +34,10 @@ export class Patience {
     this.#calmTicks = 0;
   }
 
-  /** Counts a tick. One view change stops counting after a whole undisturbed timeout, which is `ticks` times the multiplier. */
+  /**
+   * Counts a tick. One view change stops counting after a whole undisturbed timeout, which is `ticks` times
+   * the multiplier.
+   */
   tick(ticks: number): void {
     if (this.#viewChanges === 0) return;
     this.#calmTicks += 1;

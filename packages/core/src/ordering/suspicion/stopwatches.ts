@@ -53,8 +53,8 @@ export interface Overdue {
 }
 
 /**
- * Times all waits for one duty of a primary (one `Duty`). The waits share one clock, which can pause, and each
- * wait records the clock's value at its start.
+ * Times all waits for one duty of a primary (one `Duty`). The waits share one clock, which can pause, and
+ * each wait records the clock's value at its start.
  */
 export class Stopwatches {
   /**

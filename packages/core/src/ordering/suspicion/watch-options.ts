@@ -26,7 +26,10 @@ export interface WatchOptions {
   readonly leaders?: () => readonly ReplicaId[];
   /** True if the instance's values never wait behind batches, so that busy links excuse no delay. */
   readonly isUrgent?: boolean;
-  /** True if an idle instance needs no primary. A closed connection then ends the view only if something is awaited. */
+  /**
+   * True if an idle instance needs no primary. A closed connection then ends the view only if something is
+   * awaited.
+   */
   readonly mayRest?: boolean;
 }
 

@@ -44,7 +44,10 @@ export interface ExportHead {
   readonly slot: number;
   /** The digest of the tree. */
   readonly state: Digest;
-  /** The member number of the one replica that vouches for the state; null if the cluster has certified the state. */
+  /**
+   * The member number of the one replica that vouches for the state; null if the cluster has certified the
+   * state.
+   */
   readonly survivor: number | null;
 }
 
@@ -94,7 +97,9 @@ async function verifyEpochs(
   return epochs;
 }
 
-/** Throws unless the trusted description lets the keys of the header's last epoch certify the header's slot. */
+/**
+ * Throws unless the trusted description lets the keys of the header's last epoch certify the header's slot.
+ */
 function checkTrusted(
   header: ExportHeader,
   { epoch, current }: VerifiedEpochs,

@@ -17,7 +17,10 @@ export interface OpenServiceOptions {
   readonly assumed?: ServiceId | null | undefined;
   /** False if only the id of the service is needed, so that the built-ins need not be frozen. */
   readonly executesCommands?: boolean;
-  /** The folder of the replica whose log is replayed. Its copy of the approved program runs as it did in the replica. */
+  /**
+   * The folder of the replica whose log is replayed. Its copy of the approved program runs as it did in the
+   * replica.
+   */
   readonly directory?: string;
   readonly log: (line: string) => void;
 }

@@ -40,8 +40,9 @@ export interface ReplayedState {
 }
 
 /**
- * Executes the decided slots after a store's newest checkpoint, as a start of the replica does, and saves the state as a tree. The
- * replica has no peers, no signer and no clock. Throws `ConfigurationError` if the results are not those that the replica has recorded.
+ * Executes the decided slots after a store's newest checkpoint, as a start of the replica does, and saves the
+ * state as a tree. The replica has no peers, no signer and no clock. Throws `ConfigurationError` if the
+ * results are not those that the replica has recorded.
  */
 export async function replayLog(
   configuration: ReplicaConfiguration,

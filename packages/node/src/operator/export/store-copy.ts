@@ -88,7 +88,9 @@ async function whileStopped<T>(dataDirectory: string, work: () => Promise<T>): P
   }
 }
 
-/** After a crash of a version before 0.4.0, the newest records of the log are only in the signer's journal. */
+/**
+ * After a crash of a version before 0.4.0, the newest records of the log are only in the signer's journal.
+ */
 async function rememberedBySigner(
   configuration: ReplicaConfiguration,
   log: (line: string) => void,

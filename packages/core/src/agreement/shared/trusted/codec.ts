@@ -266,7 +266,10 @@ function packedCodecOf<T extends Message>(
   };
 }
 
-/** Equal for two headers exactly if their encodings are. A failover needs thousands of these keys, so it encodes nothing. */
+/**
+ * Equal for two headers exactly if their encodings are. A failover needs thousands of these keys, so it
+ * encodes nothing.
+ */
 function headerKey({ view, seq, extension, digest, certificate }: Proposal): string {
   return `${view} ${seq} ${extension} ${digest}${Reflect.apply(String.fromCharCode, null, certificate)}`;
 }

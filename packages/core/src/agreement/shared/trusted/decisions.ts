@@ -51,7 +51,10 @@ export class Decisions<Slot extends TrustedSlot> {
     this.deliver(slot);
   }
 
-  /** Delivers a value that was fetched by digest to each undelivered slot whose commit certificate names the value. */
+  /**
+   * Delivers a value that was fetched by digest to each undelivered slot whose commit certificate names the
+   * value.
+   */
   onValue(value: Value): void {
     const window = this.#window;
     for (let seq = window.decided + 1; seq <= window.last; seq += 1) {
@@ -62,7 +65,10 @@ export class Decisions<Slot extends TrustedSlot> {
     }
   }
 
-  /** Raises the low watermark. First logs the decided Prepares of the discarded slots, because peers may pull them. */
+  /**
+   * Raises the low watermark. First logs the decided Prepares of the discarded slots, because peers may pull
+   * them.
+   */
   advance(low: SequenceNumber): void {
     const { slots } = this.#window;
     for (let seq = slots.low + 1; seq <= Math.min(low, slots.high); seq += 1) {

@@ -4,9 +4,10 @@ import type { Base } from "./validity.ts";
 import type { Views } from "./views.ts";
 
 /**
- * Validates the received NewViews, lowest view first, because later NewViews depend on earlier ones. Requests the
- * NewViews that are missing for that, and reports the primaries of invalid ones. Returns the newest valid NewView
- * that needs acks before it may become a base, because it depends on too many unestablished NewViews; or null.
+ * Validates the received NewViews, lowest view first, because later NewViews depend on earlier ones. Requests
+ * the NewViews that are missing for that, and reports the primaries of invalid ones. Returns the newest valid
+ * NewView that needs acks before it may become a base, because it depends on too many unestablished NewViews;
+ * or null.
  */
 export function judgeNewViews({ newViews, fetcher, context, position }: Views): NewView | null {
   let unestablished: NewView | null = null;
@@ -33,9 +34,9 @@ export function findNextBase(views: Views): Base | null {
 }
 
 /**
- * Requests the missing values that the NewView re-proposes, and returns whether all are present. Until then the
- * base must not change and nothing is signed in the new view: a single share there would break this replica's
- * chain of counter steps (linear-hybster.md 6).
+ * Requests the missing values that the NewView re-proposes, and returns whether all are present. Until then
+ * the base must not change and nothing is signed in the new view: a single share there would break this
+ * replica's chain of counter steps (linear-hybster.md 6).
  */
 export function gatherValues(views: Views, base: Base): boolean {
   const { position, ordering, fetcher } = views;

@@ -30,8 +30,8 @@ interface ValidNewView {
 }
 
 /**
- * The result of validating a message: a verdict, or the view whose NewView is needed first. `unestablished` is a
- * valid NewView that exceeds `DEPENDENCIES_MAX`, and which stays a candidate until it is established.
+ * The result of validating a message: a verdict, or the view whose NewView is needed first. `unestablished`
+ * is a valid NewView that exceeds `DEPENDENCIES_MAX`, and which stays a candidate until it is established.
  */
 export type Judgement =
   | { readonly valid: boolean; readonly unestablished?: NewView }
@@ -198,7 +198,10 @@ export class NewViewStore {
     return [...needed].map((view) => this.kept(view)).filter((each) => each !== null);
   }
 
-  /** Whether a NewView built from these ViewChanges depends on at most `DEPENDENCIES_MAX` unestablished NewViews. */
+  /**
+   * Whether a NewView built from these ViewChanges depends on at most `DEPENDENCIES_MAX` unestablished
+   * NewViews.
+   */
   hasFewDependencies(viewChanges: readonly ViewChange[]): boolean {
     const needed = this.neededFor(viewChanges.map(({ base }) => base));
     return needed.filter(({ newView }) => !this.#isEstablished(newView)).length <= DEPENDENCIES_MAX;

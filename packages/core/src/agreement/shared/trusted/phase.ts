@@ -38,8 +38,8 @@ export interface Phase<Slot extends TrustedSlot> extends CatchUpRules<Slot> {
   /** Whether the protocol counts votes of this view. */
   countsVotesOf(view: View): boolean;
   /**
-   * Whether a correct peer may send a vote beyond this replica's window. If so, such a vote makes this replica catch
-   * up. If not, the vote is reported as misbehaviour.
+   * Whether a correct peer may send a vote beyond this replica's window. If so, such a vote makes this
+   * replica catch up. If not, the vote is reported as misbehaviour.
    */
   readonly allowsVotesBeyondWindow: boolean;
   /** Stores an authenticated vote for a slot that has no commit certificate. */

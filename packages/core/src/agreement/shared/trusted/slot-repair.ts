@@ -8,7 +8,10 @@ import type { ViewPosition } from "./view-position.ts";
 
 const FETCHED_VALUES_MAX = 16;
 
-/** The messages that `CatchUp` sends for a slot: those of the protocol's phase, and a request for a missing value. */
+/**
+ * The messages that `CatchUp` sends for a slot: those of the protocol's phase, and a request for a missing
+ * value.
+ */
 export class SlotRepair<Slot extends TrustedSlot> implements InstanceRules<Slot> {
   readonly #context: AgreementContext;
   readonly #phase: CatchUpRules<Slot>;

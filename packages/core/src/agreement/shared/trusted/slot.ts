@@ -91,8 +91,8 @@ export class TrustedSlot {
   }
 
   /**
-   * Resets voting for a new base view. During a view change (`isChangingView`), earlier values are kept, because
-   * this replica's ViewChange may list them. Otherwise `bodies` keeps only the decided value.
+   * Resets voting for a new base view. During a view change (`isChangingView`), earlier values are kept,
+   * because this replica's ViewChange may list them. Otherwise `bodies` keeps only the decided value.
    */
   rebase(proposal: Proposal | null, isChangingView: boolean): void {
     const before = this.proposal;

@@ -60,8 +60,8 @@ export class ViewChangeBuilder {
   }
 
   /**
-   * Completes a ViewChange that is invalid because it omits Prepares that this replica certified before it lost
-   * its log. Pulls the Prepares, and issues the ViewChange again once all are here (hybster.md 10.3).
+   * Completes a ViewChange that is invalid because it omits Prepares that this replica certified before it
+   * lost its log. Pulls the Prepares, and issues the ViewChange again once all are here (hybster.md 10.3).
    */
   recoverLostPrepares(): void {
     const own = this.current;

@@ -23,15 +23,18 @@ import { Views } from "./views.ts";
 
 /** The sequence number under which the log stores the `ViewState`. */
 const STATE_SEQ: SequenceNumber = 0;
-/** A ViewChange with this many headers takes its receivers milliseconds to read, so its first repeat is left out. */
+/**
+ * A ViewChange with this many headers takes its receivers milliseconds to read, so its first repeat is left
+ * out.
+ */
 const LONG_HEADERS = 32;
 
 /**
- * Runs view changes (hybster.md 6). `leave` stops voting, and `ViewChangeBuilder` certifies and broadcasts this
- * replica's ViewChange. `ViewChangeStore` collects the ViewChanges of all replicas. On the new primary,
- * `NewViewBuilder` chooses f + 1 of them and certifies the NewView. On a backup, `NewViewStore` validates the NewView
- * and `Fetcher` fetches missing values. `#enter` then makes the view the base, and `NewViewAcker` certifies the
- * ack. `pump` drives these steps.
+ * Runs view changes (hybster.md 6). `leave` stops voting, and `ViewChangeBuilder` certifies and broadcasts
+ * this replica's ViewChange. `ViewChangeStore` collects the ViewChanges of all replicas. On the new primary,
+ * `NewViewBuilder` chooses f + 1 of them and certifies the NewView. On a backup, `NewViewStore` validates the
+ * NewView and `Fetcher` fetches missing values. `#enter` then makes the view the base, and `NewViewAcker`
+ * certifies the ack. `pump` drives these steps.
  */
 export class ViewChanger {
   readonly #context: AgreementContext;
@@ -198,7 +201,9 @@ export class ViewChanger {
     this.#resends.await(!this.#position.active || this.#lacksBaseValues || this.#views.fetcher.isFetching);
   }
 
-  /** The steps that move the base or need the trusted counter. No `certify` job at the counter may be pending. */
+  /**
+   * The steps that move the base or need the trusted counter. No `certify` job at the counter may be pending.
+   */
   #proceed(): void {
     const base = findNextBase(this.#views);
     if (base !== null) this.#enter(base, []);

@@ -11,7 +11,10 @@ export class ViewPosition {
   /** The current view, or the target view during a view change: `view` of hybster.md 3. */
   view: View = 0;
   active = true;
-  /** The last NewView that this replica accepted, called its base (`stableView` in hybster.md). {@link rebase} sets it. */
+  /**
+   * The last NewView that this replica accepted, called its base (`stableView` in hybster.md). {@link rebase}
+   * sets it.
+   */
   base: Base = FIRST_BASE;
   /** The view of the base, and (`basePrimary`) that view's primary. */
   baseView: View = 0;

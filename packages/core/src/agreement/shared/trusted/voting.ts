@@ -76,8 +76,8 @@ export class Voting<Slot extends TrustedSlot> {
   }
 
   /**
-   * Ends a `certify` job. Returns the slot if the subsystem has certified it and the slot still waits for that
-   * certificate, otherwise null.
+   * Ends a `certify` job. Returns the slot if the subsystem has certified it and the slot still waits for
+   * that certificate, otherwise null.
    */
   complete(slot: Slot | undefined, result: JobResult): Slot | null {
     this.#pendingJobs -= 1;

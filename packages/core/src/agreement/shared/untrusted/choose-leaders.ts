@@ -4,9 +4,10 @@ import type { ChangeWithDigest } from "./change-store.ts";
 import type { Change } from "./changes.ts";
 
 /**
- * Selects the view changes for a NewView in a protocol with several leaders, where the senders of those view changes
- * become the leaders. `resends` is how often the new primary has retransmitted its own view change. The primary waits
- * for all undoubted replicas until the first retransmission, and excludes doubted replicas until the second.
+ * Selects the view changes for a NewView in a protocol with several leaders, where the senders of those view
+ * changes become the leaders. `resends` is how often the new primary has retransmitted its own view change.
+ * The primary waits for all undoubted replicas until the first retransmission, and excludes doubted replicas
+ * until the second.
  */
 export function chooseLeaders<C extends Change>(
   all: readonly ChangeWithDigest<C>[],

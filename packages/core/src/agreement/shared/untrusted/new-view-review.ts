@@ -7,8 +7,8 @@ import type { Offer } from "./new-views.ts";
 import type { UntrustedSlot } from "./slot.ts";
 
 /**
- * Checks a received NewView against the view changes that the NewView names. In each method, `own` is this replica's
- * view change, or null if the replica has none or has not signed it yet.
+ * Checks a received NewView against the view changes that the NewView names. In each method, `own` is this
+ * replica's view change, or null if the replica has none or has not signed it yet.
  */
 export class NewViewReview<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
@@ -22,9 +22,9 @@ export class NewViewReview<C extends Change> {
   }
 
   /**
-   * A view may be entered if its NewView can be recomputed from the view changes that it names (pbft.md 12.9), or if
-   * `f + 1` replicas, and so a correct one, have sent that NewView. Returns those of the named view changes that are
-   * here if the view may be entered, otherwise null.
+   * A view may be entered if its NewView can be recomputed from the view changes that it names
+   * (pbft.md 12.9), or if `f + 1` replicas, and so a correct one, have sent that NewView. Returns those of
+   * the named view changes that are here if the view may be entered, otherwise null.
    */
   judge(
     { newView, digest, copies }: Offer,

@@ -27,9 +27,10 @@ export interface Installer<C extends Change> {
 
 /**
  * Runs view changes (pbft.md 7, 8 and 11). `start` persists and broadcasts this replica's view change.
- * `ChangeStore` collects those of the others. On the new primary, `#tryBuildNewView` passes them to `Opening`, which
- * builds and signs the NewView. A backup keeps received NewViews in `NewViews` until `#tryEnter` has verified
- * one. `#enter` persists the NewView and installs its re-proposals. `#advance` drives these steps.
+ * `ChangeStore` collects those of the others. On the new primary, `#tryBuildNewView` passes them to
+ * `Opening`, which builds and signs the NewView. A backup keeps received NewViews in `NewViews` until
+ * `#tryEnter` has verified one. `#enter` persists the NewView and installs its re-proposals. `#advance`
+ * drives these steps.
  */
 export class ViewChanger<C extends Change> {
   readonly #instance: Instance<UntrustedSlot>;
