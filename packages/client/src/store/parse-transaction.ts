@@ -60,6 +60,8 @@ export function rangeOf(range: GivenRange = {}): RangeStep {
   const { limit = PAGE_KEYS, reverse = false, keysOnly = false } = range;
   const flags = { reverse: flagOf("reverse", reverse), keysOnly: flagOf("keysOnly", keysOnly) };
   const step: RangeStep = { type: "range", prefix, from, to, after, limit, ...flags };
+  if (after === "" && flags.reverse)
+    throw badArgument('with "reverse", no key follows an empty "after": leave it out for the first page');
   if (!after || [prefix, from, to ?? "", after].some((key) => typeof key !== "string")) return step;
   const isBefore = (bound: string): boolean => compareBytes(encodeUtf8(after), encodeUtf8(bound)) < 0;
   if (after.startsWith(prefix) && !isBefore(from) && (to === null || isBefore(to))) return step;

@@ -187,3 +187,7 @@ test("a page after a key outside its range, in the order of bytes, is refused", 
   await expect(db.range({ from: "💠", after: "\uffff" })).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
   expect((await db.range({ from: "\uffff", after: "💠" })).entries).toEqual([]);
 });
+
+test("a descending page after the empty text is refused", async () => {
+  await expect(open().db.range({ reverse: true, after: "" })).rejects.toThrow('an empty "after"');
+});
