@@ -74,10 +74,9 @@ export async function serve(
     options.log,
     parent === null ? undefined : (report) => tellParent({ report }),
   );
-  const close = (): Promise<void> => {
-    serviceLog.close();
-    return watched.close();
-  };
+  const parts = new StopList();
+  parts.onStop(() => watched.close());
+  parts.onStop(async () => serviceLog.close());
   try {
     const serving = await serveWith(configuration, log, {
       services: new ServiceVersions(program, { ...options, watch: (service) => watched.watch(service) }),
@@ -88,9 +87,9 @@ export async function serve(
         serviceLog.onExecuting(delivery);
       },
     });
-    return { ...serving, stop: () => serving.stop().finally(() => close()) };
+    return { ...serving, stop: () => serving.stop().finally(() => parts.stop()) };
   } catch (error) {
-    await close();
+    await parts.stop();
     throw error;
   }
 }
