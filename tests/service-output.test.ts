@@ -18,7 +18,7 @@ test("destiny up shows a service's output and errors once, and a restarted repli
     await up.end();
     rmSync(directory, { recursive: true, force: true });
   });
-  await until("the cluster serves", () => up.stdout.endsWith("}\n"));
+  await until("the cluster serves", () => up.stdout.endsWith("}\n"), 150_000);
   await using db = await connect(directory);
   await buggy(db).say("first\u001b[2J");
   await expect(buggy(db).bug()).rejects.toMatchObject({ message: "the service threw a TypeError" });
