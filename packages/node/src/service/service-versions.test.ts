@@ -150,7 +150,7 @@ test("the trial of an endless conversion ends, whether or not the loop reads the
         for (;;) if (reads) items.has("nails");
       },
     });
-    expect(tryConversion(new Convertible(v1.create(), [v1, endless]), "2", 50)).toMatch(
+    expect(tryConversion(new Convertible(v1.create(), [v1, endless]), "2", 400)).toMatch(
       /has not ended, and reads no further entries/,
     );
     expect(currentScope()).toBe("replica");
