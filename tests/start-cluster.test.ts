@@ -26,13 +26,10 @@ function isAlive(pid: number): boolean {
 async function exportWithFewSlots(directory: string, keyFile: string): Promise<void> {
   const cluster = parseClusterDescription(JSON.parse(readFileSync(join(directory, "client.json"), "utf8")));
   const client = await openClient({ cluster, seed: readClientKey(keyFile) });
-  let [left, isBusy] = [40, false];
-  const submit: typeof client.submit = async (...args) => {
-    if (isBusy || left === 0) throw new Error("no slot for this operation");
-    [left, isBusy] = [left - 1, true];
-    const reply = await client.submit(...args);
-    isBusy = false;
-    return reply;
+  let left = 40;
+  const submit: typeof client.submit = (...args) => {
+    left -= 1;
+    return left < 0 ? Promise.reject(new Error("no slot is left")) : client.submit(...args);
   };
   const administrator = readClientKey(join(directory, "admin.key"));
   const out = join(dirname(directory), "early-backup");

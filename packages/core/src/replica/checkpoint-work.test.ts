@@ -19,11 +19,11 @@ test("a background step counts as 4 MiB, however small the entry is that runs th
   expect(work.isCheckpointDue).toBe(true);
 });
 
-/** The slots up to 120, of three entries each, after which a checkpoint is due. */
+/** The slots up to 60, of three entries each, after which a checkpoint is due. */
 function checkpointsWith(hasRequest: (slot: number) => boolean): number[] {
   const work = new CheckpointWork();
   const taken: number[] = [];
-  for (let slot = 1; slot <= 120; slot += 1) {
+  for (let slot = 1; slot <= 60; slot += 1) {
     for (let entry = 0; entry < 3; entry += 1) work.add(100, 1, 0, slot);
     if (hasRequest(slot)) work.request();
     if (!work.isCheckpointDue) continue;
@@ -33,10 +33,10 @@ function checkpointsWith(hasRequest: (slot: number) => boolean): number[] {
   return taken;
 }
 
-test("a request gives one checkpoint: in its own slot, or 32 slots after the previous checkpoint", () => {
-  expect(checkpointsWith((slot) => slot === 40 || slot === 41)).toEqual([40, 72]);
+test("a request gives one checkpoint: in its own slot, or 16 slots after the previous checkpoint", () => {
+  expect(checkpointsWith((slot) => slot === 40 || slot === 41)).toEqual([40, 56]);
 });
 
-test("requests in every slot give a checkpoint only every 32 slots", () => {
-  expect(checkpointsWith(() => true)).toEqual([32, 64, 96]);
+test("requests in every slot give a checkpoint only every 16 slots", () => {
+  expect(checkpointsWith(() => true)).toEqual([16, 32, 48]);
 });

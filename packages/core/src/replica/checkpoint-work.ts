@@ -5,7 +5,7 @@ const COMMAND_BYTES_MIN = 512;
 /** A background step counts as 4 MiB. A checkpoint hashes the pages that the steps have changed, and clients wait meanwhile. */
 const STEP_BYTES = 4_194_304;
 /** A requested checkpoint comes at least this many slots after the previous checkpoint, whoever asks. */
-const REQUESTED_SLOTS_MIN = 32;
+const REQUESTED_SLOTS_MIN = 16;
 
 /**
  * Measures the work that has executed since the last checkpoint, so that a busy cluster takes the next checkpoint before the period

@@ -5,9 +5,6 @@ import { Control } from "@destiny/core/wire/control-operations";
 
 const REQUEST = Uint8Array.of(Control.Checkpoint);
 const FILLER = Uint8Array.of(OperationKind.Barrier);
-/** On slow links fillers overlap. They start this far apart, so that each takes a slot of its own. */
-const FILLER_DISTANCE_MILLIS = 25;
-const FILLERS_IN_FLIGHT_MAX = 8;
 /** No checkpoint period has more slots. Later fillers, which only a new epoch needs, are sent slowly. */
 const PERIOD_SLOTS_MAX = 256;
 const PAUSE_MILLIS = 100;
@@ -41,18 +38,8 @@ async function fillSlots(
   periodEnd: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const inFlight: Promise<void>[] = [];
-  let pauses = false;
-  const fill = async (): Promise<void> => {
-    pauses = await client.submit(FILLER, { signal }).then(
-      ({ seq }) => seq >= periodEnd,
-      () => true,
-    );
-  };
   while (!signal.aborted) {
-    const filled = fill();
-    if (inFlight.push(filled) === FILLERS_IN_FLIGHT_MAX) await inFlight.shift();
-    await Promise.race([filled, setTimeout(FILLER_DISTANCE_MILLIS)]);
-    if (pauses) await setTimeout(PAUSE_MILLIS);
+    const reply = await client.submit(FILLER, { signal }).catch(() => null);
+    if (reply === null || reply.seq >= periodEnd) await setTimeout(PAUSE_MILLIS);
   }
 }
