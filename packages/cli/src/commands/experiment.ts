@@ -4,6 +4,8 @@ import { OWN_PROTOCOLS } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { ABLATIONS } from "@destiny/experiments/claims/ablation";
 import { runAblations } from "@destiny/experiments/claims/run-ablations";
+import { runShippedTimers } from "@destiny/experiments/claims/run-shipped-timers";
+import { SHIPPED_TIMERS } from "@destiny/experiments/claims/shipped-timers";
 import { FIGURES, type FigureName, type Selection } from "@destiny/experiments/experiments/catalogue";
 import { Processes } from "@destiny/experiments/experiments/processes";
 import { type Remainder, runAll } from "@destiny/experiments/experiments/run-all";
@@ -44,12 +46,15 @@ protocol or of the model has changed since. So you can stop with Ctrl-C, and rep
 Exit status 1 if safety was violated in any run.
 
 "ablations" repeats runs of the recorded figures with other costs or loads, to test why a claim of the paper
-fails.`;
+fails. "shipped-timers" repeats the runs behind the headline results with the timers of destiny init, the
+cheapest first; "all" does not include it.`;
 
 const JOBS_MAX = 256;
 const MINUTES_MAX = 100_000;
 const GO_ON = "The same command goes on from here.";
 const ALL = "all";
+
+type Single = FigureName | typeof ABLATIONS | typeof SHIPPED_TIMERS;
 
 interface ExperimentOptions {
   readonly quick?: true;
@@ -69,7 +74,14 @@ interface ExperimentOptions {
 export function experimentCommand(): Command {
   return takeProtocolFiles(new Command("experiment"), "simulation", "protocols")
     .description("regenerate a figure of the paper: records, tables, SVG")
-    .addArgument(new Argument("<figure>", "the figure to regenerate").choices([...FIGURES, ABLATIONS, ALL]))
+    .addArgument(
+      new Argument("<figure>", "the figure to regenerate").choices([
+        ...FIGURES,
+        ABLATIONS,
+        SHIPPED_TIMERS,
+        ALL,
+      ]),
+    )
     .addOption(new Option("--quick", "small clusters and few points: minutes instead of hours"))
     .addOption(
       new Option(
@@ -117,10 +129,7 @@ export function experimentCommand(): Command {
     .addCommand(wanCommand());
 }
 
-async function experiment(
-  figure: FigureName | typeof ABLATIONS | typeof ALL,
-  options: ExperimentOptions,
-): Promise<void> {
+async function experiment(figure: Single | typeof ALL, options: ExperimentOptions): Promise<void> {
   const { quick = false, jobs, anyVersion = false, draw = false, json } = options;
   const { wan } = options;
   const all = options.out ?? defaultFolder(options);
@@ -153,13 +162,18 @@ async function experiment(
       progress.clear();
       return reportAll(left, writeWebPage(all), json);
     }
-    const result = await (figure === ABLATIONS ? runAblations(common) : runFigure({ figure, ...common }));
+    const result = await runSingle(figure, common);
     progress.clear();
     report({ figure, folder, page: writeWebPage(all) }, result, json);
   } finally {
     progress.clear();
     processes.close();
   }
+}
+
+function runSingle(figure: Single, options: Omit<FigureOptions, "figure">): Promise<FigureResult> {
+  if (figure === ABLATIONS) return runAblations(options);
+  return figure === SHIPPED_TIMERS ? runShippedTimers(options) : runFigure({ figure, ...options });
 }
 
 function prepareOwn(all: string, figures: readonly string[], { quick, wan }: ExperimentOptions): void {

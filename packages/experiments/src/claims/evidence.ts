@@ -34,7 +34,7 @@ export interface RunName extends Omit<LineName, "figure"> {
 
 /** Records by the folder that they are in. */
 export type Records = Readonly<
-  Partial<Record<FigureName | "slow" | "headlines" | "ablations", readonly PointRecord[]>>
+  Partial<Record<FigureName | "slow" | "headlines" | "ablations" | "shipped-timers", readonly PointRecord[]>>
 >;
 
 const USUAL_BATCH = 200;

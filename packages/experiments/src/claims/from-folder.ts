@@ -5,6 +5,7 @@ import { readRecords } from "../records/record-store.ts";
 import { ABLATIONS } from "./ablation.ts";
 import { Evidence, type Records } from "./evidence.ts";
 import { type HeadlineResult, judgeHeadlines } from "./headline-verdict.ts";
+import { SHIPPED_TIMERS } from "./shipped-timers.ts";
 import { type ClaimResult, judgeClaims } from "./verdict.ts";
 
 /** The folders whose records the pages show. */
@@ -19,14 +20,18 @@ export interface Findings {
 
 /** Opens the records of every figure; a figure that has none has none. Throws `ConfigurationError` if a file is no such file. */
 export function recordsIn(folder: string): Records {
-  return Object.fromEntries([...SHOWN, ABLATIONS].map((name) => [name, readRecords(join(folder, name))]));
+  return Object.fromEntries(
+    [...SHOWN, ABLATIONS, SHIPPED_TIMERS].map((name) => [name, readRecords(join(folder, name))]),
+  );
 }
 
 /** Judges the records under a folder. `outdated` is as in {@link originOf}. */
 export function findingsFrom(folder: string, outdated?: readonly string[]): Findings {
   const records = recordsIn(folder);
+  // The repeated runs have a page of their own, which names their origin.
+  const { [SHIPPED_TIMERS]: _, ...ofFigures } = records;
   return {
-    origin: originOf(Object.values(records).flat(), outdated),
+    origin: originOf(Object.values(ofFigures).flat(), outdated),
     headlines: judgeHeadlines(records),
     claims: judgeClaims(new Evidence(records)),
   };

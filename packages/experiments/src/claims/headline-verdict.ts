@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
+import type { Lookup } from "../experiments/course.ts";
 import { PAPER } from "../experiments/specifications/common.ts";
 import { openProfile } from "../profiles/open-profile.ts";
 import type { Factors } from "../profiles/scale-profile.ts";
 import { profileVariants } from "../profiles/variants.ts";
+import { keyOf } from "../records/record.ts";
 import { type HeadlineRuns, headlineRunsOf } from "../statistics/headlines.ts";
 import { MissingEvidence, type Records } from "./evidence.ts";
 import { type Headline, headlines, type Reading, type Target } from "./headlines.ts";
+import { SHIPPED_TIMERS, shippedRuns } from "./shipped-timers.ts";
 import { isWithin } from "./verdict.ts";
 
 /** `undecided` if some of the measured values are within the bound and others are not. */
@@ -15,6 +18,8 @@ export type HeadlineVerdict = "holds" | "does not hold" | "undecided" | "not mea
 export interface Sized extends Target {
   /** Null if it was not measured. */
   readonly value: number | null;
+  /** The same ratio with the timers of a new cluster; null if it was not measured. */
+  readonly shipped: number | null;
   /** The best of several rivals. */
   readonly rival: string | null;
 }
@@ -43,6 +48,26 @@ export function variantName(scale: Factors | undefined): string {
 
 /** Every headline against the records. What the runs `headlines` lack on the profile itself is taken from the figures. */
 export function judgeHeadlines(records: Records): HeadlineResult[] {
+  const machines = machinesIn(records);
+  return headlines().map((headline) => judge(headline, machines));
+}
+
+/** The ratios that the records give on the profile itself, for each headline and size. */
+export function recordedRatios(records: Records): { id: string; replicas: number; reading: Reading }[] {
+  const { nominal } = machinesIn(records);
+  return headlines().flatMap((headline) =>
+    targetsOf(headline).flatMap(({ replicas }) => {
+      const reading = readingOf(tryToRead(headline, nominal, replicas));
+      return reading === undefined ? [] : { id: headline.id, replicas, reading };
+    }),
+  );
+}
+
+function targetsOf({ target, also }: Headline): Target[] {
+  return also === undefined ? [target] : [target, also];
+}
+
+function machinesIn(records: Records): Machines {
   const machinesOf = (name: keyof Records): HeadlineRuns[] =>
     headlineRunsOf((records[name] ?? []).map(({ outcome }) => outcome));
   const plain = (name: keyof Records): HeadlineRuns =>
@@ -61,7 +86,8 @@ export function judgeHeadlines(records: Records): HeadlineResult[] {
       machines.find((each) => isDeepStrictEqual(each.scale, scale)) ?? NOTHING,
     ],
   );
-  return headlines().map((headline) => judge(headline, { own, nominal, variants }));
+  const repeated = new Map(records[SHIPPED_TIMERS]?.map(({ outcome }) => [keyOf(outcome.scenario), outcome]));
+  return { own, nominal, variants, shipped: (scenario) => repeated.get(keyOf(scenario)) };
 }
 
 interface Machines {
@@ -69,22 +95,29 @@ interface Machines {
   readonly own: HeadlineRuns;
   readonly nominal: HeadlineRuns;
   readonly variants: readonly (readonly [string, HeadlineRuns])[];
+  /** The runs with the timers of a new cluster. */
+  readonly shipped: Lookup;
 }
 
 function judge(headline: Headline, machines: Machines): HeadlineResult {
-  const { id, statement, ratio, target, also } = headline;
-  const targets = also === undefined ? [target] : [target, also];
+  const { id, statement, ratio, target } = headline;
+  const targets = targetsOf(headline);
   const attempts = targets.map(({ replicas }) => tryToRead(headline, machines.nominal, replicas));
   const sizes = targets.map((each, index): Sized => {
-    const { value = null, rival = null } = readingOf(attempts[index]) ?? {};
-    return { ...each, value, rival };
+    const reading = readingOf(attempts[index]);
+    const repeated = reading && shippedRuns(reading, machines.shipped);
+    const shipped = repeated && readingOf(tryToRead(headline, repeated, each.replicas));
+    const { value = null, rival = null } = reading ?? {};
+    return { ...each, value, shipped: shipped?.value ?? null, rival };
   });
   const varied = variedReadings(headline, machines);
   const values = [...varied.values()].map(({ value }) => value);
   const ranged = [...values, ...(sizes[0]?.value == null ? [] : [sizes[0].value])];
   const within = [
     ...values.map((value) => isWithin(value, target.accept)),
-    ...sizes.flatMap(({ value, accept }) => (value === null ? [] : isWithin(value, accept))),
+    ...sizes.flatMap(({ value, shipped, accept }) =>
+      [value, shipped].flatMap((each) => (each === null ? [] : isWithin(each, accept))),
+    ),
   ];
   return {
     ...{ id, statement, ratio, verdict: verdictOf(within), sizes },

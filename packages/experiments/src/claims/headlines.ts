@@ -1,5 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { shownAs } from "../experiments/protocols.ts";
+import type { RunResult } from "../run/run-result.ts";
 import type { HeadlineRuns } from "../statistics/headlines.ts";
 import type { Line } from "../statistics/line.ts";
 import { reactionOf } from "../statistics/timeline.ts";
@@ -16,6 +17,10 @@ export interface Reading {
   readonly rival?: string;
   /** The sweeps on whose peaks the ratio rests. */
   readonly lines: readonly Line[];
+  /** Whether it also rests on lower loads of these sweeps. */
+  readonly comparesLatency?: boolean;
+  /** The runs outside sweeps on which it rests. */
+  readonly runs?: readonly RunResult[];
 }
 
 /** What the paper says of a ratio at one size of cluster. */
@@ -141,7 +146,7 @@ function underImbalance(as: AsClaim): Headline[] {
         dqpbftAgainstRoundRobin(replicas, (protocol) => {
           const found = timelines.find((each) => each.protocol === protocol && each.replicas === replicas);
           const reaction = found && reactionOf(found);
-          return reaction && reaction.after / reaction.before;
+          return reaction && { value: reaction.after / reaction.before, runs: [found.outcome] };
         }),
     },
     {
@@ -159,7 +164,8 @@ function underImbalance(as: AsClaim): Headline[] {
             (each) => each.protocol === protocol && each.replicas === replicas && !each.withPrimary,
           );
           const [without, withOne] = [0, 1].map((count) => runs.find((each) => each.slow === count));
-          return without && withOne && withOne.throughput / without.throughput;
+          if (without === undefined || withOne === undefined) return undefined;
+          return { value: withOne.throughput / without.throughput, runs: [without.outcome, withOne.outcome] };
         }),
     },
   ];
@@ -191,18 +197,26 @@ function peakRatio(one: Line, other: Line): number {
 
 function against({ line }: Best, other: Best, ratio: typeof peakRatio): Reading {
   const rival = other.among.length > 1 && { rival: other.line.protocol };
-  return { value: ratio(line, other.line), rivals: other.among, ...rival, lines: [line, other.line] };
+  return {
+    value: ratio(line, other.line),
+    rivals: other.among,
+    ...rival,
+    lines: [line, other.line],
+    comparesLatency: ratio === latencyRatioOf,
+  };
 }
 
 function dqpbftAgainstRoundRobin(
   replicas: number,
-  numberOf: (protocol: string) => number | undefined,
+  measure: (protocol: string) => Pick<Reading, "value" | "runs"> | undefined,
 ): Reading {
+  const numberOf = (protocol: string): number | undefined => measure(protocol)?.value;
   const own = numberOf(names.DQPBFT);
   const rivals = ROUND_ROBIN.filter((protocol) => numberOf(protocol) !== undefined);
   const [rival] = [...rivals].sort((a, b) => (numberOf(b) ?? 0) - (numberOf(a) ?? 0));
   if (own === undefined || rival === undefined) throw lacking([names.DQPBFT, ...ROUND_ROBIN], replicas);
-  return { value: own / (numberOf(rival) ?? 0), rivals, rival, lines: [] };
+  const runs = [names.DQPBFT, ...rivals].flatMap((protocol) => measure(protocol)?.runs ?? []);
+  return { value: own / (numberOf(rival) ?? 0), rivals, rival, lines: [], runs };
 }
 
 function lacking(protocols: readonly string[], replicas: number): MissingEvidence {

@@ -1,21 +1,25 @@
 import { shownAs } from "../experiments/protocols.ts";
-import { type Origin, originText, warningsOf } from "../figures/origin.ts";
-import { listed, markdownTable, significant, type Table } from "../figures/report.ts";
+import { loadOf, loadPointOf } from "../experiments/scenarios.ts";
+import { type Origin, originOf, originText, warningsOf } from "../figures/origin.ts";
+import { listed, markdownTable, type Report, significant, type Table } from "../figures/report.ts";
+import type { PointRecord } from "../records/record.ts";
 import type { HeadlineResult, HeadlineVerdict, Sized } from "./headline-verdict.ts";
 import { rangeText } from "./page.ts";
+import { SHIPPED_TIMERS } from "./shipped-timers.ts";
 
 /** How the table of headline results is read. */
 export const READING: string =
+  'Only the column "shipped timers" has the timers of a new cluster; the others have the longer timers of the evaluation. ' +
   "The range is the least and the most over variants of the modelled machine, with prices at the ends of what their sources allow. " +
   "It is run at the first size alone, and does not cover what the model leaves out. A result holds if the whole range and every size " +
-  "meet the bound, and does not hold if none of them does. Otherwise it is undecided. A verdict is provisional while a run is missing " +
+  "meet the bound with both sets of timers, and does not hold if none of them does. Otherwise it is undecided. A verdict is provisional while a run is missing " +
   "or a peak is only a lower bound.";
 
 /** The paper's main results beside ours. */
 export function headlineTable(results: readonly HeadlineResult[]): Table {
   return {
     title: "Headline results, simulated",
-    headings: ["the paper says", "N", "paper", "simulated", "range", "bound", "verdict"],
+    headings: ["the paper says", "N", "paper", "simulated", "range", "shipped timers", "bound", "verdict"],
     rows: results.flatMap((result) =>
       result.sizes.map((size, index) => [
         index === 0 ? result.statement : "",
@@ -23,6 +27,7 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
         size.paper === null ? "no number" : times(size.paper),
         valueText(size),
         index === 0 ? rangeOf(result) : "",
+        size.shipped === null ? "not measured" : times(size.shipped),
         rangeText(size.accept),
         index === 0 ? verdictText(result) : "",
       ]),
@@ -33,18 +38,50 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
 /** One row for each main result, for the README. */
 export function shortTable(results: readonly HeadlineResult[]): Omit<Table, "title"> {
   return {
-    headings: ["claim", "paper", "here (replicas)", "verdict"],
+    headings: ["claim", "paper", "shipped timers (replicas)", "longer timers", "verdict"],
     rows: results.map((result) => [
       result.statement,
       [...new Set(result.sizes.map(({ paper }) => (paper === null ? "no number" : times(paper))))].join(", "),
-      result.sizes
-        .map(
-          ({ value, replicas }) =>
-            `${value === null ? "not measured" : `${value.toFixed(2)}×`} (${replicas})`,
-        )
-        .join(", "),
+      ratiosText(result, "shipped"),
+      ratiosText(result, "value"),
       verdictText(result),
     ]),
+  };
+}
+
+function ratiosText({ sizes }: HeadlineResult, which: "value" | "shipped"): string {
+  return sizes
+    .map(
+      ({ [which]: ratio, replicas }) =>
+        `${ratio === null ? "not measured" : `${ratio.toFixed(2)}×`} (${replicas})`,
+    )
+    .join(", ");
+}
+
+/** The main results, and the runs with the timers of a new cluster. */
+export function shippedReport(results: readonly HeadlineResult[], records: readonly PointRecord[]): Report {
+  const rows = records.map(({ outcome }) => {
+    const { protocol, replicas, events } = outcome.scenario;
+    const happened = events.filter((event) => event.type !== "lag" || event.replicas.length > 0);
+    return [
+      shownAs(protocol).label,
+      replicas,
+      loadOf(outcome.scenario),
+      happened.map(({ type }) => type).join(", "),
+      Math.round(events.length > 0 ? outcome.throughput : loadPointOf(outcome).throughput),
+      Math.round(outcome.latencyMs.mean),
+      outcome.errors,
+    ];
+  });
+  const headings = ["protocol", "N", "requests per region", "events", "commands/s", "mean ms", "errors"];
+  return {
+    title: "The headline results with the shipped timers",
+    notes: [`${originText(originOf(records, []))} Written by \`destiny experiment ${SHIPPED_TIMERS}\`.`],
+    drawings: [],
+    tables: [
+      { title: "Ratios", ...shortTable(results) },
+      { title: "Runs", headings, rows },
+    ],
   };
 }
 

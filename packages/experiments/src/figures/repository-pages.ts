@@ -4,7 +4,8 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { ABLATIONS } from "../claims/ablation.ts";
 import { type Findings, findingsFrom } from "../claims/from-folder.ts";
 import { ablationsReport, claimsPage } from "../claims/page.ts";
-import { resultsPage, shortTable } from "../claims/results-page.ts";
+import { resultsPage, shippedReport, shortTable } from "../claims/results-page.ts";
+import { SHIPPED_TIMERS } from "../claims/shipped-timers.ts";
 import { FIGURES, SPECIFICATIONS } from "../experiments/catalogue.ts";
 import { readRecords } from "../records/record-store.ts";
 import { reportOf, writeReport } from "./figure-report.ts";
@@ -48,6 +49,8 @@ export function renewPages(root: string): Findings {
   }
   const ablations = join(folder, ABLATIONS);
   writeReport(ablationsReport(findings.claims, originOf(readRecords(ablations))), ablations);
+  const shipped = join(folder, SHIPPED_TIMERS);
+  writeReport(shippedReport(findings.headlines, readRecords(shipped)), shipped);
   writeWebPage(folder, findings);
   const pages = manualPages(findings, readFileSync(join(root, "README.md"), "utf8"));
   for (const [path, text] of Object.entries(pages)) writeFileSync(join(root, path), text);

@@ -15,6 +15,7 @@ export interface Timeline {
   readonly raisedAt: number;
   /** When a replica was killed. */
   readonly killedAt: number;
+  readonly outcome: RunResult;
 }
 
 /** How a run took what happened to it, in commands per second. */
@@ -45,7 +46,8 @@ export function timelinesOf(outcomes: readonly RunResult[]): Timeline[] {
 }
 
 /** The run as a timeline. */
-export function timelineOf({ scenario, timeline }: RunResult): Timeline {
+export function timelineOf(outcome: RunResult): Timeline {
+  const { scenario, timeline } = outcome;
   const at = (type: ScenarioEvent["type"]): number =>
     present(
       scenario.events.find((event) => event.type === type),
@@ -57,11 +59,12 @@ export function timelineOf({ scenario, timeline }: RunResult): Timeline {
     throughput: timeline.slice(0, Math.floor(scenario.duration / SECOND)),
     raisedAt: at("scale-load"),
     killedAt: at("crash"),
+    outcome,
   };
 }
 
 /** What the claims on Figure 10 compare. */
-export function reactionOf({ throughput, raisedAt, killedAt }: Timeline): Reaction {
+export function reactionOf({ throughput, raisedAt, killedAt }: Omit<Timeline, "outcome">): Reaction {
   const between = killedAt - raisedAt;
   const end = throughput.length;
   const seconds = (from: number, to: number): readonly number[] =>

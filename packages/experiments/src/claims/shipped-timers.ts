@@ -1,0 +1,75 @@
+import { present } from "@destiny/core/kernel/invariant";
+import { type Course, type Lookup, usedBy } from "../experiments/course.ts";
+import { type Plan, plannedCourse } from "../experiments/plan.ts";
+import { loadPointOf } from "../experiments/scenarios.ts";
+import { shippedTimers } from "../run/evaluation-parameters.ts";
+import type { RunResult } from "../run/run-result.ts";
+import type { Scenario } from "../run/scenario.ts";
+import { COMPARED_SHARE } from "../statistics/equal-throughput.ts";
+import { type HeadlineRuns, headlineRunsOf } from "../statistics/headlines.ts";
+import type { LoadPoint } from "../statistics/knee.ts";
+import type { Line, Point } from "../statistics/line.ts";
+import type { Reading } from "./headlines.ts";
+
+/** The folder of the runs that are repeated with the timers of a new cluster, beside those of the figures. */
+export const SHIPPED_TIMERS = "shipped-timers";
+
+/** A load is not repeated if another repeated load has already given this share of its recorded throughput. */
+const ENOUGH_SHARE = 0.95;
+
+/** Repeats the runs on which a ratio rests, with the timers of a new cluster. The weight is the recorded time of a run. */
+export function shippedCourse(label: string, reading: Reading): Course {
+  const { lines, runs = [] } = reading;
+  const first = [...runs, ...lines.map(({ peak }) => peak.outcome)];
+  const seconds = first.reduce((sum, { wall }) => sum + (wall.processorSeconds ?? wall.seconds), 0);
+  const { protocol } = present(first[0], "a run of a ratio").scenario;
+  const about = { protocol, label, weight: seconds / first.length, expectedRuns: first.length };
+  return plannedCourse(about, () => repeatReading(reading));
+}
+
+/** The repeated runs of a ratio; undefined until all of them are made. */
+export function shippedRuns(reading: Reading, lookup: Lookup): HeadlineRuns | undefined {
+  const course = shippedCourse("", reading);
+  if (course.next(lookup).length > 0) return undefined;
+  return headlineRunsOf(usedBy([course], lookup).flatMap((scenario) => lookup(scenario) ?? []))[0];
+}
+
+function* repeatReading({ lines, runs = [], comparesLatency }: Reading): Plan {
+  yield runs.map(withShippedTimers);
+  const peaks: number[] = [];
+  for (const line of lines) peaks.push(yield* repeatPeak(line));
+  if (!comparesLatency) return;
+  for (const line of lines) yield* repeatAround(line, COMPARED_SHARE * Math.min(...peaks));
+}
+
+/** Shorter timers may move a peak to another load, so the next best loads are tried if the recorded peak is not reached. */
+function* repeatPeak({ points }: Line): Plan<number> {
+  let peak = 0;
+  for (const point of points.filter(({ settled }) => settled).sort((a, b) => b.throughput - a.throughput)) {
+    if (peak >= ENOUGH_SHARE * point.throughput) break;
+    const { settled, throughput } = yield* repeat(point);
+    if (settled) peak = Math.max(peak, throughput);
+  }
+  return peak;
+}
+
+/** Repeats loads until one gives less than this throughput and one gives at least as much. */
+function* repeatAround({ points }: Line, target: number): Plan {
+  const first = points.findIndex(({ throughput }) => throughput >= target);
+  for (const point of points.slice(0, first).reverse()) {
+    const { settled, throughput } = yield* repeat(point);
+    if (settled && throughput < target) break;
+  }
+  for (const point of points.slice(first)) {
+    const { settled, throughput } = yield* repeat(point);
+    if (settled && throughput >= target) break;
+  }
+}
+
+function* repeat({ outcome }: Point): Plan<LoadPoint> {
+  return loadPointOf(present((yield [withShippedTimers(outcome)])[0], "an outcome"));
+}
+
+function withShippedTimers({ scenario }: RunResult): Scenario {
+  return { ...scenario, parameters: { ...scenario.parameters, ...shippedTimers(scenario.replicas) } };
+}
