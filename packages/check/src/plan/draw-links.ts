@@ -10,6 +10,8 @@ const STREAM = 6_000;
 const RATES = [125_000, 250_000, 500_000];
 const VALUE_BYTES = [5_000, 20_000, 100_000];
 const PUTS_MAX = 60;
+/** In plans without faults. The pipelines of fewer clients would hold a burst back, so that it could not overload the links. */
+const CLIENTS_MIN = 12;
 /** How long one link needs to send a burst to all peers. */
 const BURST_SECONDS = { min: 4, max: 20 };
 /** No other operation of a plan touches the keys from here on. */
@@ -26,16 +28,26 @@ export function withThinLinks(plan: Plan): Plan {
   const thinnest = random.chance(0.3) ? random.below(n) : null;
   const rates = Array.from({ length: n }, (_, self) => (self === thinnest ? rate / 2 : rate));
   const links = { rates, packetLoss: random.chance(0.2) ? 0.01 : 0 };
-  const decisions = [...lightened(random.fork(1), plan.decisions), ...drawBurst(random.fork(2), plan, rate)];
+  const usual = lightened(random.fork(1), plan.decisions);
+  const ofBurst = random.fork(2);
   // A light disk, because tiny sectors are slow with large values.
   const { log: _, ...others } = plan;
-  if (random.chance(0.5)) return { ...others, links, decisions };
+  if (random.chance(0.5))
+    return { ...others, links, decisions: [...usual, ...drawBurst(ofBurst, plan, rate)] };
+  const homes = Array.from(
+    { length: Math.max(plan.homes.length, CLIENTS_MIN) },
+    (_, client) => plan.homes[client] ?? random.below(n),
+  );
   const { slowReplicas = 0, replies } = plan.parameters;
   return {
     ...others,
     links,
+    homes,
     parameters: newClusterParameters(n, { slowReplicas, replies }),
-    decisions: decisions.filter(({ kind }) => kind === "command"),
+    decisions: [
+      ...usual.filter(({ kind }) => kind === "command"),
+      ...drawBurst(ofBurst, { ...plan, homes }, rate),
+    ],
   };
 }
 
@@ -44,7 +56,7 @@ function drawBurst(random: Random, { n, homes, troubleMicros }: Plan, rate: numb
   const seconds = BURST_SECONDS.min + random.below(BURST_SECONDS.max - BURST_SECONDS.min);
   const total = (seconds * rate) / Math.max(1, n - 1);
   const bytes = Math.max(oneOf(VALUE_BYTES, random), Math.ceil(total / PUTS_MAX));
-  const clients = random.chance(0.5) ? 1 : homes.length;
+  const clients = random.chance(0.25) ? 1 : homes.length;
   const at = random.below(troubleMicros);
   return Array.from({ length: Math.ceil(total / bytes) }, (_, index) => ({
     kind: "command",

@@ -4,29 +4,39 @@ import { encodeKeyed } from "../plan/operations.ts";
 import { demandAnswers } from "./recovery.ts";
 import type { Tally } from "./tally.ts";
 
-/** The backlog may take this multiple of the time in which the thinnest link could send all values to all peers. */
-const BACKLOG_FACTOR = 2;
+/** The backlog may take this multiple of the time in which the thinnest link could receive all values and send them to all peers. */
+const BACKLOG_FACTOR = 1.5;
 /** The messages in a row that a call may take. */
 const STEPS_PER_CALL = 10;
-/** Latency must be normal this long after the backlog is served. */
-const CALMING_MICROS: Micros = 5_000_000;
 const NORMAL_LATENCY_MICROS: Micros = 3_000_000;
 
-/** L14: a cluster on thin links without a fault serves a burst at about the rate of its links, and then answers quickly again. */
+/**
+ * L14: a cluster on thin links without a fault serves a burst at about the rate of its links, and answers
+ * quickly again as soon as the backlog is served.
+ */
 export function demandServiceAfterBurst(harness: Harness, tally: Tally): void {
-  const { plan, clients, world, n } = harness;
+  const { plan, clients, world } = harness;
   const rates = plan.links?.rates ?? [];
   if (rates.length === 0 || plan.decisions.some(({ kind }) => kind !== "command")) return;
 
-  const open = clients.flatMap(({ calls }) => calls.filter(({ answer }) => answer === null));
-  const bytes = open.flatMap(({ operations }) => operations).reduce((sum, { length }) => sum + length, 0);
-  const sending = (1e6 * bytes * (n - 1)) / Math.min(...rates);
   // A client may have only one request under way, so each of its calls adds a latency.
   const slowest = Math.max(0, ...clients.map(({ outstanding }) => outstanding));
   const waiting = slowest * STEPS_PER_CALL * (plan.latency.max + plan.delays.diskMicros);
-  demandAnswers(harness, BACKLOG_FACTOR * sending + waiting + CALMING_MICROS, "L14 burst");
-  world.run(CALMING_MICROS);
-  for (const client of clients) client.submit([encodeKeyed({ type: "get", key: 0 })]);
+  const sending = Math.max(0, backlogEnd(harness, Math.min(...rates)) - world.engine.now);
+  demandAnswers(harness, sending + waiting + NORMAL_LATENCY_MICROS, "L14 burst");
+  // A write of each client passes the queues in which copies of the burst may be left.
+  for (const client of clients) client.submit([encodeKeyed({ type: "put", key: 0, value: 0 })]);
   demandAnswers(harness, NORMAL_LATENCY_MICROS, "L14 burst");
   tally.add("bursts served in time");
+}
+
+/** When one queue that serves the calls in their order, at the least allowed rate, would be empty. */
+function backlogEnd({ clients, n }: Harness, rate: number): Micros {
+  const calls = clients.flatMap((client) => client.calls).sort((a, b) => a.submittedAt - b.submittedAt);
+  let end = 0;
+  for (const { submittedAt, operations } of calls) {
+    const bytes = operations.reduce((sum, { length }) => sum + length, 0);
+    end = Math.max(end, submittedAt) + (BACKLOG_FACTOR * 1e6 * bytes * n) / rate;
+  }
+  return end;
 }

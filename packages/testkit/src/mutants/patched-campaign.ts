@@ -15,11 +15,14 @@ export interface Objection {
  */
 export function firstObjection(
   edits: readonly Edit[],
-  bug: Pick<PlantedBug, "protocol" | "replicas" | "applications" | "changes" | "connections" | "oracle">,
+  bug: Pick<
+    PlantedBug,
+    "protocol" | "replicas" | "applications" | "changes" | "connections" | "links" | "oracle"
+  >,
   seeds: Seeds,
   played: (seed: number) => void = () => undefined,
 ): Promise<Objection | null> {
-  const { protocol, replicas: n, applications, changes, connections, oracle = "" } = bug;
+  const { protocol, replicas: n, applications, changes, connections, links, oracle = "" } = bug;
   const stopsAt = (finding: Finding): boolean => finding.oracle.startsWith(oracle);
   return withPatch(edits, async (env) => {
     const hang = new AbortController();
@@ -28,7 +31,7 @@ export function firstObjection(
       watchdog.refresh();
       played(seeds.first + done - 1);
     };
-    const subject = { protocol, n, slow: 0, applications, changes, connections };
+    const subject = { protocol, n, slow: 0, applications, changes, connections, links };
     const campaign = runCampaign({ ...subject, seeds, jobs: 1, signal: hang.signal, onSeed, stopsAt, env });
     const { failures } = await campaign.finally(() => clearTimeout(watchdog));
     const last = failures.at(-1);

@@ -27,6 +27,8 @@ export interface PlantedBug extends Edit {
   readonly changes?: boolean;
   /** Whether the random simulation has reconnections and shared keys, as with `destiny check --connections`. */
   readonly connections?: boolean;
+  /** Whether the random simulation has thin links and a burst, as with `destiny check --links`. */
+  readonly links?: boolean;
   /** The oracle that has to notice the bug in the random simulation. A seed in which another oracle objects first does not count. */
   readonly oracle?: OracleName | undefined;
   /**

@@ -140,6 +140,24 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "if (request.valid !== true || request.coordinator >= n ||",
     replace: "if (request.valid !== true ||",
   },
+  "flow-control-absent": {
+    title: "ignores the measurements of links, and sends all messages through one queue",
+    source: "docs/adr/flow-control.md",
+    file: "packages/core/src/replica/replica.ts",
+    find: "constructor(given: ReplicaOptions) {",
+    replace: "constructor({ links: _, ...given }: ReplicaOptions) {",
+    more: [
+      {
+        file: "packages/core/src/link/traffic.ts",
+        find: "const carried = ",
+        replace: "if (bytes > 0) return null;\n  const carried = ",
+      },
+    ],
+    protocol: "dqpbft",
+    replicas: 4,
+    links: true,
+    oracle: "L14 burst",
+  },
   "statuses-kept": {
     title: "keeps every status that a peer sends",
     source: "S14",
