@@ -20,32 +20,34 @@ export interface Burst {
 
 /** Callers that put values, and their results. */
 export class PutLoad {
-  /** The end and the latency of each acknowledged put of the loops, in milliseconds. */
+  /** The end and the latency of each acknowledged put outside bursts, in milliseconds. */
   readonly puts: { readonly at: number; readonly took: number }[] = [];
-  /** The number of failed puts of the loops, by the error's name. */
+  /** The number of failed puts outside bursts, by the error's name. */
   readonly errors: Record<string, number> = {};
   readonly #timing: VirtualTiming;
   readonly #random: Random;
+  #isOffering = false;
 
   constructor(timing: VirtualTiming, random: Random) {
     this.#timing = timing;
     this.#random = random;
   }
 
-  /** Puts one value after the other, for as long as the simulation runs. */
-  async loop(connection: Bundler, bytes: number): Promise<never> {
-    const timing = this.#timing;
-    for (;;) {
-      const began = timing.runningMillis();
-      try {
-        await this.#put(connection, `k${this.#random.below(KEYS)}`, bytes);
-        this.puts.push({ at: timing.runningMillis(), took: timing.runningMillis() - began });
-      } catch (error) {
-        const { name } = asError(error);
-        this.errors[name] = (this.errors[name] ?? 0) + 1;
-        await new Promise<void>((resolve) => timing.after(PAUSE_AFTER_ERROR_MILLIS, resolve));
-      }
+  /** Puts one value after the other, until {@link offer} is called. */
+  async loop(connection: Bundler, bytes: number): Promise<void> {
+    while (!this.#isOffering) {
+      if (await this.#countedPut(connection, bytes)) continue;
+      await new Promise<void>((resolve) => this.#timing.after(PAUSE_AFTER_ERROR_MILLIS, resolve));
     }
+  }
+
+  /** Begins puts by the clock, whatever becomes of earlier ones. */
+  offer(connections: readonly Bundler[], perSecond: number, bytes: number): void {
+    this.#isOffering = true;
+    for (const connection of connections) void this.#countedPut(connection, bytes);
+    this.#timing.after((1_000 * connections.length) / perSecond, () =>
+      this.offer(connections, perSecond, bytes),
+    );
   }
 
   /** Puts this many bytes at once. The result changes as the puts end. */
@@ -63,6 +65,21 @@ export class PutLoad {
         () => end("failed"),
       );
     return burst;
+  }
+
+  /** Returns whether the put was acknowledged. */
+  async #countedPut(connection: Bundler, bytes: number): Promise<boolean> {
+    const timing = this.#timing;
+    const began = timing.runningMillis();
+    try {
+      await this.#put(connection, `k${this.#random.below(KEYS)}`, bytes);
+      this.puts.push({ at: timing.runningMillis(), took: timing.runningMillis() - began });
+      return true;
+    } catch (error) {
+      const { name } = asError(error);
+      this.errors[name] = (this.errors[name] ?? 0) + 1;
+      return false;
+    }
   }
 
   #put(connection: Bundler, key: string, bytes: number): Promise<unknown> {

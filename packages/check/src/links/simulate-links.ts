@@ -1,7 +1,9 @@
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { newClusterParameters } from "@destiny/core/parameters";
+import type { ChecksOf } from "@destiny/simulator/machine/bills";
 import type { Delays } from "@destiny/simulator/machine/fixed-delays";
+import type { Machine } from "@destiny/simulator/machine/machine";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { LinkedCluster } from "./linked-cluster.ts";
 import { LinksMeter, type LinksResult } from "./links-meter.ts";
@@ -9,7 +11,7 @@ import { PutLoad } from "./put-load.ts";
 
 const SECOND: Micros = 1_000_000;
 const BYTES_PER_MEGABIT = 125_000;
-/** Processors never limit these runs. */
+/** Processors never limit a run that has these delays. */
 const DELAYS: Delays = { diskMicros: 2_000, verifyMicros: 500, certifyMicros: 300, combineMicros: 500 };
 const LOAD_STREAM = 999;
 
@@ -43,6 +45,10 @@ export interface LinksScenario {
   readonly away?: ReplicaId;
   /** The megabytes that one more client puts at once after the warm-up. */
   readonly burst?: number;
+  /** The puts that all clients begin in each second after the warm-up, in place of those that wait for answers. */
+  readonly offer?: number;
+  /** Creates a replica's machine, in place of fixed delays. */
+  readonly machine?: (self: ReplicaId, checksOf: ChecksOf) => Machine;
 }
 
 /** Simulates a scenario with the parameters of a new cluster. `onSecond` gets the result of each single second, from the first. */
@@ -65,16 +71,18 @@ export async function simulateLinks(
 
   cluster.world.start();
   cluster.run(SECOND);
-  for (let client = 0; client < scenario.clients; client += 1) {
+  const connections = Array.from({ length: scenario.clients }, (_, client) => {
     const connection = cluster.connect(linkMicros, scenario.spread === true ? client % replicas : undefined);
     for (let call = 0; call < scenario.calls; call += 1) void load.loop(connection, bytes);
-  }
+    return connection;
+  });
   if (away !== undefined) cluster.crash(away);
   await run(scenario.warmup);
 
   const read = meter.begin();
   if (away !== undefined) cluster.restart(away);
   const burst = scenario.burst && load.burst(cluster.connect(linkMicros), scenario.burst * 1e6);
+  if (scenario.offer !== undefined) load.offer(connections, scenario.offer, bytes);
   if (kill !== undefined) cluster.crash(kill);
   for (const pair of cut) cluster.drop(({ from, to }) => pair.includes(from) && pair.includes(to));
   await run(scenario.seconds);
@@ -90,15 +98,25 @@ function createCluster({
   thin,
   loss = 0,
   flowControl,
+  machine,
 }: LinksScenario): LinkedCluster {
   const rates = Array.from(
     { length: n },
     (_, self) => (self === thin?.replica ? thin.mbit : mbit) * BYTES_PER_MEGABIT,
   );
-  return new LinkedCluster({
+  // A message is priced when it is sent. Its sender would skip the checks of what it has signed itself.
+  const checksAt =
+    (self: ReplicaId): ChecksOf =>
+    (instance, message) =>
+      cluster
+        .replica(cluster.replicas.find((peer) => peer !== self && cluster.alive(peer)) ?? self)
+        .checks(instance, message);
+  const cluster: LinkedCluster = new LinkedCluster({
+    ...(machine && { machine: (self) => machine(self, checksAt(self)) }),
     ...{ protocol, n, seed, delays: DELAYS },
     parameters: newClusterParameters(n, { replies: "proven" }),
     latency: () => constantLatency(Math.round(rtt * 500)),
     mesh: { rates, packetLoss: loss / 100, lacksFlowControl: !flowControl },
   });
+  return cluster;
 }

@@ -48,3 +48,25 @@ test(
   },
   HANG_MILLIS,
 );
+
+test(
+  "a burst of several clients is served in time, and violates L14 without flow control",
+  () => {
+    const subject = subjectOf({ protocol: "dqpbft", n: 4, slow: 0, links: true });
+    const plan = planOf(subject, 22);
+    expect(playPlan(subject, plan).finding).toBeNull();
+    const links = { rates: [], ...plan.links, lacksFlowControl: true };
+    expect(playPlan(subject, { ...plan, links }).finding?.oracle).toBe("L14 burst");
+  },
+  HANG_MILLIS,
+);
+
+test(
+  "puts that are offered by the clock replace those of the waiting clients",
+  async () => {
+    const scenario = { ...OVERLOAD, replicas: 3, clients: 2, calls: 1, bytes: 100, warmup: 0, seconds: 2 };
+    // The two puts that were under way count as well.
+    expect((await simulateLinks({ ...scenario, offer: 10 })).perS).toBe(11);
+  },
+  HANG_MILLIS,
+);

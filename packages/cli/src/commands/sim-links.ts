@@ -3,7 +3,9 @@ import { type LinksScenario, simulateLinks } from "@destiny/check/links/simulate
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
+import { sharedCores } from "@destiny/experiments/calibrate/shared-cores";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
+import { LIST_REPLICAS_MAX } from "@destiny/node/operator/init/init-cluster";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { printLine } from "../output/print.ts";
@@ -17,9 +19,10 @@ Examples:
 
 Prints one line of JSON. ofLimit is the share of one link's rate that arrives as acknowledged values, and copies is the bytes
 that replicas sent over the necessary bytes. Replicas have the settings of destiny init, and clients those of connect().
-Processors are never the limit.`;
+Without --cores, processors are never the limit.`;
 
-interface LinksOptions extends Omit<LinksScenario, "protocol"> {
+interface LinksOptions extends Omit<LinksScenario, "protocol" | "machine"> {
+  readonly cores?: number;
   readonly system: string;
   readonly timeline?: true;
   readonly messages?: true;
@@ -50,6 +53,12 @@ export function simLinksCommand(): Command {
     .option("--kill <id>", "a replica that crashes after the warm-up", readReplica)
     .option("--away <id>", "a replica that is down during the warm-up", readReplica)
     .option("--burst <megabytes>", "what one more client puts at once after the warm-up", decimal(0.1, 1_000))
+    .option(
+      "--offer <puts>",
+      "after the warm-up, begin this many puts a second without waiting",
+      whole(1, 100_000),
+    )
+    .option("--cores <n>", "all replicas share this many cores, as on one computer", whole(1, 1_024))
     .option("--no-flow-control", "give each connection a single queue, and replicas no measurements of links")
     .option("--timeline", "first print a line for each second")
     .option("--messages", "add the number and the kilobytes of each kind of message")
@@ -58,7 +67,7 @@ export function simLinksCommand(): Command {
 }
 
 async function simLinks(options: LinksOptions): Promise<void> {
-  const { system, replicas, thin, kill, away, cut = [] } = options;
+  const { system, replicas, thin, kill, away, cores, bytes, cut = [] } = options;
   // Throws if no cluster can have this protocol and size.
   faultsOf(system, replicas, 0);
   const unknown = [thin?.replica, kill, away, ...cut.flat()].find((id = 0) => id >= replicas);
@@ -68,7 +77,9 @@ async function simLinks(options: LinksOptions): Promise<void> {
   const print = ({ messages, ...result }: LinksResult): void =>
     printLine(JSON.stringify({ ...result, ...(options.messages && { messages }) }));
   const protocol = present(findProtocol(system), "a protocol of the catalogue");
-  print(await simulateLinks({ ...options, protocol }, options.timeline && print));
+  const hasListCertificates = replicas <= LIST_REPLICAS_MAX;
+  const shared = cores && { machine: sharedCores({ protocol, replicas, cores, bytes, hasListCertificates }) };
+  print(await simulateLinks({ ...options, protocol, ...shared }, options.timeline && print));
 }
 
 function readThin(text: string): LinksScenario["thin"] {
