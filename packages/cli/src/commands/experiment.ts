@@ -53,6 +53,7 @@ const JOBS_MAX = 256;
 const MINUTES_MAX = 100_000;
 const GO_ON = "The same command goes on from here.";
 const ALL = "all";
+const CHOICES = [...FIGURES, ABLATIONS, SHIPPED_TIMERS, ALL];
 
 type Single = FigureName | typeof ABLATIONS | typeof SHIPPED_TIMERS;
 
@@ -74,14 +75,7 @@ interface ExperimentOptions {
 export function experimentCommand(): Command {
   return takeProtocolFiles(new Command("experiment"), "simulation", "protocols")
     .description("regenerate a figure of the paper: records, tables, SVG")
-    .addArgument(
-      new Argument("<figure>", "the figure to regenerate").choices([
-        ...FIGURES,
-        ABLATIONS,
-        SHIPPED_TIMERS,
-        ALL,
-      ]),
-    )
+    .addArgument(new Argument("<figure>", "the figure to regenerate").choices(CHOICES))
     .addOption(new Option("--quick", "small clusters and few points: minutes instead of hours"))
     .addOption(
       new Option(

@@ -58,7 +58,7 @@ interface SimOptions extends TraceOptions, FaultOptions {
   readonly without: readonly ModelPart[];
   readonly scale?: Factors;
   readonly orderDelay?: number;
-  readonly shippedTimers?: true;
+  readonly longTimers?: true;
   readonly exact?: true;
   readonly json?: true;
 }
@@ -85,7 +85,7 @@ export function simCommand(): Command {
     )
     .option("--faults <file>", "what happens during the run: a JSON list of events")
     .option("--scale <part=factor>", "multiply a part of the profile; may be repeated", factors)
-    .option("--shipped-timers", "use the time-outs of destiny init instead of the evaluation's longer ones")
+    .option("--long-timers", "use the longer timers of the recorded figures instead of those of destiny init")
     .option("--exact", "simulate every message as an event of its own, on one clock: slower");
   addFaultOptions(command);
   addTraceOptions(command, "0.5 s before the first fault, else the end of the warm-up");
@@ -174,7 +174,7 @@ function scenarioOf(options: SimOptions): Scenario {
     exact: options.exact ?? false,
     parameters: {
       slowReplicas: slow,
-      ...(options.shippedTimers && shippedTimers(replicas)),
+      ...(!options.longTimers && shippedTimers(replicas)),
       ...(orderDelay !== undefined && { orderBatchDelay: Math.round(orderDelay * 1000) }),
     },
   };

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { fakeResult } from "@destiny/testkit/experiments/fake-result";
 import { expect, test } from "vitest";
-import { paperScenario } from "../experiments/scenarios.ts";
+import { loadOf, paperScenario } from "../experiments/scenarios.ts";
 import { SECOND } from "../experiments/specification.ts";
 import { PAPER } from "../experiments/specifications/common.ts";
 import { manualPages } from "../figures/repository-pages.ts";
@@ -11,10 +11,12 @@ import { openProfile } from "../profiles/open-profile.ts";
 import type { Factors } from "../profiles/scale-profile.ts";
 import { profileVariants } from "../profiles/variants.ts";
 import type { PointRecord } from "../records/record.ts";
-import type { ScenarioEvent } from "../run/scenario.ts";
+import { keyOf } from "../records/record.ts";
+import type { Scenario, ScenarioEvent } from "../run/scenario.ts";
 import { findingsFrom } from "./from-folder.ts";
-import { type HeadlineResult, judgeHeadlines } from "./headline-verdict.ts";
+import { type HeadlineResult, judgeHeadlines, recordedRatios } from "./headline-verdict.ts";
 import { summaryOf } from "./results-page.ts";
+import { shippedCourse } from "./shipped-timers.ts";
 
 const VARIANTS = profileVariants(openProfile(PAPER.profile));
 const RUN = { seed: 1, batch: 200, payloadBytes: 512, warmUp: 100 * SECOND, duration: 101 * SECOND };
@@ -106,6 +108,31 @@ test("one slow replica, against the rival that keeps more; the summary follows t
   expect(summaryOf(results)).toMatch(
     /^The simulation provisionally confirms .* when a replica lags \(3\.00× their share\)\. It does not confirm that Destiny has 35 .* \(1\.00× DQSBFT's peak\); it has not yet measured 5 of the 7 headline results\.$/,
   );
+});
+
+test("with the shipped timers, a rival that collapses at its recorded peak is compared at its next best load", () => {
+  const headlines = runs({ destiny: 200, dqsbft: 100 }, { loads: [1, 5, 9, 50] });
+  const capacity = (scenario: Scenario): number => {
+    expect(scenario.parameters).toMatchObject({ pullDelay: 0.2 * SECOND, suspicionDelay: 2 * SECOND });
+    return scenario.protocol === "dqsbft" && loadOf(scenario) === 50 ? 10_000 : 99_000;
+  };
+  const made = new Map<string, PointRecord>();
+  for (const { id, reading } of recordedRatios({ headlines })) {
+    const next = () => shippedCourse(id, reading).next((each) => made.get(keyOf(each))?.outcome)[0];
+    for (let scenario = next(); scenario !== undefined; scenario = next())
+      made.set(keyOf(scenario), {
+        experiment: "test",
+        commit: "c",
+        sources: "s",
+        outcome: fakeResult(scenario, capacity),
+      });
+  }
+  const after = (count: number) =>
+    judgeHeadlines({ headlines, "shipped-timers": [...made.values()].slice(0, count) });
+  expect(after(2)[2]).toMatchObject({ verdict: "holds", sizes: [{ value: 2, shipped: null }, {}] });
+  const [, , throughput, latency] = after(made.size);
+  expect(throughput).toMatchObject({ verdict: "undecided", sizes: [{ value: 2, shipped: 1.1 }, {}] });
+  expect(latency?.sizes[0]?.shipped).toBe(1);
 });
 
 test("the README and the manual say what the repository's records show; npm run results renews them", () => {

@@ -27,7 +27,7 @@ export function headlineTable(results: readonly HeadlineResult[]): Table {
         size.paper === null ? "no number" : times(size.paper),
         valueText(size),
         index === 0 ? rangeOf(result) : "",
-        size.shipped === null ? "not measured" : times(size.shipped),
+        valueText({ ...size, value: size.shipped, rival: null }),
         rangeText(size.accept),
         index === 0 ? verdictText(result) : "",
       ]),

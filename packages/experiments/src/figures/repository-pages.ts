@@ -31,7 +31,7 @@ export function manualPages(findings: Findings, readme: string): Record<string, 
 }
 
 function shortWarning({ outdated }: Origin): string {
-  return outdated.length === 0 ? "" : "**The records behind this table are older than the code.**\n\n";
+  return outdated.length === 0 ? "" : "**The records with the longer timers are older than the code.**\n\n";
 }
 
 /**
