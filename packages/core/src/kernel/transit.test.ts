@@ -75,3 +75,55 @@ test("a postponement with a lasting reason lets every third expiry through", () 
     false,
   ]);
 });
+
+test.each([
+  { roundTrip: 100_000, queueDelay: 140_000, retryDelay: 240_000, isQueueing: false },
+  { roundTrip: 100_000, queueDelay: 300_000, retryDelay: 400_000, isQueueing: true },
+  { roundTrip: 9_000_000, queueDelay: 20_000_000, retryDelay: 4_500_000, isQueueing: true },
+])(
+  "f + 1 links with round trip $roundTrip and queue $queueDelay give the retry delay $retryDelay",
+  ({ retryDelay, isQueueing, ...link }) => {
+    const { transit, of } = stage();
+    for (const peer of [1, 2, 3]) Object.assign(of(peer), link);
+
+    expect([transit.isSending(0), transit.isAnySending, transit.retryDelay]).toEqual([
+      isQueueing,
+      isQueueing,
+      retryDelay,
+    ]);
+  },
+);
+
+test("a peer that stops with announced bytes counts as sending for a second, however much it has sent", () => {
+  const { transit, of, secondsWhile } = stage();
+  of(1).incomingBytes = 1;
+  secondsWhile(1e6, () => transit.isSending(1) && of(1).receivedBytes < 1e7);
+
+  expect(secondsWhile(0, () => transit.mayBeSending(1))).toBe(0.75);
+});
+
+test("a link is far slower only if its queue exceeds three times the usual one and 250 ms", () => {
+  const { transit, of } = stage();
+  for (const [peer, queueDelay] of [0, 560_000, 540_000, 100_000, 0].entries())
+    of(peer).queueDelay = queueDelay;
+
+  expect([transit.isFarSlower(1), transit.isFarSlower(2)]).toEqual([true, false]);
+});
+
+test.each([
+  { senders: [1, 2], crowdedRate: 0 },
+  { senders: [1, 2, 3], crowdedRate: 300_000 },
+])(
+  "peers $senders that send 100 kB a second give a crowded rate of $crowdedRate",
+  ({ senders, crowdedRate }) => {
+    const { transit, of, secondsWhile } = stage();
+    for (const peer of senders) of(peer).incomingBytes = 1;
+
+    secondsWhile(100_000, () => transit.isAnySending);
+
+    expect([transit.crowdedRate, Math.round(transit.inflowRate)]).toEqual([
+      crowdedRate,
+      100_000 * senders.length,
+    ]);
+  },
+);

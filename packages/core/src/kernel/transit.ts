@@ -1,5 +1,5 @@
 import type { FaultModel } from "./fault-model.ts";
-import { type Micros, peersOf, type ReplicaId } from "./ids.ts";
+import { type InstanceId, type Micros, peersOf, type ReplicaId } from "./ids.ts";
 import type { LinkState, PeerLinks } from "./peer-links.ts";
 
 /** A peer that delivers its announced bulk at fewer bytes per second does not count as sending. */
@@ -17,6 +17,14 @@ const QUEUE_DELAY_MAX: Micros = 500_000;
 const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 /** No announcement makes a replica wait longer for one message. */
 const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
+/** Rates are averages over about this time. */
+const RATE_MICROS: Micros = 1_000_000;
+/** A link's best rate fades over about this time, so a network that has become slower is judged by its new rates. */
+const PEAK_MICROS: Micros = 300_000_000;
+/** A leader must send at this share of the best rates that links have shown. */
+const PEAK_SHARE_MIN = 1 / 8;
+/** The bytes of a slot with the largest request. */
+const SLOT_BYTES = 1_048_576;
 
 /** The bulk that one peer sends to this replica. */
 interface Inflow {
@@ -27,6 +35,11 @@ interface Inflow {
   firstSeenAt: Micros;
   lastSeenAt: Micros;
   isSending: boolean;
+  /** `receivedBytes` at the last survey. */
+  surveyedBytes: number;
+  /** The recent bytes per second, and their highest value. */
+  rate: number;
+  peakRate: number;
 }
 
 /**
@@ -40,6 +53,14 @@ export class Transit {
   readonly #inflows = new Map<ReplicaId, Inflow>();
   #surveyedAt: Micros = Number.NEGATIVE_INFINITY;
   #senderCount = 0;
+  /** The best rate that f + 1 links have reached together, in either direction. */
+  #peakRate = 0;
+  /** The recent bytes of bulk per second from all peers. */
+  inflowRate = 0;
+  /** The same between the last two surveys, if both found this replica's link crowded; otherwise 0. */
+  crowdedRate = 0;
+  /** The estimated bytes of the values that each instance is pulling. Its reader clears the map. */
+  readonly missedBytes: Map<InstanceId, number> = new Map();
   /** The round trip of urgent messages, with the delays of busy processors. */
   roundTrip: Micros = 0;
   /** The least time after which a vote or a question is repeated. */
@@ -48,7 +69,7 @@ export class Transit {
   isQueueing = false;
   /** How often an answer with missed values was found to be still arriving. Its reader resets the count. */
   slowAnswers = 0;
-  /** Whether a state transfer is making progress. The checkpointer sets it. */
+  /** Whether a state transfer is making progress, or waits for the next checkpoint. The checkpointer sets it. */
   isFetchingState = false;
 
   constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks) {
@@ -60,17 +81,33 @@ export class Transit {
   /** Reads all links, unless that has just been done. Called in every status period, and by the questions below. */
   survey(): void {
     const now = this.links.now();
-    if (now - this.#surveyedAt < SURVEY_MICROS) return;
+    const elapsed = now - this.#surveyedAt;
+    if (elapsed < SURVEY_MICROS) return;
+    const sendersBefore = this.#senderCount;
+    const weight = Math.min(1, elapsed / RATE_MICROS);
+    const fading = PEAK_MICROS / (PEAK_MICROS + elapsed);
+    const rates: number[] = [];
+    let totalRate = 0;
     this.#surveyedAt = now;
     this.#senderCount = 0;
     const roundTrips: Micros[] = [];
     const queueDelays: Micros[] = [];
     for (const peer of peersOf(this.#self, this.#faults.n)) {
       const link = this.links.of(peer);
-      if (this.#observe(peer, link, now).isSending) this.#senderCount += 1;
+      const inflow = this.#observe(peer, link, now);
+      if (inflow.isSending) this.#senderCount += 1;
+      const rate = ((link.receivedBytes - inflow.surveyedBytes) * 1e6) / elapsed;
+      inflow.surveyedBytes = link.receivedBytes;
+      inflow.rate += weight * (rate - inflow.rate);
+      inflow.peakRate = Math.max(fading * inflow.peakRate, inflow.rate);
+      totalRate += rate;
+      rates.push(Math.max(inflow.rate, link.rate));
       roundTrips.push(link.roundTrip);
       queueDelays.push(Math.max(0, link.queueDelay - link.roundTrip));
     }
+    this.#peakRate = Math.max(fading * this.#peakRate, this.#confirmed(rates));
+    this.inflowRate += weight * (totalRate - this.inflowRate);
+    this.crowdedRate = Math.min(sendersBefore, this.#senderCount) > this.#faults.f ? totalRate : 0;
     const queueDelay = Math.min(QUEUE_DELAY_MAX, this.#confirmed(queueDelays));
     this.roundTrip = Math.min(ROUND_TRIP_MAX, this.#confirmed(roundTrips));
     this.retryDelay = 2 * this.roundTrip + queueDelay;
@@ -104,6 +141,17 @@ export class Transit {
     return this.links.now() - inflow.lastSeenAt < inflow.lastSeenAt - inflow.firstSeenAt;
   }
 
+  /**
+   * Whether a leader, which has decided nothing for `stalled`, is far slower than f + 1 links or its own link have been. It either sends
+   * below a share of that rate, or has had the time for a large slot at that share. On a crowded link the delay may be this replica's.
+   */
+  isTrickling(leader: ReplicaId, stalled: Micros): boolean {
+    const inflow = this.isCrowded ? undefined : this.#inflows.get(leader);
+    if (inflow === undefined) return false;
+    const dueRate = PEAK_SHARE_MIN * Math.max(this.#peakRate, inflow.peakRate);
+    return (inflow.isSending && inflow.rate < dueRate) || (stalled * dueRate) / 1e6 > SLOT_BYTES;
+  }
+
   /** Whether this replica's bulk waits far longer for a peer than for all but f peers. */
   isFarSlower(peer: ReplicaId): boolean {
     const { queueDelay } = this.links.of(peer);
@@ -117,7 +165,16 @@ export class Transit {
   #observe(peer: ReplicaId, { receivedBytes, incomingBytes }: LinkState, now: Micros): Inflow {
     let inflow = this.#inflows.get(peer);
     if (inflow === undefined) {
-      inflow = { receivedBytes: 0, movesUntil: 0, firstSeenAt: 0, lastSeenAt: 0, isSending: false };
+      inflow = {
+        receivedBytes: 0,
+        movesUntil: 0,
+        firstSeenAt: 0,
+        lastSeenAt: 0,
+        isSending: false,
+        surveyedBytes: 0,
+        rate: 0,
+        peakRate: 0,
+      };
       this.#inflows.set(peer, inflow);
     }
     const longestPause = PAUSE_MICROS + 2 * this.roundTrip;
@@ -175,7 +232,8 @@ export class Arrival {
 /** Puts off the work of a timer for a limited number of consecutive expiries. */
 export class Postponement {
   readonly #timesMax: number;
-  #times = 0;
+  /** The consecutive expiries that were skipped. */
+  times = 0;
 
   constructor(timesMax: number) {
     this.#timesMax = timesMax;
@@ -183,11 +241,11 @@ export class Postponement {
 
   /** Whether this expiry is skipped. */
   skips(hasReason: boolean | undefined): boolean {
-    this.#times = hasReason === true && this.#times < this.#timesMax ? this.#times + 1 : 0;
-    return this.#times > 0;
+    this.times = hasReason === true && this.times < this.#timesMax ? this.times + 1 : 0;
+    return this.times > 0;
   }
 
   reset(): void {
-    this.#times = 0;
+    this.times = 0;
   }
 }

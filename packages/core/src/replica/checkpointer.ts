@@ -188,8 +188,9 @@ export class Checkpointer {
     return bytes > SMALL_QUEUE_BYTES && this.#options.nodes.isBehind;
   }
 
-  /** Whether a stable checkpoint proves that peers have executed more slots than this replica. */
+  /** Whether a stable checkpoint proves that peers have executed more slots than this replica, or the next one is awaited to skip them. */
   get behind(): boolean {
+    if (this.#trigger.isReplayPaused) return true;
     return Math.max(this.#checkpoints.settled, this.#anchors.stable) > this.#options.orderer().executed;
   }
 
@@ -293,22 +294,28 @@ export class Checkpointer {
    * checkpoints, and starts a state transfer if one is needed.
    */
   settle(): void {
+    const { orderer, transit } = this.#options;
     this.#nodes.check();
-    this.#forms.prepare(this.#options.orderer().executed, EARLY_WRITE_BYTES);
+    this.#forms.prepare(orderer().executed, EARLY_WRITE_BYTES);
     if (this.#pending === null) this.#forms.current.writeEarly(EARLY_WRITE_BYTES);
     else this.#hashSlice(SLICE_BYTES);
-    for (;;) {
-      const coverage = this.#anchors.takeCoverage();
-      if (coverage === null) break;
-      this.#retireLog(this.#options.orderer().stabilise(coverage.anchor, coverage.part));
+    for (let coverage = this.#anchors.takeCoverage(); coverage; coverage = this.#anchors.takeCoverage()) {
+      this.#retireLog(orderer().stabilise(coverage.anchor, coverage.part));
       this.#options.covered(coverage.seq);
     }
-    const { executed } = this.#options.orderer();
+    const { executed } = orderer();
     const isBehind = this.#anchors.stable > executed;
     this.#isBusy = isBehind || this.#pending !== null || this.#forms.isWriting;
     if (isBehind && this.#trigger.isUrgent(executed, this.#anchors.newest)) this.#transfer.start();
-    const { transit } = this.#options;
-    if (transit !== undefined) transit.isFetchingState = isBehind && this.isFetching;
+    if (transit === undefined) return;
+    if (transit.missedBytes.size > 0) this.#weighReplay(executed);
+    transit.isFetchingState = this.#trigger.isReplayPaused || (isBehind && this.isFetching);
+  }
+
+  #weighReplay(executed: SequenceNumber): void {
+    const form = this.#forms.current;
+    if (form instanceof TreeForm && !this.#transfer.active)
+      this.#trigger.weigh(executed, this.#anchors.stable, form.saved?.length ?? 0);
   }
 
   /** Restores numbered pages, and converts them to a tree if `treeFrom` was since set at or below `seq`. */

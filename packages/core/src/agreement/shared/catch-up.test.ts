@@ -243,3 +243,32 @@ test("when a Pull has brought no value, the same peer is asked by digest before 
   expect(pulls(3)).toEqual(["3: 1-2 values", "4: 1-2 values"]);
   expect(fetchedFrom).toEqual([3]);
 });
+
+test("a gap is reported with the size of the value after it, and its next range is not pulled once a state is awaited", () => {
+  const { stage, transit, pulls } = lackingStage();
+  Object.assign(stage.slots.obtain(11), {
+    lacksValue: false,
+    proposal: { value: { bytes: new Uint8Array(500) } },
+  });
+  pulls(1);
+  expect(transit.missedBytes.get(0)).toBe(5_000);
+  transit.isFetchingState = true;
+  stage.decide(2);
+  expect(stage.said()).toEqual([]);
+});
+
+test("votes are repeated four ticks later while the leader is sending", () => {
+  const { stage, pulls } = lackingStage();
+  stage.slots.obtain(1).lacksValue = false;
+  pulls(5);
+  expect(stage.helped).toEqual([]);
+  pulls(1);
+  expect(stage.helped).toEqual(["1 at 1"]);
+});
+
+test("a tick lasts at least the links' retry delay", () => {
+  const { stage, transit } = lackingStage();
+  transit.survey();
+  transit.retryDelay = 7 * PULL_DELAY;
+  expect(stage.expire()).toEqual(["timer 7"]);
+});

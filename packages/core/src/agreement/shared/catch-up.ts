@@ -32,6 +32,7 @@ export interface WaitingSlot {
   readonly delivered: boolean;
   /** Whether an undelivered slot waits for a value, and not only for votes. */
   readonly lacksValue: boolean;
+  readonly proposal?: Pick<Proposal, "value"> | null;
   /**
    * Pull timer ticks for which the slot has been stalled. The protocol resets it when the slot progresses.
    */
@@ -154,7 +155,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     const { decided } = this.#progress;
     if (decided >= this.#claimedSlot) this.#pulledUpTo = 0;
     if (decided < this.#lastWantedSlot()) {
-      if (this.#pulledUpTo > 0 && decided >= this.#pulledUpTo) {
+      if (this.#pulledUpTo > 0 && decided >= this.#pulledUpTo && !this.#awaitsState) {
         this.#span = Math.min(PULL_SLOTS_MAX, 2 * this.#span);
         this.#pullRange();
       }
@@ -180,6 +181,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     this.#isTimerSet = false;
     if (this.#awaitsState) this.#pulledUpTo = 0;
     else if (!this.#isInTransit()) this.#retry();
+    if (this.#pulledUpTo > 0) this.#reportGap();
     this.#hasProgressed = false;
     this.#rules.tick?.();
     if (this.#rules.waiting === true) this.start();
@@ -192,6 +194,17 @@ export class CatchUp<Slot extends WaitingSlot> {
     const { decided } = this.#progress;
     if (this.#context.transit?.isFetchingState !== true || this.#lastWantedSlot() < decided + 2) return false;
     return this.#lacksValue(decided + 1) && this.#lacksValue(decided + 2);
+  }
+
+  /** Estimates the bytes of the missing values from the first value after them, so that a state transfer can be weighed against them. */
+  #reportGap(): void {
+    const { transit, instance } = this.#context;
+    if (transit === undefined) return;
+    const { decided, slots } = this.#progress;
+    const later = this.#lacksValue(decided + 1) ? this.#laterSlotOf(this.#rules.leaderOf(decided + 1)) : null;
+    if (later === null) return;
+    const valueBytes = slots.find(later)?.proposal?.value?.bytes.length ?? 0;
+    transit.missedBytes.set(instance, (later - decided - 1) * valueBytes);
   }
 
   /** Whether the value of the first undecided slot can still be on its way, to this replica or to other voters. */

@@ -121,6 +121,7 @@ function createRelays(
     headers,
     log,
     answersPulls: authenticator.answersPulls,
+    isBehind: () => context.superior.behind,
     unordered: (instance) => detector.awaitOrder(instance),
   });
 }

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { Transit } from "../../kernel/transit.ts";
 import { defaultParameters } from "../../parameters.ts";
 import { OrderPace } from "./order-pace.ts";
 
@@ -8,6 +9,7 @@ const LONG = 10_000_000;
 class Backup {
   complaints = 0;
   #timer: number | null = null;
+  readonly transit = { retryDelay: 0 } as Transit;
   readonly pace = new OrderPace({
     port: {
       setTimer: (_timer, delay) => {
@@ -18,6 +20,7 @@ class Backup {
       },
     },
     timer: 1,
+    transit: this.transit,
     parameters: defaultParameters(5),
     complain: () => {
       this.complaints += 1;
@@ -68,4 +71,11 @@ test("a backup allows the next O-primary twice the time", () => {
   backup.pace.onOrderView();
   backup.samples(100, 0, 100_000);
   expect(backup.complaints).toBe(complaints);
+});
+
+test("samples that are ordered within the links' retry delay cause no complaint", () => {
+  const backup = new Backup();
+  backup.transit.retryDelay = 600_000;
+  backup.samples(10, 0, 500_000);
+  expect(backup.complaints).toBe(0);
 });

@@ -2,6 +2,7 @@ import { FakeSurroundings } from "@destiny/testkit/ordering/fake-instances";
 import { beforeEach, expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import { MessageKind, Proposal, Pull } from "../../wire/messages.ts";
 import { Headers } from "./headers.ts";
 import { HeaderRelay } from "./messages.ts";
@@ -18,14 +19,20 @@ let headers: Headers;
 let log: OrderLog;
 let relays: Relays;
 let unordered: number[];
+const IDLE = { isCrowded: false, isQueueing: false, isPrimarySending: false, isBehind: false, retryDelay: 0 };
+let links: typeof IDLE;
 
 beforeEach(() => {
   around = new FakeSurroundings(FaultModel.hybrid(N));
   headers = new Headers(N);
   unordered = [];
   log = new OrderLog({ entriesMax: 200, referencesPerInstanceMax: 100, n: N });
+  const isSending = (): boolean => links.isPrimarySending;
+  links = { ...IDLE };
   relays = new Relays({
     ...around,
+    transit: Object.assign(links, { isSending, mayBeSending: isSending }) as unknown as Transit,
+    isBehind: () => links.isBehind,
     ...{ self: SELF, n: N, timer: 3, delay: 100, fanout: 2, headers, log, answersPulls: true },
     unordered: (instance) => void unordered.push(instance),
   });
@@ -146,4 +153,34 @@ test("of relays that tell nothing new, and of more than a peer should send, no s
   expect(around.effects.filter(({ type }) => type === "set-timer").length).toBe(1);
   relays.onTimer();
   expect(admitted(5)).toBe(256);
+});
+
+test.each([
+  { reason: "isCrowded", decided: 0, ticks: 9 },
+  { reason: "isQueueing", decided: 0, ticks: 9 },
+  { reason: "isPrimarySending", decided: 0, ticks: 9 },
+  { reason: "isCrowded", decided: 1, ticks: 2 },
+  { reason: "isBehind", decided: 0, ticks: 20 },
+] as const)(
+  "with $reason and $decided decided slots, an unordered header is held for $ticks of 20 ticks",
+  ({ reason, decided, ticks }) => {
+    links[reason] = true;
+    accept(1, 1);
+    around.d(1).decided = decided;
+    let waited = 0;
+    for (; waited < 20 && targets().length === 0; waited += 1) relays.onTimer();
+    expect(waited).toBe(ticks);
+  },
+);
+
+test("a slot has at least the links' retry delay before it is late", () => {
+  links.retryDelay = 700;
+  accept(1, 1);
+  expect(around.effects).toMatchObject([{ type: "set-timer", delay: 700 }]);
+});
+
+test("a relayed header causes no pull while its coordinator is sending", () => {
+  links.isPrimarySending = true;
+  relays.onRelay(2, new HeaderRelay(1, header(1)));
+  expect(around.sent()).toEqual([]);
 });

@@ -29,6 +29,8 @@ export interface RelaysOptions {
   readonly log: OrderLog;
   /** Whether the protocol of the dissemination instances (D-instances) supports Pull messages. */
   readonly answersPulls: boolean;
+  /** Whether this replica lags behind a stable checkpoint. Its peers then have the slots that seem late here. */
+  readonly isBehind: () => boolean;
   /** Called when the next slot of a D-instance has been decided but not ordered for at least `delay`. */
   readonly unordered: (instance: ReplicaId) => void;
 }
@@ -40,6 +42,8 @@ const RELAYS_PER_TICK = 64;
  * for ticks that are not aligned between replicas.
  */
 const ADMITTED_PER_TICK: number = 4 * RELAYS_PER_TICK;
+/** Busy links explain for this many ticks why a D-instance's oldest open slot stays undecided. */
+const BUSY_TICKS_MAX = 8;
 
 /**
  * Relays the headers of proposals of the dissemination instances (D-instances) (DQBFT paper, 3.2.4 and 3.2.5;
@@ -67,6 +71,8 @@ export class Relays {
    * 0.
    */
   readonly #unorderedSlots: SequenceNumber[];
+  /** By D-instance: its oldest slot that is not both decided and ordered, and the ticks that have found this slot. */
+  readonly #oldestSlots = new Map<ReplicaId, { readonly seq: SequenceNumber; readonly ticks: number }>();
 
   constructor(options: RelaysOptions) {
     this.#options = options;
@@ -138,10 +144,11 @@ export class Relays {
     let budget = RELAYS_PER_TICK;
     let any = false;
     for (let instance = 0; instance < this.#options.n; instance += 1) {
+      const unorderedBefore = this.#unorderedSlots[instance];
       any = this.#lookForUnordered(instance) || any;
       const late = this.#lateHeaders(instance);
-      for (const header of late) {
-        any = true;
+      any ||= late.length > 0;
+      for (const header of this.#unexplained(instance, late, unorderedBefore)) {
         if (header.seq > (this.#knownAtLastTick[instance] ?? 0) || budget <= 0) continue;
         budget -= 1;
         this.#relay(instance, header);
@@ -149,6 +156,25 @@ export class Relays {
       this.#knownAtLastTick[instance] = this.#options.instances.of(instance).known;
     }
     if (any) this.#startTimer();
+  }
+
+  /** The late headers, unless this replica's lag or bytes in transit explain them. Bytes do not explain why a decided slot stays unordered. */
+  #unexplained(
+    instance: ReplicaId,
+    late: readonly Proposal[],
+    unorderedBefore: SequenceNumber = 0,
+  ): readonly Proposal[] {
+    const { transit, instances, isBehind } = this.#options;
+    const seq = late[0]?.seq;
+    if (seq === undefined || isBehind()) return [];
+    const isPassedOver = unorderedBefore > 0 && unorderedBefore === this.#unorderedSlots[instance];
+    const before = this.#oldestSlots.get(instance);
+    const ticks = before?.seq === seq ? before.ticks + 1 : 1;
+    this.#oldestSlots.set(instance, { seq, ticks });
+    if (transit === undefined || isPassedOver || ticks > BUSY_TICKS_MAX) return late;
+    const isBusy =
+      transit.isCrowded || transit.isQueueing || transit.mayBeSending(instances.of(instance).primary);
+    return isBusy ? [] : late;
   }
 
   #lookForUnordered(instance: ReplicaId): boolean {
@@ -185,6 +211,7 @@ export class Relays {
   #startTimer(): void {
     if (this.#isTimerSet) return;
     this.#isTimerSet = true;
-    this.#options.port.setTimer(this.#options.timer, this.#options.delay);
+    const { port, timer, delay, transit } = this.#options;
+    port.setTimer(timer, Math.max(delay, transit?.retryDelay ?? 0));
   }
 }

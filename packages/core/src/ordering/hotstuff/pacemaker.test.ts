@@ -3,13 +3,17 @@ import type { Effect } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import { HotStuffTimeout } from "./messages.ts";
 import { Pacemaker } from "./pacemaker.ts";
 
 const NOTHING = new Uint8Array(0);
 const SECOND = 1_000_000;
 
-function setUp(unheard: readonly number[] = []): {
+function setUp(
+  unheard: readonly number[] = [],
+  transit?: Transit,
+): {
   readonly pacemaker: Pacemaker;
   readonly effects: Effect[];
 } {
@@ -22,6 +26,7 @@ function setUp(unheard: readonly number[] = []): {
     port,
     jobs: new Jobs(port),
     unheard: new Set(unheard),
+    transit,
     timer: 1,
     delay: SECOND,
     onOwnTimeout: () => {},
@@ -83,3 +88,18 @@ test("7: the view of a leader that is down is given up at once, repeated at the 
     SECOND,
   ]);
 });
+
+test.each([
+  { isSending: false, credibleSeconds: 99, times: 0 },
+  { isSending: true, credibleSeconds: 5, times: 5 },
+  { isSending: true, credibleSeconds: 99, times: 32 },
+])(
+  "a view is prolonged $times times if sending is $isSending, and credible for $credibleSeconds s",
+  ({ isSending, credibleSeconds, times }) => {
+    const { pacemaker } = setUp([], {
+      mayBeSending: (_) => isSending,
+      isTrickling: (_, stalled) => stalled >= credibleSeconds * SECOND,
+    } as Transit);
+    expect(Array.from({ length: 40 }, () => pacemaker.prolongs()).indexOf(false)).toBe(times);
+  },
+);

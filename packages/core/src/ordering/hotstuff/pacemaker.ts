@@ -112,9 +112,10 @@ export class Pacemaker {
   prolongs(): boolean {
     const { transit, faults, port, timer, delay } = this.#options;
     if (this.#timedOutView >= this.#view || this.#isLeaderDown(this.#view)) return false;
-    const isInTransit = [this.#view - 1, this.#view].some((view) =>
-      transit?.mayBeSending(leaderOf(view, faults.n)),
-    );
+    const stalled = this.#postponement.times * delay;
+    const isInTransit = [this.#view - 1, this.#view]
+      .map((view) => leaderOf(view, faults.n))
+      .some((leader) => transit?.mayBeSending(leader) && !transit.isTrickling(leader, stalled));
     if (!this.#postponement.skips(isInTransit)) return false;
     port.setTimer(timer, delay);
     return true;

@@ -3,6 +3,7 @@ import type { Effect } from "../../effects/effects.ts";
 import { Jobs } from "../../effects/jobs.ts";
 import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
+import { UNMEASURED_LINKS } from "../../kernel/peer-links.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import { Complaint, complaintClaim } from "../../wire/suspicion.ts";
 import { COMPOSITION } from "../orderer.ts";
@@ -51,7 +52,12 @@ class Stage {
       parameters: { suspicionDelay: 800_000, graceDelay: 200_000 },
       behind: () => this.behind,
       unheard: this.unheard,
-      transit: { roundTrip: 0, mayBeSending: (_) => this.isPrimarySending } as Transit,
+      transit: {
+        roundTrip: 0,
+        links: UNMEASURED_LINKS,
+        mayBeSending: (_) => this.isPrimarySending,
+        isTrickling: (_leader, _stalled) => false,
+      } as Transit,
     });
     const help = (duty: Duty, key: Key): void => void this.helped.push([duty, key]);
     this.watch = this.blame.watch({

@@ -3,6 +3,7 @@ import type { Contradiction } from "../../wire/contradiction.ts";
 import { Complaint, complaintClaim } from "../../wire/suspicion.ts";
 import { passOn } from "../passing-on.ts";
 import { Complaints } from "./complaints.ts";
+import { Excuse } from "./excuse.ts";
 import { Patience } from "./patience.ts";
 import { Duty, type Key, Stopwatches } from "./stopwatches.ts";
 import type { WatchContext, WatchOptions } from "./watch-options.ts";
@@ -40,6 +41,7 @@ export class Watch {
   readonly #stopwatchesByDuty: (Stopwatches | null)[] = DUTIES.map(() => null);
   readonly #complaints = new Complaints();
   readonly #backOff: Patience;
+  readonly #excuse = new Excuse();
   /** The instance's view and `active` flag at the last {@link follow}. */
   #view: View = 0;
   #active = true;
@@ -232,7 +234,9 @@ export class Watch {
     if (!this.#active) return this.#complain();
     let expired = this.#slowView === this.#view;
     this.#slowView = -1;
-    const isExcused = this.#isWaiting && this.#areValuesInTransit();
+    const { agreement, isUrgent } = this.#options;
+    const isExcused =
+      this.#isWaiting && !isUrgent && this.#excuse.holds(this.#context, agreement, this.#leaders);
     if (!behind) for (const duty of DUTIES) expired = this.#tickDuty(duty, isExcused) || expired;
     this.#backOff.tick(this.#context.ticks(Duty.Decision));
     if (behind || !(expired || this.#accusedView === this.#view)) return;
@@ -244,14 +248,6 @@ export class Watch {
     const { primary, decided } = this.#options.agreement;
     this.#disconnectedTicks = 0;
     if (this.#context.unheard.has(primary)) this.#sign(this.#lastFailedView, decided);
-  }
-
-  /** Whether all leaders are alive, and one of them is still sending values. */
-  #areValuesInTransit(): boolean {
-    const { transit, unheard } = this.#context;
-    if (transit === undefined || this.#options.isUrgent === true) return false;
-    const leaders = this.#leaders;
-    return !leaders.some((each) => unheard.has(each)) && leaders.some((each) => transit.mayBeSending(each));
   }
 
   #tickDuty(duty: Duty, isExcused: boolean): boolean {

@@ -5,6 +5,8 @@ import type { Effect } from "../../effects/effects.ts";
 import { Port } from "../../effects/port.ts";
 import { ROOT } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import { UNMEASURED_LINKS } from "../../kernel/peer-links.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import { DIGESTS_MAX, FetchState, StateDigests, StatePages } from "../../wire/state-transfer.ts";
 import { FlatCollecting } from "../released/flat-collecting.ts";
 import { StateTransfer } from "./state-transfer.ts";
@@ -28,11 +30,11 @@ class Stage {
   readonly #asked: Asked[] = [];
   readonly #accused: number[] = [];
 
-  constructor(state: ModelState, n = 4) {
+  constructor(state: ModelState, n = 4, transit?: Transit) {
     this.newest = state;
     const port = new Port({ push: (effect) => this.#onEffect(effect) }, ROOT);
     this.transfer = new StateTransfer({
-      ...{ self: 0, n, port, timer: TIMER, delay: 200_000 },
+      ...{ self: 0, n, port, timer: TIMER, delay: 200_000, transit },
       executed: () => this.executed,
       newest: () => this.newest.anchor,
       collect: (anchor, before) =>
@@ -256,4 +258,19 @@ test("the timer runs while something is fetched, and only then", () => {
   transfer.onAnswer(1, new StatePages({ seq: 8, ticket: 2, pieces: small.pages.slice(2) }));
   expect(timers()).toEqual([{ type: "cancel-timer", instance: ROOT, timer: TIMER }]);
   expect(executed).toBe(8);
+});
+
+test.each([true, false])("a late request is repeated only if its source is not sending: %s", (isSending) => {
+  const links = {
+    ...UNMEASURED_LINKS,
+    of: (peer: number) => ({ ...UNMEASURED_LINKS.of(peer), incomingBytes: 1 }),
+  };
+  const stage = new Stage(new ModelState(digestOf, 8, []), 4, {
+    links,
+    isSending: (_) => isSending,
+  } as Transit);
+  stage.transfer.start();
+  stage.asked();
+  for (let tick = 0; tick < 20; tick += 1) stage.transfer.tick();
+  expect([stage.asked().length === 0, stage.transfer.isMoving]).toEqual([isSending, isSending]);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
+import type { Transit } from "../../../kernel/transit.ts";
 import { FetchBodies, FetchNewView } from "../../../wire/catch-up.ts";
 import { MessageKind, Proposal } from "../../../wire/messages.ts";
 import { Fetcher } from "./fetcher.ts";
@@ -90,4 +91,15 @@ test("a NewView is asked for at its source, then at all, and not for ever", () =
   for (let i = 0; i < 7; i += 1) fetcher.tick();
   expect(asked()).toEqual(["2 view 5", "2 view 5", "all view 5", "all view 5", "all view 5", "all view 5"]);
   expect(fetcher.isFetching).toBe(false);
+});
+
+test("a value is asked for again only at the fourth tick while its source is sending", () => {
+  const { fetcher, asked } = open();
+  want(fetcher, [1], 1);
+  asked();
+  const requests = Array.from({ length: 4 }, () => {
+    fetcher.tick({ isSending: (peer): boolean => peer === 1 } as Transit);
+    return asked();
+  });
+  expect(requests).toEqual([[], [], [], ["1 1"]]);
 });
