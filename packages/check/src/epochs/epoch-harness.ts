@@ -3,7 +3,9 @@ import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Driven } from "@destiny/core/replica/driven";
-import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
+import { Learner } from "@destiny/core/replica/epochs/learner";
+import type { RunStart } from "@destiny/core/replica/epochs/machine-ports";
+import { learnerRoleOf } from "@destiny/core/replica/epochs/machine-steps";
 import type { Identities } from "@destiny/core/replica/membership";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import { encodePut, type KeyValue } from "@destiny/core/service/key-value";
@@ -51,8 +53,8 @@ export class EpochHarness extends Harness {
   /** The ids from n on that leavers have. A member with new keys leaves such an id unused. */
   readonly leavers: number;
   readonly #cluster: EpochHarnessOptions["cluster"];
-  /** The roles of those that run a `Learner`, or did so last. */
-  readonly #roles = new Map<ReplicaId, LearnerRole>();
+  /** By id: how the machine's newest run began. */
+  readonly #starts = new Map<ReplicaId, RunStart>();
   #joiners = 0;
 
   constructor(options: EpochHarnessOptions) {
@@ -97,14 +99,11 @@ export class EpochHarness extends Harness {
     this.#joiners += 1;
   }
 
-  /** Starts a `Learner` with this role, or a `Replica` if the role is null. */
-  launch(self: ReplicaId, role: LearnerRole | null): void {
-    if (role === null) {
-      this.#roles.delete(self);
-      return super.restart(self);
-    }
-    this.#roles.set(self, role);
-    this.world.host(self).start();
+  /** Starts a `Replica` or a `Learner`, as the role says. */
+  launch(self: ReplicaId, start: RunStart): void {
+    this.#starts.set(self, start);
+    if (start.role === "member") super.restart(self);
+    else this.world.host(self).start();
   }
 
   /** Ends what runs under this id in an orderly way, so that all its writes become durable. */
@@ -124,18 +123,13 @@ export class EpochHarness extends Harness {
   }
 
   override serves(self: ReplicaId): boolean {
-    return self < this.faults.n && super.serves(self) && !this.#roles.has(self);
+    return self < this.faults.n && super.serves(self) && this.#starts.get(self)?.role === "member";
   }
 
   override renew(self: ReplicaId): ThreshSign {
     const former = super.renew(self);
     this.#machine(self).signers.set(this.#nameOf(self), this.world.host(self).subsystem);
     return former;
-  }
-
-  override wipe(self: ReplicaId): void {
-    super.wipe(self);
-    this.#machine(self).wipedIn = this.epoch.number;
   }
 
   override lost(self: ReplicaId): number {
@@ -149,17 +143,17 @@ export class EpochHarness extends Harness {
       hostKeys: this.allHostKeys,
       leavers: this.leavers,
       keptBytesMax: this.plan.keptBytesMax,
-      memory: this.#memoryOf(self),
+      memory: this.#starts.get(self)?.memory,
       convert: (change) => this.#convert(change, (body) => void service.apply(body)),
     };
   }
 
   protected override create(self: ReplicaId, outbox: Outbox, identities?: Identities): Driven {
-    const role = this.#roles.get(self);
-    if (role === undefined) return super.create(self, outbox, identities);
+    const { role, memory } = present(this.#starts.get(self), "a run that was launched");
+    if (role === "member") return super.create(self, outbox, identities);
     const { faults, parameters, firstState, leavers } = this;
-    const common = { self, role, faults, parameters, outbox, firstState, leavers };
-    return watchedReplica(new Learner({ ...common, hash: valueHash, memory: this.#memoryOf(self) }), {
+    const common = { self, role: learnerRoleOf(role), faults, parameters, outbox, firstState, leavers };
+    return watchedReplica(new Learner({ ...common, hash: valueHash, memory }), {
       stepping: (cause) => this.told.stepping(self, cause),
       stepped: () => {},
       threw: (error) => this.#machine(self).onThrow(error),
@@ -219,12 +213,6 @@ export class EpochHarness extends Harness {
 
   #onDeparture(self: ReplicaId, effect: Effect): void {
     if (effect.type === "epoch") this.#machine(self).onNews(effect.news);
-  }
-
-  /** A store that is empty because an epoch has begun has lost nothing. */
-  #memoryOf(self: ReplicaId): { readonly lost: boolean } {
-    const { wipedIn, disk } = this.#machine(self);
-    return { lost: wipedIn === this.epoch.number && [...disk.records()].length === 0 };
   }
 
   #nameOf(self: ReplicaId): string | number {

@@ -10,7 +10,6 @@ export interface HostedMachine {
   readonly disk: SimulatedDisk;
   readonly signers: Map<MemberKeys["name"], ThreshSign>;
   readonly pending: ApprovedChange | null;
-  wipedIn: number | null;
   start(): void;
   onCrashed(): void;
   onNews(news: EpochNews): void;

@@ -104,13 +104,14 @@ function crashAtStep(cluster: EpochCluster, decision: StepCrashDecision): void {
 /** Puts an earlier copy of a machine's folder back. The signer keeps its memory. */
 function restoreFolder(cluster: EpochCluster, { replica, from, at }: Decision & { kind: "rollback" }): void {
   const machine = cluster.machine(replica);
-  const { handovers, disk } = machine;
+  const { handovers, rotatedKeys, disk } = machine;
   const image = disk.image();
   cluster.engine.after(at - from, () => {
     cluster.tally.fault(machine.handovers === handovers ? "rollback of disk" : "folder of an earlier epoch");
     machine.crash();
     disk.putBack(image);
     machine.handovers = handovers;
+    machine.rotatedKeys = rotatedKeys;
     machine.start();
   });
 }

@@ -1,10 +1,13 @@
 import type { EpochNews } from "@destiny/core/effects/effects";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { type Procedure, runSynchronously } from "@destiny/core/kernel/procedure";
 import { errorStack } from "@destiny/core/kernel/thrown";
-import { holdsState, type LearnerRole } from "@destiny/core/replica/epochs/learner";
+import type { MachinePorts, Role, RunStart } from "@destiny/core/replica/epochs/machine-ports";
+import { MachineSteps } from "@destiny/core/replica/epochs/machine-steps";
 import type { ApprovedChange } from "@destiny/core/wire/change";
-import type { Handover } from "@destiny/core/wire/handover";
+import { decodeHandover, encodeHandover, type Handover } from "@destiny/core/wire/handover";
 import { readyFields } from "@destiny/core/wire/ready";
 import { Request } from "@destiny/core/wire/request";
 import { lastingOf, requestStatement } from "@destiny/core/wire/statement";
@@ -22,6 +25,7 @@ import type { Tally } from "../run/tally.ts";
 import { descriptionOf, memberIn } from "./description.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 import type { HostedMachine } from "./hosted-machine.ts";
+import { OpenDisk } from "./open-disk.ts";
 
 /** What a machine needs of its cluster. */
 interface MachineCluster {
@@ -37,7 +41,17 @@ interface MachineCluster {
   onStep(machine: Machine, step: Step, epoch: number): void;
 }
 
-/** A machine with its disk and its keys. It goes from epoch to epoch by the steps of every driver (docs/adr/epochs.md). */
+/** The life of one `Replica` or one `Learner`. */
+interface Run {
+  readonly harness: EpochHarness;
+  readonly id: ReplicaId;
+  readonly role: Role;
+  /** The digest of the change for which the machine has sent `Ready`. */
+  said: Digest | null;
+  isCaughtUp: boolean;
+}
+
+/** A simulated machine. It runs the node's {@link MachineSteps}, and a plan may crash it between them. */
 export class Machine implements HostedMachine {
   readonly number: number;
   readonly disk: SimulatedDisk;
@@ -45,18 +59,18 @@ export class Machine implements HostedMachine {
   readonly signers: Map<MemberKeys["name"], ThreshSign> = new Map();
   /** The handovers in the machine's folder. Their number is the machine's epoch. */
   handovers: readonly Handover[] = [];
-  /** The change that the running replica has last told of. */
+  /** The pending change, as the running replica last reported it. */
   pending: ApprovedChange | null = null;
   sabotage: Sabotage | null = null;
-  /** The epoch in which the disk was last lost. */
-  wipedIn: number | null = null;
+  /** The name of the keys in the machine's folder; null while the folder has its first keys. */
+  rotatedKeys: MemberKeys["name"] | null = null;
   isAsleep = false;
   /** Whether the machine has exited for good, and was destroyed. */
   isGone = false;
   readonly #cluster: MachineCluster;
+  readonly #steps = new MachineSteps(this.#ports());
   #isUp = false;
-  /** What the running replica or learner has said and done. An object lasts as long as one of them. */
-  #run: { said: Digest | null; isCaughtUp: boolean } | null = null;
+  #run: Run | null = null;
 
   constructor(number: number, cluster: MachineCluster) {
     this.number = number;
@@ -81,13 +95,13 @@ export class Machine implements HostedMachine {
   start(): void {
     if (this.#isUp || this.isAsleep || this.isGone) return;
     this.#isUp = true;
-    this.#enter();
+    this.#perform(this.#steps.restart());
   }
 
   /** Returns whether the machine was up. */
   crash(kept = 0): boolean {
-    const { id, isUp } = this;
-    if (id !== undefined) this.harness.crash(id, kept);
+    const { isUp } = this;
+    this.#run?.harness.crash(this.#run.id, kept);
     this.onCrashed();
     return isUp;
   }
@@ -98,25 +112,39 @@ export class Machine implements HostedMachine {
     this.pending = null;
   }
 
-  /** Does what a driver does from time to time: fetches handovers, joins, and says that the machine is ready. */
+  /** Models the node's polling: fetches handovers, joins for a pending change, and sends `Ready`. */
   tick(): void {
     if (!this.#isUp) return;
     const fetched = this.#staysBehind ? [] : this.#cluster.fetchHandovers(this.handovers.length);
-    if (fetched.length > 0) return this.#save(fetched);
+    if (fetched.length > 1 && this.id !== undefined) this.#cluster.tally.add("sleepers");
+    if (fetched.length > 0) return this.#perform(this.#steps.applyHandovers(fetched.map(encodeHandover)));
     if (this.#run !== null) return this.#sayReady(this.#run);
     if (this.id !== undefined || this.harness.changeNaming(this) === undefined) return;
     this.harness.invite(this);
-    this.#enter();
+    this.#perform(this.#steps.restart());
   }
 
   onNews(news: EpochNews): void {
     const run = this.#run;
-    if (news.type === "change") this.pending = news.pending;
-    // Like the node's driver, the machine handles the news only after the current event has ended.
-    else this.#cluster.engine.after(0, () => run !== null && run === this.#run && this.#act(news, run));
+    if (run === null) return;
+    const afterEvent = (act: () => void): void =>
+      this.#cluster.engine.after(0, () => {
+        if (run === this.#run && this.#survivesNews(news, run)) act();
+      });
+    this.#steps.onNews(news, {
+      role: run.role,
+      onChange: (pending) => {
+        this.pending = pending;
+      },
+      onCaughtUp: () =>
+        afterEvent(() => {
+          run.isCaughtUp = true;
+        }),
+      queue: (steps) => afterEvent(() => this.#perform(steps)),
+    });
   }
 
-  /** A correct machine never stops by itself. */
+  /** An error of a correct machine is a violation. A faulty machine stops for good. */
   onThrow(error: unknown): void {
     const text = errorStack(error);
     if (!this.#cluster.faulty.has(this.number))
@@ -130,104 +158,95 @@ export class Machine implements HostedMachine {
     return isTraitor && this.id !== undefined;
   }
 
-  #act(news: EpochNews, run: { isCaughtUp: boolean }): void {
+  /** Applies the oracles and the plan's faults to news. Returns whether the machine then acts on the news. */
+  #survivesNews(news: EpochNews, { harness, role }: Run): boolean {
+    if (news.type === "caught-up") {
+      const isJoining = role === "joining";
+      this.#cluster.tally.add(isJoining ? "learners that joined" : "learners that were members");
+      return this.#survives("state fetched", isJoining ? 1 : 0);
+    }
+    if (news.type !== "handover") return true;
+    if (this.#cluster.adopts(harness, news.handover))
+      return this.#survives("handover combined", 1) && !this.#staysBehind;
+    this.onThrow(new Error("its own handover is invalid"));
+    return false;
+  }
+
+  #perform(steps: Procedure): void {
+    try {
+      runSynchronously(steps, () => this.#isUp);
+    } catch (error) {
+      if (error instanceof Violation) throw error;
+      // A faulty machine may be refused because its folder is an old copy. It then waits for handovers.
+      const isRefused = error instanceof ConfigurationError && this.#run === null;
+      if (!isRefused || !this.#cluster.faulty.has(this.number)) this.onThrow(error);
+    }
+  }
+
+  #ports(): MachinePorts {
+    return {
+      currentEpoch: () => this.handovers.length,
+      saveHandovers: (handovers) => {
+        this.handovers = [...this.handovers, ...handovers.map((bytes) => decodeHandover(bytes, digestOf))];
+        this.#survives("handover saved");
+        return true;
+      },
+      areNextKeysInForce: () => this.#namings.at(-1)?.name !== this.#keys,
+      promoteNextKeys: () => {
+        this.rotatedKeys = present(this.#namings.at(-1), "the next keys").name;
+      },
+      openDisk: () => new OpenDisk(this, this.harness, (step) => this.#survives(step)),
+      closeDisk() {},
+      startRun: (start) => this.#startRun(start),
+      stopRun: () => {
+        this.#run?.harness.stop(this.#run.id);
+        this.#run = null;
+        this.pending = null;
+      },
+      loadOwnDescription: () => {
+        const invitedFor = this.id === undefined ? null : this.handovers.length + 1;
+        return this.#namings.findLast(({ name }) => name === this.#keys)?.epoch ?? invitedFor;
+      },
+      onUnnamed() {},
+      remove: () => this.#remove(),
+    };
+  }
+
+  /** The known epochs of which the machine is a member, each with the name of the machine's keys there. */
+  get #namings(): { readonly epoch: number; readonly name: MemberKeys["name"] }[] {
+    const known = this.#cluster.epochs.slice(0, this.handovers.length + 1);
+    return known.flatMap(({ description }, epoch) =>
+      description.members
+        .filter(({ machine }) => machine === this.number)
+        .map(({ name }) => ({ epoch, name })),
+    );
+  }
+
+  get #keys(): MemberKeys["name"] | undefined {
+    return this.rotatedKeys ?? this.#namings[0]?.name;
+  }
+
+  #startRun(start: RunStart): void {
     const { harness } = this;
-    if (news.type === "handover") {
-      if (!this.#cluster.adopts(harness, news.handover))
-        return this.onThrow(new Error("its own handover is invalid"));
-      if (this.#survives("handover combined", 1) && !this.#staysBehind) this.#save([news.handover]);
-    } else if (news.type === "leave") {
-      if (!this.#cluster.faulty.has(this.number)) harness.handovers.exited();
+    const id = present(this.id, "a member or a guest");
+    this.#run = { harness, id, role: start.role, said: null, isCaughtUp: false };
+    harness.launch(id, start);
+    if (harness.serves(id)) this.disk.confirmSigner(bootEpochOf(harness.world.host(id).subsystem));
+  }
+
+  #remove(): void {
+    if (this.id !== undefined) {
+      if (!this.#cluster.faulty.has(this.number)) this.harness.handovers.exited();
       this.#cluster.tally.add("leavers");
-      this.#exit();
-    } else this.#onCaughtUp(run);
-  }
-
-  #onCaughtUp(run: { isCaughtUp: boolean }): void {
-    const isMember = (this.id ?? 0) < this.harness.faults.n;
-    this.#cluster.tally.add(isMember ? "learners that were members" : "learners that joined");
-    if (!this.#survives("state fetched", isMember ? 0 : 1)) return;
-    run.isCaughtUp = true;
-    if (!isMember) return;
-    this.#stop();
-    this.#enter();
-  }
-
-  #save(handovers: readonly Handover[]): void {
-    if (handovers.length > 1 && this.id !== undefined) this.#cluster.tally.add("sleepers");
-    this.#stop();
-    this.handovers = [...this.handovers, ...handovers];
-    if (this.#survives("handover saved")) this.#enter();
-  }
-
-  #stop(): void {
-    const { id } = this;
-    if (id !== undefined) this.harness.stop(id);
-    this.#run = null;
-    this.pending = null;
-  }
-
-  #exit(): void {
+    }
     this.crash();
     this.disk.wipe();
     this.isGone = true;
   }
 
-  /** Starts the epoch of the last saved handover. Every step can be repeated. */
-  #enter(): void {
-    const { harness, id, disk } = this;
-    if (id === undefined) return this.#wasMember ? this.#exit() : undefined;
-    if (disk.epoch < harness.epoch.number) {
-      disk.beginEpoch(harness.epoch.number);
-      if (!this.#survives("store in next epoch")) return;
-    }
-    if (id < harness.faults.n && !this.#advanceSigner(id)) return;
-    try {
-      const role = this.#roleAt(id);
-      this.#run = { said: null, isCaughtUp: false };
-      harness.launch(id, role);
-    } catch (error) {
-      if (error instanceof Violation) throw error;
-      this.onThrow(error);
-    }
-  }
-
-  get #wasMember(): boolean {
-    const earlier = this.#cluster.epochs.slice(0, this.handovers.length);
-    return earlier.some(({ description }) =>
-      description.members.some(({ machine }) => machine === this.number),
-    );
-  }
-
-  /** Returns false if the machine has crashed, or if its signer is in a later epoch than its folder. */
-  #advanceSigner(id: ReplicaId): boolean {
-    const { harness } = this;
-    const host = harness.world.host(id);
-    const { name, bootEpoch } = present(harness.description.members[id], "a member");
-    const signer = this.signers.get(name) ?? host.subsystem;
-    this.signers.set(name, signer);
-    const outcome = signer.advance({
-      epoch: harness.epoch.number,
-      replica: id,
-      instances: harness.faults.n + 1,
-    });
-    if (outcome === "refused") return false;
-    host.bring(signer);
-    if (bootEpochOf(signer) !== bootEpoch && !harness.faulty.has(id)) harness.strangers.add(id);
-    return outcome === "repeated" || this.#survives("signer in next epoch");
-  }
-
-  #roleAt(id: ReplicaId): LearnerRole | null {
-    const { faults, leavers, firstState } = this.harness;
-    if (id >= faults.n) return id < faults.n + leavers ? "leaving" : "joining";
-    return holdsState(this.disk.loadCheckpoint(), { firstState, hash: digestOf }, this.disk.nodes)
-      ? null
-      : "member";
-  }
-
-  #sayReady(run: { said: Digest | null; isCaughtUp: boolean }): void {
-    const { harness, id = 0 } = this;
-    const isJoining = id >= harness.faults.n + harness.leavers;
+  #sayReady(run: Run): void {
+    const { harness, id } = run;
+    const isJoining = run.role === "joining";
     const approved = (isJoining ? harness.changeNaming(this) : this.pending) ?? null;
     if (approved === null || run.said === approved.digest) return;
     const { change, digest } = approved;
@@ -257,7 +276,10 @@ export class Machine implements HostedMachine {
     return required.every(({ machine }) => cluster.machine(machine).isUp);
   }
 
-  /** Reaches a step on the way to the machine's epoch, or to the one so many `ahead`. Returns whether the machine is still up. */
+  /**
+   * Lets the plan crash machines at a step, and returns whether this machine is still up. The step belongs to
+   * the change that begins the machine's epoch, or with `ahead` 1 the next epoch.
+   */
   #survives(step: Step, ahead = 0): boolean {
     this.#cluster.onStep(this, step, this.handovers.length + ahead);
     return this.#isUp;

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { isNoLongerNeeded } from "@destiny/core/replica/epochs/machine-steps";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { Genesis, GenesisReplica } from "../genesis/genesis.ts";
 import { NEXT_FOLDER } from "./machine-keys.ts";
@@ -25,7 +26,7 @@ interface FormerMember {
  * such a machine.
  */
 export function leftBeforePreviousEpoch({ genesis, epochs }: FormerMember): boolean {
-  return (genesis.epoch ?? 0) < epochs.length - 2;
+  return isNoLongerNeeded(genesis.epoch ?? 0, epochs.length - 1);
 }
 
 /**

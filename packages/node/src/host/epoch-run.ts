@@ -5,7 +5,9 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { Learner, type LearnerRole } from "@destiny/core/replica/epochs/learner";
+import { Learner } from "@destiny/core/replica/epochs/learner";
+import type { Role } from "@destiny/core/replica/epochs/machine-ports";
+import { learnerRoleOf } from "@destiny/core/replica/epochs/machine-steps";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import { Replica } from "@destiny/core/replica/replica";
 import type { Roster } from "@destiny/core/wire/roster";
@@ -36,7 +38,6 @@ import { guestsOf, outsidersOf } from "./epochs/guests.ts";
 import type { KnownEpochs } from "./epochs/known-epochs.ts";
 import { ExportServer } from "./export/export-server.ts";
 import type { LocalClients } from "./local-clients.ts";
-import type { Role } from "./running-replica.ts";
 import { withDescription } from "./setup/description-source.ts";
 import type { Disk } from "./setup/disk.ts";
 import { executionOptionsOf, hashOf, type KeysAndVerifier, openVerifier } from "./setup/from-genesis.ts";
@@ -61,11 +62,6 @@ const DRAIN_MILLIS = 100;
  * force.
  */
 const APPROVALS_MILLIS = 1_000;
-const LEARNER_ROLES: Record<Exclude<Role, "member">, LearnerRole> = {
-  fetching: "member",
-  joining: "joining",
-  leaving: "leaving",
-};
 
 /** The parts of a machine that stay open from one `EpochRun` to the next. */
 export interface SharedParts extends HostOptions {
@@ -313,7 +309,7 @@ export class EpochRun {
     const { epoch } = this;
     const options = {
       ...{ self, hash: digestOf, memory: this.#options.memory, firstState: firstStateOf(epoch) },
-      role: LEARNER_ROLES[this.role as keyof typeof LEARNER_ROLES],
+      role: learnerRoleOf(this.role),
       faults: faultsOfGenesis(epoch),
       parameters: parametersOf(epoch),
       leavers: this.#leavers,

@@ -1,39 +1,37 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-messages";
-import type { EpochNews } from "@destiny/core/effects/effects";
 import { present } from "@destiny/core/kernel/invariant";
+import type { Procedure } from "@destiny/core/kernel/procedure";
 import { asError } from "@destiny/core/kernel/thrown";
-import { holdsState } from "@destiny/core/replica/epochs/learner";
+import type { DiskPorts, MachinePorts, Role, RunStart } from "@destiny/core/replica/epochs/machine-ports";
+import { MachineSteps } from "@destiny/core/replica/epochs/machine-steps";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import { Replica } from "@destiny/core/replica/replica";
-import { encodeHandover } from "@destiny/core/wire/handover";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { promoteNextKeys } from "../configuration/machine-keys.ts";
 import { areNextKeysInForce } from "../configuration/next-keys.ts";
-import { leftBeforePreviousEpoch, removeMachine } from "../configuration/removal.ts";
+import { removeMachine } from "../configuration/removal.ts";
 import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import { firstStateOf } from "../genesis/epoch.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
-import type { Store } from "../store/store.ts";
 import type { ClientPort } from "../transport/clients/client-port.ts";
 import { Backfill } from "./backfill/backfill.ts";
 import { BackfillServer } from "./backfill/backfill-server.ts";
 import { ChangeFollower } from "./change-follower.ts";
 import { Refusals } from "./driver/refusals.ts";
+import { runProcedure } from "./driver/run-procedure.ts";
 import { EpochRun } from "./epoch-run.ts";
 import { type DescribedChange, nextOf } from "./epochs/change-finder.ts";
 import { KnownEpochs } from "./epochs/known-epochs.ts";
 import { LocalClients } from "./local-clients.ts";
 import { idleReportOf, reportOf } from "./machine-report.ts";
 import { statusOf } from "./run-status.ts";
-import type { Ending, Role, RunningReplica } from "./running-replica.ts";
-import { type Disk, enterAsGuest, enterAsMember, openDisk } from "./setup/disk.ts";
+import type { Ending, RunningReplica } from "./running-replica.ts";
+import { type Disk, diskPortsOf, openDisk } from "./setup/disk.ts";
 import type { HostOptions } from "./setup/host-options.ts";
 import { openClientPort } from "./setup/open-client-server.ts";
 import { StopList } from "./setup/stop-list.ts";
@@ -57,9 +55,8 @@ const LOG_MESSAGES_BY_ROLE: Record<Role, string> = {
 };
 
 /**
- * A running machine. It starts a new `EpochRun` when an epoch ends, and when a member has fetched the state.
- * Each such start takes the same steps as a start of the process, so the next start completes whatever a
- * crash has interrupted (docs/adr/epochs.md).
+ * A running machine. {@link MachineSteps} decides when an `EpochRun` ends and how the next one starts. This
+ * class carries out those steps on the machine's folder and ports.
  */
 export class RunningNode implements RunningReplica {
   readonly failed: Promise<Error>;
@@ -79,7 +76,10 @@ export class RunningNode implements RunningReplica {
     epoch: () => this.#knownEpochs.current,
     log: () => this.#disk?.store.auditLog,
   });
+  readonly #steps = new MachineSteps(this.#machinePorts());
   #configuration: ReplicaConfiguration;
+  /** The description of the change that has replaced a joining machine's change, until it is loaded. */
+  #replacement: Genesis | undefined;
   #refusals: Refusals;
   #disk: Disk | undefined;
   #port: { readonly open: ClientPort; readonly key: string } | undefined;
@@ -89,7 +89,7 @@ export class RunningNode implements RunningReplica {
    * The end of the queue of steps that stop or start a run. The steps execute one after the other. Never
    * rejects.
    */
-  #steps: Promise<unknown> = Promise.resolve();
+  #queueEnd: Promise<unknown> = Promise.resolve();
   #runListener: (() => Promise<void>) | undefined;
   #ignoreHandshakesUntil = 0;
   /** The commands that earlier runs of this process have executed. */
@@ -152,21 +152,21 @@ export class RunningNode implements RunningReplica {
 
   /** Starts the first run. Call {@link stop} if it rejects. */
   start(): Promise<void> {
-    const started = this.#enter(this.#configuration);
-    this.#steps = started.catch(() => undefined);
+    const started = runProcedure(this.#steps.enter(this.#configuration.genesis.epoch ?? 0));
+    this.#queueEnd = started.catch(() => undefined);
     return started;
   }
 
   async watchRuns(listener: () => Promise<void>): Promise<() => Promise<void>> {
-    const first = this.#steps.then(() => {
+    const first = this.#queueEnd.then(() => {
       this.#runListener = listener;
       return listener();
     });
-    this.#steps = first.catch(() => undefined);
+    this.#queueEnd = first.catch(() => undefined);
     await first;
     return async () => {
       this.#runListener = undefined;
-      await this.#steps;
+      await this.#queueEnd;
     };
   }
 
@@ -183,7 +183,7 @@ export class RunningNode implements RunningReplica {
   async stop(): Promise<void> {
     this.#isOver = true;
     this.#stopping.abort();
-    await this.#steps;
+    await this.#queueEnd;
     await this.#stopList.stop();
   }
 
@@ -202,19 +202,39 @@ export class RunningNode implements RunningReplica {
     this.#resolveFailed(asError(error));
   };
 
-  /** Queues a step. It is dropped if another run has started meanwhile. */
-  #queueStep(run: EpochRun, step: () => Promise<void>): void {
+  /** Queues steps. They are dropped if another run has started meanwhile. */
+  #queue(run: EpochRun, steps: Procedure): void {
     const isWanted = (): boolean => !this.#isOver && !this.#hasFailed && this.#current?.run === run;
-    this.#steps = this.#steps.then(() => (isWanted() ? step() : undefined)).catch(this.#onFailure);
+    this.#queueEnd = this.#queueEnd
+      .then(() => (isWanted() ? runProcedure(steps) : undefined))
+      .catch(this.#onFailure);
   }
 
-  #onNews(run: EpochRun, follower: ChangeFollower, news: EpochNews): void {
-    if (news.type === "change") follower.onChange(news.pending);
-    else if (news.type === "handover")
-      this.#queueStep(run, () => this.#applyHandovers([encodeHandover(news.handover)]));
-    else if (news.type === "leave") this.#queueStep(run, () => this.#leaveCluster());
-    else if (run.role === "joining") follower.onCaughtUp();
-    else this.#queueStep(run, () => this.#restart());
+  #machinePorts(): MachinePorts {
+    return {
+      currentEpoch: () => this.#knownEpochs.number,
+      saveHandovers: (handovers) => this.#saveHandovers(handovers),
+      areNextKeysInForce: () => areNextKeysInForce(this.#configuration.directory, this.#knownEpochs.all),
+      promoteNextKeys: () => {
+        promoteNextKeys(this.#configuration.directory);
+        this.#options.log("info", "the next keys are in force, and the former keys are deleted", {});
+      },
+      openDisk: () => this.#openDisk(),
+      closeDisk: async () => {
+        await this.#disk?.close();
+        this.#disk = undefined;
+      },
+      startRun: (start) => this.#createRun(start),
+      stopRun: async () => {
+        await Promise.all([this.#current?.run.finish(), this.#current?.follower.stop()]);
+      },
+      loadOwnDescription: () => this.#loadConfiguration(),
+      onUnnamed: () => this.#finishAs("unnamed"),
+      remove: () => {
+        removeMachine(this.#configuration);
+        this.#finishAs("removed");
+      },
+    };
   }
 
   /** Takes handovers that another machine has sent. */
@@ -224,56 +244,37 @@ export class RunningNode implements RunningReplica {
     const { replica } = run.driver;
     const isNear = handovers.length === 1 && replica instanceof Replica && replica.status().epoch.pending;
     if (isNear) await sleep(OWN_END_MILLIS);
-    this.#queueStep(run, () => this.#applyHandovers(handovers));
+    this.#queue(run, this.#steps.applyHandovers(handovers));
   }
 
-  async #applyHandovers(handovers: readonly Uint8Array[]): Promise<void> {
+  #saveHandovers(handovers: readonly Uint8Array[]): boolean {
     const ended = this.#knownEpochs.number;
-    if (!this.#knownEpochs.append(handovers)) return;
+    if (!this.#knownEpochs.append(handovers)) return false;
     const slot = this.#knownEpochs.all[ended + 1]?.start?.slot ?? 0;
     this.#options.log("info", "the epoch has ended", { epoch: ended, slot, next: this.#knownEpochs.number });
     this.#refusals = new Refusals(this.#options.log);
     this.#ignoreHandshakesUntil = performance.now() + QUIET_MILLIS;
-    await this.#restart();
+    return true;
   }
 
-  /**
-   * Ends the present run, and starts a run in the newest epoch that the folder has. For a joining machine,
-   * `pending` is the description that names the machine.
-   */
-  async #restart(pending?: Genesis): Promise<void> {
+  #loadConfiguration(): number | null {
     const { directory, member } = this.#configuration;
-    await this.#finishRun();
-    if (areNextKeysInForce(directory, this.#knownEpochs.all)) {
-      await this.#disk?.close();
-      this.#disk = undefined;
-      promoteNextKeys(directory);
-      this.#options.log("info", "the next keys are in force, and the former keys are deleted", {});
-    }
-    const configuration = configurationIn(directory, this.#knownEpochs.all, { pending });
-    if (configuration?.member === member) await this.#enter(configuration);
-    else this.#finishAs("unnamed");
-  }
-
-  async #finishRun(): Promise<void> {
-    await Promise.all([this.#current?.run.finish(), this.#current?.follower.stop()]);
-  }
-
-  async #enter(configuration: ReplicaConfiguration): Promise<void> {
+    const configuration = configurationIn(directory, this.#knownEpochs.all, { pending: this.#replacement });
+    this.#replacement = undefined;
+    if (configuration?.member !== member) return null;
     this.#configuration = configuration;
-    const { current: epoch, number } = this.#knownEpochs;
-    const distance = (configuration.genesis.epoch ?? 0) - number;
-    if (leftBeforePreviousEpoch(configuration)) return this.#leaveCluster();
-    this.#disk ??= await openDisk(
-      configuration,
-      { ...this.#options, backend: this.#backend },
-      this.#onFailure,
-    );
-    const disk = this.#disk;
-    const memory = distance === 0 ? await enterAsMember(disk, configuration) : undefined;
-    if (distance !== 0) await enterAsGuest(disk, epoch, configuration.directory);
-    const asGuest = distance > 0 ? "joining" : "leaving";
-    const role = distance === 0 ? roleOfMember(epoch, disk.store) : asGuest;
+    return configuration.genesis.epoch ?? 0;
+  }
+
+  async #openDisk(): Promise<DiskPorts> {
+    const options = { ...this.#options, backend: this.#backend };
+    this.#disk ??= await openDisk(this.#configuration, options, this.#onFailure);
+    return diskPortsOf(this.#disk, this.#configuration, this.#knownEpochs.current);
+  }
+
+  async #createRun({ role, memory }: RunStart): Promise<void> {
+    const configuration = this.#configuration;
+    const disk = present(this.#disk, "an open disk");
     const port = await this.#openPort(configuration);
     if (role === "member") await this.#backfill.begin(configuration, disk.store);
     const shared = {
@@ -283,12 +284,18 @@ export class RunningNode implements RunningReplica {
     };
     const run: EpochRun = new EpochRun(shared, {
       ...{ configuration, role, memory, gathers: this.#current !== undefined || role !== "member" },
-      onNews: (news) => this.#onNews(run, follower, news),
+      onNews: (news) =>
+        this.#steps.onNews(news, {
+          role,
+          onChange: (pending) => follower.onChange(pending),
+          onCaughtUp: () => follower.onCaughtUp(),
+          queue: (steps) => this.#queue(run, steps),
+        }),
       onEpochMismatch: () => follower.onEpochMismatch(),
     });
     const follower: ChangeFollower = new ChangeFollower(run, {
       onHandovers: (handovers) => this.#onHandovers(run, handovers),
-      onReplaced: (change) => this.#queueStep(run, () => this.#onReplaced(change)),
+      onReplaced: (change) => this.#queue(run, this.#onReplaced(change)),
     });
     await this.#startRun(run, follower);
   }
@@ -340,31 +347,14 @@ export class RunningNode implements RunningReplica {
    * Called when the change that named this joining machine is cancelled or replaced. Restarts with the new
    * change, if any.
    */
-  #onReplaced(change: DescribedChange | null): Promise<void> {
+  *#onReplaced(change: DescribedChange | null): Procedure {
     this.#options.log("info", "the change that named this machine is no longer pending", {});
-    return this.#restart(nextOf(change));
-  }
-
-  async #leaveCluster(): Promise<void> {
-    await this.#finishRun();
-    await this.#disk?.close();
-    removeMachine(this.#configuration);
-    this.#finishAs("removed");
+    this.#replacement = nextOf(change);
+    yield* this.#steps.restart();
   }
 
   #finishAs(ending: Ending): void {
     this.#isOver = true;
     this.#resolveEnded(ending);
   }
-}
-
-function roleOfMember(epoch: Genesis, store: Store): Role {
-  const firstState = firstStateOf(epoch);
-  const saved = firstState === null ? undefined : store.loadCheckpoint();
-  // The first two pages tell whether the state is a tree, and name its root.
-  const pages = [0, 1]
-    .slice(0, saved?.pageCount ?? 0)
-    .map((index) => saved?.page(index) ?? new Uint8Array(0));
-  const restored = saved === undefined ? null : { seq: saved.seq, pages };
-  return holdsState(restored, { firstState, hash: digestOf }, store.nodes) ? "member" : "fetching";
 }

@@ -1,15 +1,10 @@
-import type { EpochSource, MachineReport } from "@destiny/client/epochs/epoch-messages";
+import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
+import type { Role } from "@destiny/core/replica/epochs/machine-ports";
 import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { LocalClients } from "./local-clients.ts";
-
-/**
- * What a machine with a store does in its epoch. Only a `member` runs a `Replica`. The others run a
- * `Learner`.
- */
-export type Role = Exclude<MachineReport["role"], "waiting">;
 
 /**
  * Why a machine has nothing more to do. `removed`: it has left the cluster. `unnamed`: the change that it

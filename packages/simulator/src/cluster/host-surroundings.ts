@@ -11,8 +11,8 @@ import type { Instant, Machine } from "../machine/machine.ts";
 import type { Mesh } from "../network/mesh.ts";
 import type { Network } from "../network/network.ts";
 import type { ForClient, Sizes } from "../network/shipment.ts";
-import type { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import type { ClusterTrust } from "../trust/trust.ts";
+import type { WatchedSigner } from "../trust/watched-signer.ts";
 import type { HostProbe } from "./probe.ts";
 import type { TimerName } from "./timers.ts";
 
@@ -35,7 +35,7 @@ export interface HostSurroundings {
   readonly subsystem?: ThreshSign;
   readonly disk: SimulatedDisk;
   /** Called at each start. Returns null if the host's signer is external, and so keeps its counters in a crash. */
-  readonly embed: (subsystem: ThreshSign) => EmbeddedSigner | null;
+  readonly embed: (subsystem: ThreshSign) => WatchedSigner | null;
   readonly sizes: Sizes;
   readonly machine: Machine;
   readonly probe?: HostProbe | undefined;

@@ -7,7 +7,7 @@ import { type Message, Proposal } from "@destiny/core/wire/messages";
 import { StatePages } from "@destiny/core/wire/state-transfer";
 import type { Instant } from "../machine/machine.ts";
 import type { Occasion } from "../network/mesh.ts";
-import type { EmbeddedSigner } from "../trust/embedded-signer.ts";
+import type { WatchedSigner } from "../trust/watched-signer.ts";
 import type { Errands } from "./errands.ts";
 import type { HostSurroundings } from "./host-surroundings.ts";
 import type { Timers } from "./timers.ts";
@@ -26,8 +26,8 @@ export interface PerformerOptions extends HostSurroundings {
 export class Performer {
   readonly #options: PerformerOptions;
   #gate: EffectGate;
-  /** Null if the signer is external. */
-  #embedded: EmbeddedSigner | null = null;
+  /** Null if the signer is external, or the replica is down. */
+  #embedded: WatchedSigner | null = null;
   /** The position of the latest `persist`. */
   #persisted = 0;
   /** The earliest instant at which the present effect may leave the machine. */
@@ -39,7 +39,7 @@ export class Performer {
   }
 
   /** Called at each start of the replica. */
-  start(embedded: EmbeddedSigner | null): void {
+  start(embedded: WatchedSigner | null): void {
     this.#embedded = embedded;
     this.#gate = new EffectGate(this.#options.disk, (effect) => this.#leave(effect), embedded !== null);
   }
@@ -80,13 +80,14 @@ export class Performer {
   open(): void {
     this.#at = this.#options.engine.now;
     this.#options.probe?.durable(this.#options.disk);
-    this.#embedded?.release();
+    this.#embedded?.onDurable();
     this.#gate.open();
   }
 
   /** Drops the held effects after a crash. See {@link EffectGate.clear}. */
   clear(reached: number): Effect[] {
     this.#embedded?.crash(reached);
+    this.#embedded = null;
     return this.#gate.clear(reached);
   }
 

@@ -21,8 +21,8 @@ import { Mesh, type MeshOptions } from "../network/mesh.ts";
 import { Network } from "../network/network.ts";
 import { type Deliver, type ForClient, type Shipment, type Sizes, WEIGHTLESS } from "../network/shipment.ts";
 import { Interfaces } from "../network/streams.ts";
-import { EmbeddedSigner } from "../trust/embedded-signer.ts";
 import { type ClusterTrust, Trust } from "../trust/trust.ts";
+import { WatchedSigner } from "../trust/watched-signer.ts";
 import type { CreateDriven } from "./host-surroundings.ts";
 import type { Probe } from "./probe.ts";
 import { CLIENT_INSTANCE, type HostTap, ReplicaHost } from "./replica-host.ts";
@@ -230,11 +230,11 @@ export class World {
     });
   }
 
-  #embed(self: ReplicaId, subsystem: ThreshSign, disk: SimulatedDisk): EmbeddedSigner | null {
+  #embed(self: ReplicaId, subsystem: ThreshSign, disk: SimulatedDisk): WatchedSigner | null {
     const { trust } = this;
     if (self >= this.#n || this.#options.hasEmbeddedSigner?.(self) !== true) return null;
     invariant(disk instanceof LoggedDisk && trust instanceof Trust, "a log and keys for an embedded signer");
-    return new EmbeddedSigner({ self, trust, subsystem, disk });
+    return new WatchedSigner({ self, trust, subsystem, disk });
   }
 
   /**

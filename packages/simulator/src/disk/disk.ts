@@ -10,6 +10,7 @@ import { SimulatedNodes } from "./nodes.ts";
 /** Everything durable on a disk at one time. Only the same kind of disk can take the image back. */
 export interface DiskImage<Log = unknown> {
   readonly epoch: number;
+  readonly lastSigner: number | null;
   readonly log: Log;
   readonly checkpoints: readonly RestoredCheckpoint[];
   /** The nodes of the state tree. */
@@ -24,6 +25,10 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   /** How many retired slots of each instance are kept for lagging peers. Older slots are deleted. */
   historySlotsMax: number = Number.POSITIVE_INFINITY;
   #epoch = 0;
+  #run = 0;
+  #lastSigner: number | null = null;
+  /** The signer that becomes the {@link lastSigner} when the log is durable up to a position. */
+  #nextSigner: { readonly bootEpoch: number; readonly position: number } | null = null;
   /** The checkpoints that are still readable, oldest first. */
   #checkpoints: readonly RestoredCheckpoint[] = [];
   #nodes = new SimulatedNodes();
@@ -62,6 +67,23 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
     return this.#epoch;
   }
 
+  /** Identifies the log. Rises when the disk is erased. */
+  get run(): number {
+    return this.#run;
+  }
+
+  /** The boot epoch of the signer with which this data last served; null if none is recorded. */
+  get lastSigner(): number | null {
+    const next = this.#nextSigner;
+    return next !== null && next.position <= this.durablePosition ? next.bootEpoch : this.#lastSigner;
+  }
+
+  /** Records the {@link lastSigner} once everything written so far is durable. */
+  confirmSigner(bootEpoch: number): void {
+    this.#lastSigner = this.lastSigner;
+    this.#nextSigner = { bootEpoch, position: this.barrier() };
+  }
+
   /** The store for the nodes of the state tree, for a replica that starts now. */
   get nodes(): NodeStore {
     return this.#nodes;
@@ -80,6 +102,8 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
    * and with infinity all of them. Returns the position up to which no write was lost.
    */
   crash(kept = 0): number {
+    this.#lastSigner = this.lastSigner;
+    this.#nextSigner = null;
     const reached = this.loseWrites(kept);
     this.#nodes.crash();
     return reached;
@@ -89,6 +113,8 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   wipe(): void {
     this.crash();
     this.#epoch = 0;
+    this.#run += 1;
+    this.#lastSigner = null;
     this.replaceLog(null);
     this.#checkpoints = [];
     this.#nodes = new SimulatedNodes();
@@ -97,13 +123,15 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   /** A copy of the disk's durable contents. */
   image(): DiskImage<Log> {
     const nodes = this.#nodes.copy();
-    return { epoch: this.#epoch, log: this.copyLog(), checkpoints: this.#checkpoints, nodes };
+    const { epoch, lastSigner } = this;
+    return { epoch, lastSigner, log: this.copyLog(), checkpoints: this.#checkpoints, nodes };
   }
 
   /** Replaces the disk's contents by an image, such as an old backup. */
-  putBack({ epoch, log, checkpoints, nodes }: DiskImage<Log>): void {
+  putBack({ epoch, lastSigner, log, checkpoints, nodes }: DiskImage<Log>): void {
     this.crash();
     this.#epoch = epoch;
+    this.#lastSigner = lastSigner;
     this.replaceLog(log);
     this.#checkpoints = checkpoints;
     this.#nodes = nodes.copy();

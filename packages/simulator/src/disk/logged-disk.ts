@@ -161,7 +161,7 @@ export class LoggedDisk extends SimulatedDisk<Log> {
     const { random } = this.#options;
     const { device } = this.#stored;
     this.#onDurable = () => {};
-    if (kept === Number.POSITIVE_INFINITY) this.#finishWrites();
+    if (kept === Number.POSITIVE_INFINITY) this.finishWrites();
     // Most of the time no group is under way, so the crash waits for the beginning of the next one.
     if (random.chance(0.8)) this.#log.flush();
     const chance = kept === 0 ? random.below(10) / 10 : 0.9;
@@ -175,7 +175,7 @@ export class LoggedDisk extends SimulatedDisk<Log> {
   protected beginLog(epoch: number): void {
     this.#log.repair();
     this.#log.beginEpoch(epoch);
-    this.#finishWrites();
+    this.finishWrites();
   }
 
   protected copyLog(): Log {
@@ -251,7 +251,7 @@ export class LoggedDisk extends SimulatedDisk<Log> {
   }
 
   /** Makes all writes durable at once, as an orderly stop does. */
-  #finishWrites(): void {
+  finishWrites(): void {
     const { device } = this.#stored;
     for (;;) {
       this.#log.flush();

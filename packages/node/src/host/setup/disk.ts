@@ -4,21 +4,25 @@ import { STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
+import { holdsState } from "@destiny/core/replica/epochs/learner";
+import type { DiskPorts } from "@destiny/core/replica/epochs/machine-ports";
+import type { SignerPast } from "@destiny/core/replica/epochs/memory-origin";
 import { toHex } from "@destiny/core/wire/hex";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
 import type { SubsystemDescription, TrustedSubsystem } from "@destiny/signer/connection/subsystem";
 import { bearSigner, type SignerBirth } from "@destiny/signer/folder/signer-directory";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { firstStateOf } from "../../genesis/epoch.ts";
 import { type Genesis, instanceCountOf, preambleOf } from "../../genesis/genesis.ts";
 import { bindSubsystem, canReadmit, checkOwnSigner } from "../../genesis/open-schemes.ts";
 import { dataPath } from "../../store/file/layout.ts";
 import { Store, type StoreOptions } from "../../store/store.ts";
-import { EmbeddedFolder, pastOfSigner, type SignerPast } from "../signer/embedded-folder.ts";
-import { EmbeddedSigner } from "../signer/embedded-signer.ts";
+import { EmbeddedFolder, pastOfSigner } from "../signer/embedded-folder.ts";
+import { EmbeddedSubsystem } from "../signer/embedded-subsystem.ts";
 import { awaitOwnSigner } from "../signer/external-signer.ts";
 import type { HostOptions } from "./host-options.ts";
 import { confirmSigner, originOf } from "./old-folder.ts";
@@ -105,7 +109,7 @@ function findEmbeddedSigner({ configuration, options, failed, parts }: Opening):
     refuseLaterStore(store, epochs.at(-1) ?? genesis, directory);
     const check = (found: SubsystemDescription): void => checkOwnSigner(genesis, id, found);
     const terms = { epoch: genesis.epoch ?? 0, hasCounters, remedy, check };
-    return EmbeddedSigner.open({ ...terms, folder, store, dataDirectory, cryptography, failed });
+    return EmbeddedSubsystem.open({ ...terms, folder, store, dataDirectory, cryptography, failed });
   };
   return { past, recall: async () => folder.remembered, attach };
 }
@@ -143,10 +147,33 @@ function claimData({ directory, dataDirectory, member, epochs, genesis }: Replic
   replaceFile(path, `${member}\n`);
 }
 
-/** Brings a guest's store into an epoch. Each call is safe to repeat. */
-export async function enterAsGuest({ store }: Disk, epoch: Genesis, directory: string): Promise<void> {
-  refuseLaterStore(store, epoch, directory);
-  await store.beginEpoch(epoch.epoch ?? 0);
+/** The operations that bring a store and a signer into `epoch`, the newest epoch that the machine knows. */
+export function diskPortsOf(disk: Disk, configuration: ReplicaConfiguration, epoch: Genesis): DiskPorts {
+  const { store, signer, past } = disk;
+  const { genesis, id, directory } = configuration;
+  const { bootEpoch } = signer.description;
+  return {
+    signerEpoch: () => signer.description.preamble.configuration,
+    memoryOrigin: (advances) => originOf(configuration, store, { past, bootEpoch, advances }),
+    confirmSigner: () => confirmSigner(configuration, store, bootEpoch),
+    advanceStore() {
+      refuseLaterStore(store, epoch, directory);
+      return store.beginEpoch(epoch.epoch ?? 0);
+    },
+    advanceSigner: () => bindSubsystem(genesis, id, signer),
+    holdsState: () => holdsStateOf(epoch, store),
+  };
+}
+
+function holdsStateOf(epoch: Genesis, store: Store): boolean {
+  const firstState = firstStateOf(epoch);
+  const saved = firstState === null ? undefined : store.loadCheckpoint();
+  // The first two pages tell whether the state is a tree, and name its root.
+  const pages = [0, 1]
+    .slice(0, saved?.pageCount ?? 0)
+    .map((index) => saved?.page(index) ?? new Uint8Array(0));
+  const restored = saved === undefined ? null : { seq: saved.seq, pages };
+  return holdsState(restored, { firstState, hash: digestOf }, store.nodes);
 }
 
 function refuseLaterStore(store: Store, { epoch = 0 }: Genesis, directory: string): void {
@@ -155,24 +182,6 @@ function refuseLaterStore(store: Store, { epoch = 0 }: Genesis, directory: strin
     `the data in ${directory} is of epoch ${store.epoch}, and the handovers there lead only to epoch ${epoch}: ` +
       "copy the folder epochs/ from another replica",
   );
-}
-
-/**
- * Brings a member's store and signer into its epoch, and returns whether the member has lost its memory of
- * that epoch. Safe to repeat.
- */
-export async function enterAsMember(disk: Disk, configuration: ReplicaConfiguration): Promise<MemoryOrigin> {
-  const { store, signer, past } = disk;
-  const { genesis, id, preamble, directory } = configuration;
-  const { bootEpoch } = signer.description;
-  const advances = signer.description.preamble.configuration < preamble.configuration;
-  const memory = originOf(configuration, store, { past, bootEpoch, advances });
-  // Record the signer before it advances. Otherwise, after a crash, an advanced signer beside the new epoch's
-  // empty log would look like lost data.
-  if (advances && !memory.lost) await confirmSigner(configuration, store, bootEpoch);
-  await enterAsGuest(disk, genesis, directory);
-  await bindSubsystem(genesis, id, signer);
-  return memory;
 }
 
 /**

@@ -1,10 +1,10 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { memoryOriginOf, type SignerPast } from "@destiny/core/replica/epochs/memory-origin";
 import type { MemoryOrigin } from "@destiny/core/replica/memory-check";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { canReadmit } from "../../genesis/open-schemes.ts";
 import type { Store } from "../../store/store.ts";
-import type { SignerPast } from "../signer/embedded-folder.ts";
 import { readLastSigner, recordLastSigner } from "../signer/last-signer.ts";
 
 interface SignerFacts {
@@ -14,46 +14,21 @@ interface SignerFacts {
   readonly advances?: boolean;
 }
 
-/**
- * Decides whether a replica starts with lost memory. Memory is lost if the store is empty (the signer's
- * counters still record what was signed), or if the signer is new (records that the previous signer kept may
- * be missing). Exception in the hybrid model: an empty store beside an unused signer from `destiny init` is a
- * new replica, or a copy that never ran.
- *
- * A later epoch begins with an empty log, and its signer with counters at their start. A copy of the previous
- * epoch's folder looks the same, and must not believe its peers. So there the store counts as empty only if
- * it has never served, the signer that the description names is never new, and a signer that has yet to
- * advance counts as unused.
- */
+/** Reads from a replica's folder whether the replica starts with lost memory. */
 export function originOf(
   configuration: ReplicaConfiguration,
   store: Pick<Store, "statistics" | "loadCheckpoint">,
   { past, bootEpoch, advances = false }: SignerFacts,
 ): MemoryOrigin {
-  const { genesis, id, dataDirectory } = configuration;
-  const isFirstSigner = bootEpoch === genesis.replicas[id]?.signer.bootEpoch;
-  // A new signer has "started" if the replica crashed after the signer's first start and before its own first
-  // record.
-  const last = readLastSigner(dataDirectory);
-  const isOtherSigner = (last ?? presumedSigner(configuration, bootEpoch)) !== bootEpoch;
-  const hasNewSigner = isOtherSigner || past === "missing" || (past === "never-started" && !isFirstSigner);
-  const isHybrid = faultsOfGenesis(genesis).kind === "hybrid";
-  const isEmpty = store.statistics().liveRecords === 0 && store.loadCheckpoint() === undefined;
-  if (genesis.epoch !== undefined)
-    return {
-      lost: (hasNewSigner && !isFirstSigner) || (isEmpty && last === null && !(isHybrid && advances)),
-    };
-  const mayBeCopy = isHybrid && past === "never-started" && isFirstSigner;
-  return { lost: hasNewSigner || (isEmpty && !mayBeCopy) };
-}
-
-/**
- * The boot epoch of the signer with which the data has served, if the data folder does not record it. With a
- * signer in the folder, the folder may be from a version that recorded none, so the running signer is presumed. With
- * an external signer, the one in the description is.
- */
-function presumedSigner({ externalSigner, self }: ReplicaConfiguration, running: number): number {
-  return externalSigner === undefined ? running : self.signer.bootEpoch;
+  const { genesis, self, dataDirectory, externalSigner } = configuration;
+  return memoryOriginOf({
+    isFirstEpoch: genesis.epoch === undefined,
+    isHybrid: faultsOfGenesis(genesis).kind === "hybrid",
+    lastSigner: readLastSigner(dataDirectory),
+    isEmpty: store.statistics().liveRecords === 0 && store.loadCheckpoint() === undefined,
+    describedSigner: self.signer.bootEpoch,
+    signer: { bootEpoch, past, advances, isExternal: externalSigner !== undefined },
+  });
 }
 
 /**

@@ -3,9 +3,11 @@ import { uptime } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import type { SignerPast } from "@destiny/core/replica/epochs/memory-origin";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Binding } from "@destiny/signer/counters/binding";
 import type { ThreshSignState } from "@destiny/signer/counters/threshsign";
+import type { LogGuard, SignerFolder } from "@destiny/signer/embedded/devices";
 import { journalOwner, readSignerKey, type SignerKey } from "@destiny/signer/folder/signer-directory";
 import { GUARD_FILE, JOURNAL_FILE, readJournal } from "@destiny/signer/journal/journal";
 import { decodeHeader, HEADER_BYTES } from "@destiny/signer/journal/journal-record";
@@ -17,7 +19,7 @@ import { syncNow, writeAll } from "@destiny/system/files/writing";
 import { DirectoryLock } from "../../store/file/directory-lock.ts";
 import { withAdvice } from "../../store/file/opening-errors.ts";
 import type { LogMark } from "../../store/file/unit.ts";
-import { decodeGuard, encodeGuard, type LogGuard } from "./log-guard.ts";
+import { decodeGuard, encodeGuard } from "./log-guard.ts";
 
 /** Stands for the boot id after a failed sync of the guard. The system may then drop the guard's newest writes at any time. */
 const UNKNOWN_BOOT = "after a failed sync";
@@ -28,9 +30,6 @@ const STATE_FILE = "state.json";
 const LOG_GUARD_FILE = "counters";
 /** What a new signer has until its first start, and what the child signer of a version before 0.4.0 has left. */
 const JOURNAL_FILES = [JOURNAL_FILE, GUARD_FILE, "journal.spare", "journal.new", "socket"];
-
-/** Whether a replica's signer has run before this start. An external signer reports this when the replica connects. */
-export type SignerPast = "missing" | "never-started" | "started";
 
 /** The content of {@link STATE_FILE}. */
 interface EmbeddedState extends LogMark {
@@ -48,14 +47,12 @@ interface EmbeddedState extends LogMark {
  * The folder of an embedded signer (docs/adr/write-ahead.md). The counters are durable in the replica's log. The folder
  * has the keys, exposes an old copy of the log, and keeps the counters' values for the case that the log is lost.
  */
-export class EmbeddedFolder {
+export class EmbeddedFolder implements SignerFolder {
   readonly directory: string;
   readonly key: SignerKey;
-  /** The counters of the journal, if the signer has never run embedded. */
   readonly journal: ThreshSignState | null = null;
   /** What the signer remembers of the store. */
   readonly remembered: readonly KeptRecord[];
-  /** The newest entry of each counter; null if a power failure may have taken the newest of them. */
   readonly guardedEntries: readonly Uint8Array[] | null = null;
   readonly #lock: DirectoryLock;
   #state: EmbeddedState | null;
@@ -87,22 +84,18 @@ export class EmbeddedFolder {
     }
   }
 
-  /** The binding of the signer's last advance, if there was one. */
   get binding(): Binding | undefined {
     return (this.#state ?? this.journal)?.binding;
   }
 
-  /** The run of the log in which the signer has last had its counters. */
   get run(): number | undefined {
     return this.#state?.run;
   }
 
-  /** The oldest epoch whose counters may move. */
   get minimumEpoch(): number {
     return this.#state?.minimumEpoch ?? 0;
   }
 
-  /** Records durably that the signer runs, and that the log of this guard has its counters. */
   start(guard: LogGuard, minimumEpoch: number): void {
     const { run, position } = guard;
     withAdvice(this.directory, () => {

@@ -24,7 +24,7 @@ import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from "vit
 import { Store } from "../../store/store.ts";
 import { StopList } from "../setup/stop-list.ts";
 import { EmbeddedFolder, pastOfSigner } from "./embedded-folder.ts";
-import { EmbeddedSigner, type EmbeddedSignerOptions } from "./embedded-signer.ts";
+import { EmbeddedSubsystem, type EmbeddedSubsystemOptions } from "./embedded-subsystem.ts";
 import { recordLastSigner } from "./last-signer.ts";
 
 const KEY: SignerKey = {
@@ -57,7 +57,7 @@ afterEach(async () => {
 afterAll(() => backend.close());
 
 /** Opens a replica's folder as `openDisk` does. */
-async function open(place = home, more: Partial<EmbeddedSignerOptions> = {}) {
+async function open(place = home, more: Partial<EmbeddedSubsystemOptions> = {}) {
   const parts = new StopList();
   opened.push(parts);
   try {
@@ -72,7 +72,7 @@ async function open(place = home, more: Partial<EmbeddedSignerOptions> = {}) {
     });
     parts.onStop(() => store.close());
     const terms = { epoch: 0, hasCounters: true, remedy: "give up", check() {}, failed, ...more };
-    const signer = await EmbeddedSigner.open({ folder, store, dataDirectory, cryptography, ...terms });
+    const signer = await EmbeddedSubsystem.open({ folder, store, dataDirectory, cryptography, ...terms });
     const sign = async (seq: number, text: string, other: Partial<CertifyRequest> = {}): Promise<string> => {
       const [outcome] = await signer.certify([{ ...ask(seq, text), ...other }]);
       return outcome?.ok ? "signed" : `${outcome?.refusal}`;
@@ -133,7 +133,7 @@ async function crashesDuring(place: string, work: () => Promise<unknown>): Promi
 async function signAgain(
   place: string,
   seq: number,
-  more: Partial<EmbeddedSignerOptions> = {},
+  more: Partial<EmbeddedSubsystemOptions> = {},
 ): Promise<string> {
   const { sign, stop } = await open(place, more);
   return sign(seq, "another").finally(stop);
@@ -336,7 +336,7 @@ describe("lost data,", () => {
 });
 
 describe("an advance", () => {
-  test("starts the counters again, lasts, and never goes back", async () => {
+  test("resets the counters, survives a restart, and refuses an earlier epoch", async () => {
     const { signer, sign, enter } = await open();
     await sign(1, "a");
     await enter();

@@ -1,12 +1,7 @@
 import { crc32 } from "node:zlib";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
-import type { LogMark } from "../../store/file/unit.ts";
-
-/** The content of an embedded signer's rollback guard: how far the log has come, and the newest entry of each counter. */
-export interface LogGuard extends LogMark {
-  readonly entries: readonly Uint8Array[];
-}
+import type { LogGuard } from "@destiny/signer/embedded/devices";
 
 const CHECKSUM_BYTES = 4;
 

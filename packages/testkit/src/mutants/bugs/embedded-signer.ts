@@ -1,16 +1,38 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const SIGNER = "packages/node/src/host/signer/embedded-signer.ts";
+const SIGNER = "packages/signer/src/embedded/embedded-signer.ts";
+const SUBSYSTEM = "packages/node/src/host/signer/embedded-subsystem.ts";
 const FOLDER = "packages/node/src/host/signer/embedded-folder.ts";
 const TEST = "packages/node/src/host/signer/embedded-signer.test.ts";
 const source = "adr/write-ahead.md";
 
 /** How an embedded signer keeps its counters through crashes, old copies and lost data. */
 export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
+  "embedded-holds-nothing": {
+    title: "answers a request at once, before its counter is durable",
+    source,
+    file: SIGNER,
+    find: "position: log.urgentPosition",
+    replace: "position: 0",
+  },
+  "embedded-counters-not-restored": {
+    title: "starts with all counters at zero after a crash",
+    source,
+    file: SIGNER,
+    find: "this.#epoch >= minimumEpoch",
+    replace: "this.#epoch > minimumEpoch",
+  },
+  "embedded-advance-in-memory": {
+    title: "does not record an advance in its folder, and restarts in the previous epoch",
+    source,
+    file: SIGNER,
+    find: "folder.advance(next);",
+    changes: true,
+  },
   "embedded-answers-early": {
     title: "releases a certificate before its counter is durable",
     source,
-    file: SIGNER,
+    file: SUBSYSTEM,
     find: "store.whenDurable(store.urgentPosition), ",
     test: [TEST, "a certificate leaves only when"],
   },
@@ -18,7 +40,8 @@ export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "writes the rollback guard only at the start, and so accepts an old copy of the data",
     source,
     file: SIGNER,
-    find: "signer.#noteGuard();",
+    find: "this.#noteGuard();\n    this.release(",
+    replace: "this.release(",
     test: [TEST, "of the data is refused"],
   },
   "embedded-guard-trusted-after-boot": {
@@ -33,7 +56,7 @@ export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "writes the counters into a new log that drops them when it enters the signer's epoch",
     source,
     file: SIGNER,
-    find: "await store.beginEpoch(this.#epoch);",
+    find: "yield log.beginEpoch(this.#epoch);",
     replace: ";",
     test: [TEST, "in a later epoch"],
   },
@@ -41,7 +64,7 @@ export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "reads its counters from a log in which another signer has overwritten them",
     source,
     file: SIGNER,
-    find: "(readLastSigner(dataDirectory) ?? bootEpoch) === bootEpoch",
+    find: "(readLastSigner() ?? bootEpoch) === bootEpoch",
     replace: "true",
     test: [TEST, "of a replaced signer"],
   },

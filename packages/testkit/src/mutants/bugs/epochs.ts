@@ -3,9 +3,10 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const SOURCE = "docs/adr/epochs.md";
 const EPOCH_STATE = "packages/core/src/replica/epochs/epoch-state.ts";
 const LIES = "packages/testkit/src/epochs/lies.test.ts";
+const STEPS = "packages/core/src/replica/epochs/machine-steps.ts";
 const LEARNER = "packages/core/src/replica/epochs/learner.ts";
 
-/** Those that `destiny check --changes` has to notice. */
+/** Bugs that `destiny check --changes` has to notice. */
 const SIMULATED = plant("single-hybster", 3, {
   "epoch-rest-of-batch": {
     title: "executes the requests that follow the last Ready in its batch",
@@ -116,6 +117,32 @@ const SIMULATED = plant("single-hybster", 3, {
     file: EPOCH_STATE,
     find: " || readyOf(request)?.change !== pending.digest",
   },
+  "epoch-step-not-resumed": {
+    title: "advances the store after the signer, and not at all after a crash between the two",
+    source: SOURCE,
+    file: STEPS,
+    find: "yield disk.advanceStore();\n  yield disk.advanceSigner();",
+    replace: "yield disk.advanceSigner();\n  if (signerAdvances || memory.lost) yield disk.advanceStore();",
+  },
+  "epoch-step-keeps-keys": {
+    title: "keeps its former keys after a rotation, and so takes itself for a former member",
+    source: SOURCE,
+    file: STEPS,
+    find: "yield ports.promoteNextKeys();",
+  },
+  "epoch-step-leaves-early": {
+    title: "removes a former member at the handover, before the new members have the state",
+    source: SOURCE,
+    file: STEPS,
+    find: "ownEpoch < currentEpoch - 1",
+    replace: "ownEpoch < currentEpoch",
+  },
+  "epoch-step-stays-learner": {
+    title: "never starts the replica of a member that has fetched the state",
+    source: SOURCE,
+    file: STEPS,
+    find: "else run.queue(this.restart());",
+  },
   "epoch-anchor-unchecked": {
     title: "believes a checkpoint without a certificate: one member makes leavers delete the final state",
     source: "L13",
@@ -126,7 +153,7 @@ const SIMULATED = plant("single-hybster", 3, {
   },
 });
 
-/** Those of code that the simulator does not run, and those that chance does not reach. */
+/** Bugs in code that the simulator does not run, or that random plans do not reach. */
 const TESTED = plant("destiny", 3, {
   "epoch-own-keys": {
     title: "verifies a handover with the keys that the handover itself names",
