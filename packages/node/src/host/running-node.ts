@@ -75,6 +75,7 @@ export class RunningNode implements RunningReplica {
   readonly #backfillServer = new BackfillServer({
     epoch: () => this.#knownEpochs.current,
     log: () => this.#disk?.store.auditLog,
+    share: () => this.#current?.run.links.background,
   });
   readonly #steps = new MachineSteps(this.#machinePorts());
   #configuration: ReplicaConfiguration;

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
+import type { BackgroundShare } from "@destiny/core/link/background-share";
 import { toDigest } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
@@ -9,10 +10,17 @@ import { clusterOf, type Genesis } from "../../genesis/genesis.ts";
 import type { AuditLog, SlotExtent } from "../../store/audit/audit-log.ts";
 import { openRequest } from "../export/export-protocol.ts";
 import { readRequest, withSocketTimeout } from "../export/export-server.ts";
-import { BACKFILL_BYTES_MAX, BACKFILL_SLOTS_MAX, encodeSlotList, type ListedSlot } from "./slot-list.ts";
+import {
+  BACKFILL_BYTES_MAX,
+  BACKFILL_BYTES_PER_MILLI,
+  BACKFILL_SLOTS_MAX,
+  encodeSlotList,
+  type ListedSlot,
+} from "./slot-list.ts";
 
 const REQUEST_TIMEOUT_MILLIS = 5_000;
-const ANSWER_TIMEOUT_MILLIS = 60_000;
+const ANSWER_TIMEOUT_MILLIS = 60_000 + BACKFILL_BYTES_MAX / BACKFILL_BYTES_PER_MILLI;
+const POLL_MILLIS = 20;
 /** How long a request waits for this machine to learn of the epoch that makes the sender a member. */
 const MEMBER_WAIT_MILLIS = 1_000;
 /** The time after the end of an answer in which the same member gets no other answer. */
@@ -26,6 +34,8 @@ export interface BackfillServerOptions {
   /** The newest epoch that the machine knows. Only its members are answered. */
   readonly epoch: () => Genesis;
   readonly log: () => Log | null | undefined;
+  /** The share of background traffic on the links of the running epoch. */
+  readonly share: () => BackgroundShare | undefined;
 }
 
 /** Sends the last slots of an ended epoch to a member of the next epoch that has not executed them. */
@@ -55,7 +65,11 @@ export class BackfillServer {
     admitted();
     this.#nextAnswerAt.set(key, Number.POSITIVE_INFINITY);
     try {
-      await withSocketTimeout(ANSWER_TIMEOUT_MILLIS, socket, send(log, last, socket, signal));
+      await withSocketTimeout(
+        ANSWER_TIMEOUT_MILLIS,
+        socket,
+        send({ log, last, share: this.#options.share }, socket, signal),
+      );
     } finally {
       this.#nextAnswerAt.set(key, runningMillis() + PAUSE_MILLIS);
     }
@@ -68,7 +82,7 @@ export class BackfillServer {
   ): Promise<number | null> {
     const end = runningMillis() + MEMBER_WAIT_MILLIS;
     let tried: Genesis | undefined;
-    for (; runningMillis() < end; await setTimeout(20, undefined, { signal })) {
+    for (; runningMillis() < end; await setTimeout(POLL_MILLIS, undefined, { signal })) {
       const epoch = this.#options.epoch();
       if (epoch === tried) continue;
       tried = epoch;
@@ -80,7 +94,8 @@ export class BackfillServer {
   }
 }
 
-async function send(log: Log, last: number, socket: TLSSocket, signal: AbortSignal): Promise<void> {
+/** The last slots of the log, newest first. */
+async function listSlots(log: Log, last: number, signal: AbortSignal): Promise<(ListedSlot & SlotExtent)[]> {
   const listed: (ListedSlot & SlotExtent)[] = [];
   let [bytes, yieldedAt] = [0, 0];
   for (const extent of log.extentsBackFrom(last)) {
@@ -93,9 +108,21 @@ async function send(log: Log, last: number, socket: TLSSocket, signal: AbortSign
     yieldedAt = bytes;
     await setImmediate(undefined, { signal });
   }
+  return listed;
+}
+
+async function send(
+  { log, last, share }: { log: Log; last: number } & Pick<BackfillServerOptions, "share">,
+  socket: TLSSocket,
+  signal: AbortSignal,
+): Promise<void> {
+  const listed = await listSlots(log, last, signal);
   socket.write(encodeSlotList(listed));
-  for (const extent of listed)
+  for (const extent of listed) {
+    while (share()?.allows(socket) === false) await setTimeout(POLL_MILLIS, undefined, { signal });
+    share()?.onBackgroundSent(socket, extent.length);
     if (!socket.write(recordsOf(log, extent))) await once(socket, "drain", { signal });
+  }
   await once(socket.end(), "close", { signal });
 }
 

@@ -4,11 +4,12 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createServer, type TLSSocket } from "node:tls";
 import { present } from "@destiny/core/kernel/invariant";
+import { BackgroundShare } from "@destiny/core/link/background-share";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { ExportBed } from "@destiny/testkit/node/export-bed";
-import { afterAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { clusterOf } from "../../genesis/genesis.ts";
 import { AuditLog } from "../../store/audit/audit-log.ts";
 import { BACKFILL_PROTOCOL } from "../../transport/clients/options.ts";
@@ -58,9 +59,9 @@ function logOf(
   return log;
 }
 
-function honest(slots = [1, 2, 3, 4, 5, 6, 7, 8, 9]): Serve {
+function honest(slots = [1, 2, 3, 4, 5, 6, 7, 8, 9], share?: BackgroundShare): Serve {
   const log = logOf(slots);
-  const server = new BackfillServer({ epoch: () => next, log: () => log });
+  const server = new BackfillServer({ epoch: () => next, log: () => log, share: () => share });
   return (socket) => server.accept(socket, () => undefined);
 }
 
@@ -150,4 +151,19 @@ test("no slot of the newest epoch is sent, so a member that has been removed sin
   const members = [honest([8, 9, 10]), honest([8, 9, 10]), down];
   expect(await fetchFrom(members, { hole: { after: 3, last: 10 } })).toBeNull();
   expect(await fetchFrom(members)).toMatchObject({ first: 8 });
+});
+
+test("on saturated links a member sends records only as its background share allows, and counts them", async () => {
+  const share = new BackgroundShare({ areSaturated: true });
+  const allows = vi.spyOn(share, "allows").mockReturnValue(false);
+  const counted = vi.spyOn(share, "onBackgroundSent");
+  const timeouts = { listMillis: 60_000, recordsMillis: 60_000 };
+  const fetching = fetchFrom([honest(undefined, share), honest(undefined, share), down], { timeouts });
+
+  await vi.waitUntil(() => allows.mock.calls.length > 4, 60_000);
+  expect(counted).not.toHaveBeenCalled();
+  allows.mockRestore();
+
+  expect(await fetching).toEqual(WHOLE);
+  expect(counted).toHaveBeenCalledWith(expect.anything(), recordsOf(9).length);
 });

@@ -3,6 +3,7 @@ import { fingerprintOf } from "@destiny/client/links/open-tls";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
+import { runningMillis } from "@destiny/system/time/running-time";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { clusterOf, type Genesis, type GenesisReplica } from "../../genesis/genesis.ts";
 import type { Hole } from "../../store/audit/audit-log.ts";
@@ -10,9 +11,15 @@ import { dialClientPort } from "../../transport/clients/dial-port.ts";
 import { BACKFILL_PROTOCOL } from "../../transport/clients/options.ts";
 import { ByteQueue } from "../export/byte-queue.ts";
 import { encodeRequest } from "../export/export-protocol.ts";
-import { commonLength, type ListedSlot, readBytes, readSlotList } from "./slot-list.ts";
+import {
+  BACKFILL_BYTES_PER_MILLI,
+  commonLength,
+  type ListedSlot,
+  readBytes,
+  readSlotList,
+} from "./slot-list.ts";
 
-/** How long the lists of all members may take, and the records of one member. */
+/** How long the lists of all members may take, and how far one member's records may fall behind the least rate. */
 const TIMEOUTS = { listMillis: 3_000, recordsMillis: 10_000 };
 
 export interface FetchSlotsOptions {
@@ -60,9 +67,7 @@ export async function fetchSlots(options: FetchSlotsOptions): Promise<FetchedSlo
     if (oldest === undefined || wanted[0]?.slot !== hole.last) return null;
     const first = wanted.length < agreed.length ? hole.after + 1 : oldest.slot;
     for (const source of sources.filter(({ slots }) => commonLength(wanted, slots) === wanted.length)) {
-      const late = setTimeout(source.close, timeouts.recordsMillis);
-      const records = await readRecords(source.queue, wanted).catch(() => null);
-      clearTimeout(late);
+      const records = await readRecords(source, wanted, timeouts.recordsMillis).catch(() => null);
       if (records !== null) return { first, records };
     }
     return null;
@@ -131,10 +136,17 @@ function longestAgreedList(sources: readonly Source[], count: number): readonly 
 }
 
 /** Reads the records of the listed slots, and returns them oldest first. Null if one does not have its digest. */
-async function readRecords(queue: ByteQueue, slots: readonly ListedSlot[]): Promise<Uint8Array | null> {
+async function readRecords(
+  { queue, close }: Source,
+  slots: readonly ListedSlot[],
+  graceMillis: number,
+): Promise<Uint8Array | null> {
   const parts: Uint8Array[] = [];
+  let deadline = runningMillis() + graceMillis;
   for (const { length, digest } of slots) {
-    const records = await readBytes(queue, length);
+    deadline += length / BACKFILL_BYTES_PER_MILLI;
+    const late = setTimeout(close, Math.max(0, deadline - runningMillis()));
+    const records = await readBytes(queue, length).finally(() => clearTimeout(late));
     if (digestOf(records) !== digest) return null;
     parts.push(records);
   }
