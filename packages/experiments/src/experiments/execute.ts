@@ -58,8 +58,9 @@ export async function execute({ courses, ...execution }: Execution): Promise<voi
     running.size === 0 || reserved + memoryOf(scenario) <= MEMORY_BYTES;
   const byCost = [...courses].sort((a, b) => b.weight - a.weight);
   const running = new Map<string, Promise<void>>();
+  const ended = new AbortController();
   const aborted = new Promise<never>((_, reject) => {
-    signal.addEventListener("abort", () => reject(signal.reason), { once: true });
+    signal.addEventListener("abort", () => reject(signal.reason), { once: true, signal: ended.signal });
   });
   aborted.catch(() => undefined);
 
@@ -92,7 +93,7 @@ export async function execute({ courses, ...execution }: Execution): Promise<voi
   for (;;) {
     signal.throwIfAborted();
     while (running.size < jobs && !isTimeUp?.() && startOne());
-    if (running.size === 0) return;
+    if (running.size === 0) return ended.abort();
     await Promise.race([aborted, ...running.values()]);
   }
 }
