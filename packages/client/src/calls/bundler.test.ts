@@ -291,18 +291,23 @@ test("a lost reply that no later request explains still says that the key is in 
   await expect(reply).rejects.toThrow(SupersededError);
 });
 
-test("under overload an operation that waits too long for its turn is refused before its deadline", async () => {
-  const client = fakeClient();
-  const bundler = new Bundler(client, { waitMillisMax: 5 });
-  const settled = Promise.allSettled(Array.from({ length: 12 }, () => bundler.execute(QUERY, PATIENT)));
-  await new Promise((resolve) => setTimeout(resolve, 30));
-  client.calls[0]?.answer();
-  expect((await settled).slice(10)).toMatchObject([
-    { status: "fulfilled" },
-    { reason: { name: "OverloadedError" } },
-  ]);
-  expect(client.calls).toHaveLength(1);
-});
+test.each([
+  [128, 0],
+  [268, 1],
+])(
+  "of %i operations that wait beyond the limit, %i are refused before their deadline",
+  async (length, count) => {
+    const client = fakeClient();
+    const bundler = new Bundler(client, { waitMillisMax: 5 });
+    const refused: string[] = [];
+    for (let i = 0; i < length; i += 1)
+      bundler.execute(QUERY, PATIENT).catch((error: Error) => refused.push(error.name));
+    await new Promise((resolve) => setTimeout(resolve, 30));
+    client.calls[0]?.answer();
+    await turn();
+    expect(refused).toEqual(Array(count).fill("OverloadedError"));
+  },
+);
 
 test("an urgent operation is sent before those that wait", async () => {
   const client = fakeClient();

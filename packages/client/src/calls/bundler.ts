@@ -20,6 +20,8 @@ const OPERATION_OVERHEAD_BYTES = 8;
 const RESULT_OVERHEAD_BYTES = 64;
 /** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
 const BUNDLES_MAX = 8;
+/** `waitMillisMax` applies to a queue with more operations or bytes. A shorter one is normal for callers that await their replies. */
+const SHORT_QUEUE = { operations: 256, bytes: 4_194_304 };
 const REPLY_LOST_MESSAGE = `the reply was lost, and replicas keep only the last ${CLIENT_BYTES_MAX} bytes of a client's results`;
 const NO_LIMITS: Readonly<Record<"bytes" | "bundleBytes" | "replyMicros", number>> = {
   bytes: Number.POSITIVE_INFINITY,
@@ -51,7 +53,7 @@ export interface ExecuteOptions {
 /** Options of a {@link Bundler}. */
 export interface BundlerOptions {
   /**
-   * Maximum time in the queue. Operations that would be or have been queued for longer are rejected
+   * Maximum time in a long queue. Operations that would be or have been queued for longer are rejected
    * with {@link OverloadedError}. If absent, operations wait until their deadline.
    */
   readonly waitMillisMax?: number;
@@ -167,9 +169,13 @@ export class Bundler {
     const refusal = this.#backlog.refusalOf(
       this.#queue.size,
       deadlineMillis * 1000,
-      this.#waitMillisMax * 1000,
+      this.#isQueueLong ? this.#waitMillisMax * 1000 : Number.POSITIVE_INFINITY,
     );
     if (refusal !== null) throw refusal;
+  }
+
+  get #isQueueLong(): boolean {
+    return this.#queue.size > SHORT_QUEUE.operations || this.#backlog.bytes > SHORT_QUEUE.bytes;
   }
 
   *#waitingInOrder(): Iterable<PendingOperation> {
@@ -329,7 +335,7 @@ export class Bundler {
     const now = this.#timing.runningMillis();
     if (this.#isBacklogged) this.#backlog.onServed({ bytes, count }, this.#queue.size, now * 1000);
     for (const each of this.#queue) {
-      if (now - each.since <= limit) return;
+      if (now - each.since <= limit || !this.#isQueueLong) return;
       this.#reject(
         each,
         new OverloadedError(

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { HttpGateway } from "../http-gateway.ts";
 import { DropPacer, LoadLimit } from "./load-limit.ts";
 
@@ -67,3 +67,19 @@ test("the status answers while commands are refused, and the refusal names its l
   finish[0]?.();
   await slow;
 });
+
+test.each([SMALL, LARGE])(
+  "after requests of %j that took 6.2 s, a refusal says Retry-After: 7",
+  (request) => {
+    const clock = vi.spyOn(performance, "now").mockReturnValue(0);
+    onTestFinished(() => clock.mockRestore());
+    const limit = new LoadLimit(256);
+    const admitted = fill(limit, request, "192.0.2.1");
+    clock.mockReturnValue(6_200);
+    for (const free of admitted) free();
+    fill(limit, request, "192.0.2.1");
+    expect(() => limit.admit(request, "192.0.2.1")).toThrow(
+      expect.objectContaining({ headers: { "Retry-After": "7" } }),
+    );
+  },
+);

@@ -11,6 +11,9 @@ const SMALL_BODY_BYTES = 16_384;
 const DROPPED_BYTES_PER_MILLI = 33_554;
 /** Longest wait before the body of a refused request is read. */
 const DROP_DELAY_MAX_MILLIS = 10_000;
+/** One request in this many is timed, and the last few times are kept. */
+const TIMED_EVERY = 32;
+const TIMES_KEPT = 5;
 
 type Request = Pick<IncomingMessage, "headers">;
 
@@ -19,6 +22,9 @@ export class LoadLimit {
   readonly #requestsMax: number;
   readonly #requests: AddressShares;
   readonly #bodyBytes = new AddressShares(BODY_BYTES_MAX);
+  readonly #requestTimes = new HoldingTimes();
+  readonly #bodyTimes = new HoldingTimes();
+  #admitted = 0;
 
   constructor(requestsMax: number) {
     this.#requestsMax = requestsMax;
@@ -30,17 +36,39 @@ export class LoadLimit {
     if (!this.#requests.hasRoom(address)) {
       throw busyError(
         `${this.#requestsMax} requests under way (limits.httpCommandsMax in replica.json, or --requests-max of destiny gateway)`,
+        this.#requestTimes,
       );
     }
     const bytes = countedBytes(request);
-    if (bytes === 0) return this.#requests.take(address);
-    if (!this.#bodyBytes.hasRoom(address, bytes))
-      throw busyError(`${BODY_BYTES_MAX} bytes of request bodies under way`);
-    const freeRequest = this.#requests.take(address);
-    const freeBytes = this.#bodyBytes.take(address, bytes);
+    if (bytes > 0 && !this.#bodyBytes.hasRoom(address, bytes))
+      throw busyError(`${BODY_BYTES_MAX} bytes of request bodies under way`, this.#bodyTimes);
+    const free = this.#requests.take(address);
+    const freeRequest = this.#admitted % TIMED_EVERY === 0 ? this.#requestTimes.timed(free) : free;
+    this.#admitted += 1;
+    if (bytes === 0) return freeRequest;
+    const freeBytes = this.#bodyTimes.timed(this.#bodyBytes.take(address, bytes));
     return () => {
       freeRequest();
       freeBytes();
+    };
+  }
+}
+
+/** How long requests have recently held their places. In that time the requests that are now under way end. */
+class HoldingTimes {
+  #millis: number[] = [];
+
+  /** The median in whole seconds, at least 1. A single long poll does not change it. */
+  get seconds(): number {
+    const median = [...this.#millis].sort((a, b) => a - b)[(this.#millis.length - 1) >> 1] ?? 0;
+    return Math.max(1, Math.ceil(median / 1_000));
+  }
+
+  timed(free: () => void): () => void {
+    const begun = performance.now();
+    return () => {
+      this.#millis = [...this.#millis, performance.now() - begun].slice(-TIMES_KEPT);
+      free();
     };
   }
 }
@@ -72,11 +100,11 @@ function countedBytes({ headers }: Request): number {
   return bytes > SMALL_BODY_BYTES ? Math.min(bytes, VALUE_BYTES_MAX) : 0;
 }
 
-function busyError(limit: string): HttpError {
+function busyError(limit: string, { seconds }: HoldingTimes): HttpError {
   return new HttpError(
     503,
     "busy",
     `This address has reached its share of the gateway's limit of ${limit}.`,
-    { "Retry-After": "1" },
+    { "Retry-After": String(seconds) },
   );
 }
