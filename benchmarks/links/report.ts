@@ -68,14 +68,17 @@ export function scenarioTexts(runs: readonly Run[]): string[] {
   return [...compared, ...runs.flatMap(overloadText)];
 }
 
-function overloadText({ overload, system, replicas, seconds, perSecond }: Run): string[] {
+function overloadText({ overload, system, replicas, seconds, perSecond, failures }: Run): string[] {
   if (overload === undefined) return [];
   const { peakPerSecond, replicaMegabytes, clientMegabytes, backlogSeconds, recoverySeconds } = overload;
-  const growth = (megabytes: readonly number[]): string => `from ${megabytes[0]} to ${megabytes.at(-1)} MB`;
+  const growth = (megabytes: readonly number[]): string =>
+    `from ${megabytes[0]} to ${megabytes.at(-1)} MB (${megabytes[1]} at half time)`;
+  const { OVERLOADED: refused = 0, ...others } = failures;
   const recovery =
     recoverySeconds === null ? "not normal a minute" : `normal ${recoverySeconds.toFixed(1)} s`;
   return [
     `Offered ${OVERLOAD_FACTOR} times the links' rate for ${seconds} s, ${replicas} replicas of \`${system}\` keep ${(perSecond / peakPerSecond).toFixed(2)} of their peak throughput. ` +
+      `${refused} puts are refused as not executed, and ${sumOf(Object.values(others))} fail otherwise. ` +
       `A replica's memory grows ${growth(replicaMegabytes)}, and the clients' ${growth(clientMegabytes)}. ` +
       `The backlog takes ${backlogSeconds.toFixed(1)} s, and latency is ${recovery} later.`,
   ];

@@ -286,6 +286,8 @@ export class SessionClient {
         const content = decodeClientMessage(bytes, digestOf);
         if (content.type === "submit")
           this.#cluster.world.listen(this.#place.address, content.request.client);
+        if (content.type === "inquire")
+          this.#cluster.world.listen(this.#place.address, content.inquiry.client);
         this.#cluster.world.network.send({
           from: this.#place.address,
           to,

@@ -14,7 +14,7 @@ const ADVICE_MICROS: Micros = 3_000_000;
 interface ChoiceOptions extends Pick<SessionOptions, "faults" | "leavesSlow" | "followsAdvice"> {
   /** A byte that differs among clients. */
   readonly seed: number;
-  readonly window: Pick<SendWindow, "servedBytes">;
+  readonly window: Pick<SendWindow, "servedBytes" | "replyMicros">;
 }
 
 /**
@@ -107,6 +107,8 @@ export class CoordinatorChoice {
 
   #reviewAdvice(home: ReplicaId, now: Micros): void {
     if (this.isAdvisedMove && now - this.#followedAt > ADVICE_MICROS) this.#preferredReplica = null;
+    // While replies are this slow, a lower rate is due to the links and not to the caller.
+    if (this.#options.window.replyMicros > 4 * SLOW_LATENCY) return;
     if (!this.#gathering.check(this.#options.window.servedBytes, now)) return;
     this.#home = null;
     this.#aimAt(home);

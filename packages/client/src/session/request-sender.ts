@@ -52,6 +52,18 @@ export class RequestSender {
     return this.#inquirable.get(replica) !== false;
   }
 
+  takesInquiries(replica: ReplicaId): boolean {
+    return this.#inquirable.has(replica);
+  }
+
+  /** Asks for a permit to send this many bytes. With 0, withdraws that. */
+  askPermit(replica: ReplicaId, uploadBytes: number): void {
+    const { port, signer, links } = this.#parts;
+    const inquiry = { client: signer.client, isOverdue: false, requests: [], uploadBytes };
+    if (links.isUp(replica) && this.takesInquiries(replica))
+      port.send(replica, encodeClientMessage({ type: "inquire", inquiry }));
+  }
+
   /** Called when a link has closed. The replica may return with another version. */
   onLinkDown(replica: ReplicaId): void {
     this.#inquirable.delete(replica);

@@ -4,6 +4,7 @@ import type { Request } from "@destiny/core/wire/request";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 import { OverloadedError } from "../client-errors.ts";
+import { Backlog } from "./backlog.ts";
 
 const IDLE = { wait: 0, batchBytes: 0, isProgressing: false };
 const WORKING = { ...IDLE, isProgressing: true };
@@ -185,3 +186,131 @@ test("a burst that takes three quarters of its deadline is served whole", () => 
   stage.offer(0, 6, 0);
   expect([...stage.settled.values()].flat().filter(({ ok }) => ok)).toHaveLength(1 + 120);
 });
+
+test("a backlog of 512 MiB refuses a call although no rate is known", () => {
+  const backlog = new Backlog({ items: () => [], replyMicros: () => 0, deadlineOf: () => 0, refuse() {} });
+  const refusals = [2 ** 29 - 1, 2 ** 29].map((bytes) => {
+    backlog.bytes = bytes;
+    return backlog.refusalOf(1, 1e9);
+  });
+  expect(refusals).toEqual([null, expect.any(OverloadedError)]);
+});
+
+test.each([
+  [1, 32_768],
+  [40_000, 40_000],
+])("a coordinator's batches of %i bytes give bundles of %i", (batchBytes, expected) => {
+  const { window } = new Stage().session;
+  window.onReport({ ...IDLE, batchBytes }, 0);
+  window.onAnswered({ bytes: 1e6, sentAt: 0, servedBefore: 0 }, 1_000);
+  expect(window.bundleBytes).toBe(expected);
+});
+
+test("f witnesses do not keep a client at a silent coordinator", () => {
+  const stage = new Stage();
+  stage.put();
+  for (let second = 0; second < 4; second += 1) {
+    stage.pass(1_000);
+    stage.tell(2, { queue: WORKING });
+  }
+  expect(stage.session.coordinator).not.toBe(0);
+});
+
+/** Lets the coordinator answer `count` requests, each after this many seconds. */
+function answerSlowly(stage: Stage, count: number, seconds: number): void {
+  for (let i = 0; i < count; i += 1) {
+    const request = stage.put();
+    for (let second = 0; second < seconds; second += 1) {
+      stage.pass(1_000);
+      stage.tell(stage.session.coordinator ?? 0, { queue: WORKING });
+    }
+    stage.takeSent();
+    stage.answer(request);
+  }
+}
+
+test("after replies of 6 s a client asks after 4 s", () => {
+  const stage = new Stage();
+  answerSlowly(stage, 20, 6);
+  stage.put();
+  stage.pass(4_000);
+  expect(stage.takeKinds()).toEqual(["inquire 0"]);
+});
+
+test.each([
+  [5e6, 2],
+  [20e6, 0],
+])(
+  "with replies within %i µs and a long request in flight, advice for replica 2 leaves the client at %i",
+  (micros, coordinator) => {
+    const stage = new Stage();
+    stage.put();
+    stage.session.window.replyMicros = micros;
+    stage.tell(0, { moveTo: 2 });
+    expect(stage.session.coordinator).toBe(coordinator);
+  },
+);
+
+test("a client that has spread stays when its rate falls because replies are slow", () => {
+  const stage = new Stage();
+  stage.tell(0, { moveTo: 2 });
+  stage.takeSent();
+  answerSlowly(stage, 10, 2);
+  answerSlowly(stage, 4, 6);
+  expect(stage.session.coordinator).toBe(2);
+});
+
+const LONG = [new Uint8Array(100_000)];
+
+/** A client without a recent reply, which has asked for a permit. */
+function asking(deadlineMillis: number, assigns = true): [Stage, number] {
+  const stage = new Stage(assigns);
+  stage.pass(10_000);
+  const ticket = stage.submitAll(LONG, deadlineMillis);
+  expect(stage.takeKinds()).toEqual(["inquire 0"]);
+  return [stage, ticket];
+}
+
+test("a first long request waits for the coordinator's permit, and later ones only while permits are contended", () => {
+  const [stage] = asking(30_000);
+  stage.tell(1, { uploadWait: 0 });
+  expect(stage.takeKinds()).toEqual([]);
+  stage.tell(0, { uploadWait: 0 });
+  stage.answer(stage.takeRequest());
+  stage.submitAll(LONG);
+  stage.answer(stage.takeRequest());
+  stage.tell(0, { queue: { ...IDLE, isContended: true } });
+  stage.submitAll(LONG);
+  expect(stage.takeKinds()).toEqual(["inquire 0"]);
+});
+
+test("a call whose permit would come too late is refused unsigned, with the coordinator's wait", () => {
+  const [stage, ticket] = asking(30_000);
+  stage.tell(0, { uploadWait: 60e6 });
+  expect(stage.error(ticket)).toMatchObject({ name: "OverloadedError", retryAfterMillis: 60_000 });
+  expect(stage.takeSent()).toMatchObject([{ message: { inquiry: { uploadBytes: 0 } } }]);
+});
+
+test("a coordinator that is silent about a permit gets the request after 2 s", () => {
+  const [stage] = asking(30_000);
+  stage.pass(2_000);
+  expect(stage.takeKinds()).toContain("submit 0");
+});
+
+test.each([
+  ["assign 1", 24, true],
+  ["submit 0", 120, false],
+])(
+  "a coordinator that makes every call fail causes %s after one to two times %i s",
+  (kind, least, assigns) => {
+    const [stage] = asking(30_000, assigns);
+    let seconds = 0;
+    for (; seconds < 300 && !stage.takeKinds().includes(kind); seconds += 1) {
+      stage.tell(0, { uploadWait: 1e9 });
+      stage.pass(1_000);
+      stage.submitAll(LONG, 30_000);
+    }
+    expect(seconds).toBeGreaterThanOrEqual(least);
+    expect(seconds).toBeLessThanOrEqual(2 * least);
+  },
+);

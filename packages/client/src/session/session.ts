@@ -28,7 +28,8 @@ import { BusyPause, RetrySchedule, RetryStep } from "./retry-schedule.ts";
 import type { SendWindow } from "./send-window.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./session-port.ts";
 import type { Submission } from "./submission.ts";
-import { Submissions } from "./submissions.ts";
+import { SHORT_BYTES_MAX, Submissions } from "./submissions.ts";
+import { UploadPermit } from "./upload-permit.ts";
 import { Witnesses } from "./witnesses.ts";
 
 const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another key";
@@ -54,6 +55,7 @@ export class Session {
   readonly #sender: RequestSender;
   readonly #retrySchedule: RetrySchedule;
   readonly #retries: Retries;
+  readonly #permit: UploadPermit;
   readonly #busyPause: BusyPause;
   readonly #pastTimestamps: PastTimestamps;
   readonly #coordinatorChoice: CoordinatorChoice;
@@ -80,6 +82,8 @@ export class Session {
     };
     this.#sender = new RequestSender(parts);
     this.#retries = new Retries({ ...parts, sender: this.#sender, witnesses: new Witnesses(options) });
+    const moveTo = this.#moveTo.bind(this);
+    this.#permit = new UploadPermit({ ...options, ...parts, sender: this.#sender, seed, moveTo });
     this.#pastTimestamps = new PastTimestamps(options.faults);
     const choice = { ...options, seed, window: this.window };
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
@@ -164,15 +168,18 @@ export class Session {
     const { latest, assigns } = notice;
     this.#coordination.hintChoice(replica, assigns);
     this.#retries.onNotice(replica, notice, now);
-    if (replica === this.coordinator) this.#onCoordinatorNotice(notice, now);
+    if (replica === this.coordinator) this.#onCoordinatorNotice(replica, notice, now);
     this.#signer.reservation?.pass(latest);
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
     if (this.#pastTimestamps.isInDoubt(this.#signer.timestamps.upcoming)) this.#links.dialAll();
     this.#advance(now);
+    this.#permit.returnUnused();
   }
 
-  #onCoordinatorNotice({ crowded, queue, moveTo }: Notice, now: Micros): void {
+  #onCoordinatorNotice(from: ReplicaId, notice: Notice, now: Micros): void {
+    const { crowded, queue, moveTo } = notice;
+    this.#permit.onNotice(from, notice, now);
     if (crowded) this.#coordinatorChoice.crowded();
     if (moveTo !== undefined) this.#coordinatorChoice.advised(moveTo, now);
     if (queue !== undefined) this.window.onReport(queue, now);
@@ -227,6 +234,7 @@ export class Session {
       this.#links.dialAll();
     }
     this.#retries.tick(now);
+    this.#permit.tick(now);
     this.#advance(now);
   }
 
@@ -326,7 +334,9 @@ export class Session {
     now: Micros,
   ): void {
     this.#retries.onAnswered(submission, now);
-    if (this.#nextCoordinator === null) this.#coordinatorChoice.answered(submission.sentAt, now);
+    if (submission.bytes > SHORT_BYTES_MAX) this.#permit.onAnswered(submission, now);
+    if (this.#nextCoordinator === null)
+      this.#coordinatorChoice.answered(submission.sentAt - submission.heldMicros, now);
     this.#signer.timestamps.accepted();
     this.#submissions.accept(submission, toVerifiedReply(reply, proof), now);
   }
@@ -353,7 +363,8 @@ export class Session {
     if (this.#options.isDraining === true)
       return this.#submissions.underWay ? undefined : this.#port.drained?.();
     if (this.#busyPause.active || this.#nextCoordinator !== null) return;
-    for (const submission of this.#submissions.admit(this.#signer, now)) this.#sender.sendNew(submission);
+    for (const submission of this.#submissions.admit(this.#signer, this.#permit, now))
+      this.#sender.sendNew(submission);
   }
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
@@ -374,7 +385,7 @@ export class Session {
     const { deadline } = this.#submissions;
     const trimAt = this.#links.trim(this.#onlyLink(now), now);
     const at = Math.min(deadline, this.#retrySchedule.at, this.#busyPause.until, this.#dialAllAt, trimAt);
-    const next = signs > now ? Math.min(at, signs) : at;
+    const next = Math.min(at, this.#permit.at, signs > now ? signs : at);
     if (next !== Number.POSITIVE_INFINITY) this.#port.wake(next);
   }
 

@@ -12,7 +12,13 @@ import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts"
 import { Submission } from "./submission.ts";
 
 /** A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs no room in the window. */
-const SHORT_BYTES_MAX = 1_024;
+export const SHORT_BYTES_MAX = 1_024;
+/** A request up to this size needs no permit. It fits in the first round trip of a TCP connection. */
+const UNASKED_BYTES_MAX = 8_192;
+
+interface Permit {
+  check(submission: Submission, now: Micros): boolean | "refused";
+}
 
 type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors">;
 
@@ -145,19 +151,29 @@ export class Submissions {
   }
 
   /** Signs and returns queued submissions, in order of arrival, while the pipeline has room. */
-  admit(signer: RequestSigner, now: Micros): Submission[] {
+  admit(signer: RequestSigner, permit: Permit, now: Micros): Submission[] {
     const admitted: Submission[] = [];
     const { reservation } = signer;
     if (reservation !== undefined) this.#reserve(reservation, now);
     for (const submission of this.#claims.size > 0 ? this.#claims : this.#queued.values()) {
-      if (submission.message !== null) continue;
-      const maySign = this.#hasRoom(submission) && reservation?.hasTimestamp(now) !== false;
-      const request = maySign ? this.#sign(signer, submission) : null;
-      if (request === null) break;
+      const verdict = submission.message === null ? this.#maySign(submission, signer, permit, now) : "signed";
+      if (typeof verdict === "string") continue;
+      const request = verdict && this.#sign(signer, submission);
+      if (!request) break;
       this.#putInFlight(submission, request, now);
       admitted.push(submission);
     }
     return admitted;
+  }
+
+  #maySign(
+    submission: Submission,
+    { reservation }: RequestSigner,
+    permit: Permit,
+    now: Micros,
+  ): boolean | "refused" {
+    if (!this.#hasRoom(submission) || reservation?.hasTimestamp(now) === false) return false;
+    return submission.bytes <= UNASKED_BYTES_MAX || permit.check(submission, now);
   }
 
   #putInFlight(submission: Submission, request: Request, now: Micros): void {

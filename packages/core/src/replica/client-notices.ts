@@ -13,6 +13,7 @@ import type { ProposalWindow } from "./proposal-window.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { answerAgain } from "./replies.ts";
 import type { RequestHandler } from "./request-handler.ts";
+import { UploadQueue } from "./upload-queue.ts";
 
 const LONG_BYTES = 2_048;
 
@@ -29,6 +30,7 @@ interface NoticeParts {
 
 /** Tells clients about this replica's queue, and answers their inquiries (docs/adr/waiting-clients.md). */
 export class ClientNotices {
+  readonly uploads: UploadQueue;
   readonly #parts: NoticeParts;
   /** The clients that were told of a long queue in this status period. */
   readonly #told = new Set<Digest>();
@@ -36,6 +38,12 @@ export class ClientNotices {
 
   constructor(parts: NoticeParts) {
     this.#parts = parts;
+    this.uploads = new UploadQueue({
+      now: () => parts.options.links?.now() ?? 0,
+      rate: () => parts.window?.rate ?? Number.POSITIVE_INFINITY,
+      holdsRequestOf: (client) => parts.handler.queue.of(client).length > 0,
+      tell: (client, uploadWait) => this.send(client, { uploadWait }),
+    });
   }
 
   /** The present notice for a client. Only the driver knows whether the replica is crowded. */
@@ -47,7 +55,7 @@ export class ClientNotices {
   }
 
   /** Sends a client its present notice, with these members added. */
-  send(client: Digest, members: Pick<Notice, "moveTo" | "lacks" | "passed"> = {}): void {
+  send(client: Digest, members: Pick<Notice, "moveTo" | "lacks" | "passed" | "uploadWait"> = {}): void {
     this.#parts.options.outbox.push({ type: "notice", notice: { ...this.of(client), ...members } });
   }
 
@@ -55,7 +63,10 @@ export class ClientNotices {
   onDelivered(requests: readonly Request[]): void {
     const { options, window } = this.#parts;
     if (options.links !== undefined) this.#deliveredAt = options.links.now();
-    if (window?.isCongested !== true) return;
+    if (this.uploads.permitted.size > 0)
+      for (const { client, bytes } of requests)
+        if (bytes.length > LONG_BYTES) this.uploads.onExecuted(client, bytes.length);
+    if (window?.isCongested !== true && !this.uploads.isContended) return;
     for (const { client } of requests) {
       if (!this.#told.has(client)) this.send(client);
       this.#told.add(client);
@@ -65,10 +76,12 @@ export class ClientNotices {
   /** Begins a status period. */
   renew(): void {
     this.#told.clear();
+    this.uploads.renew();
   }
 
   /** Answers an inquiry. An inquiry has no signature, so it adds no request to the queue. */
-  answer({ client, isOverdue, requests }: Inquiry): void {
+  answer({ client, isOverdue, requests, uploadBytes }: Inquiry): void {
+    if (uploadBytes !== undefined) return this.uploads.ask(client, uploadBytes);
     const { handler, state } = this.#parts;
     const ordered = lastOrdered(client, state.clients, state.time);
     const passed = requests.filter((each) => each.timestamp <= ordered && !this.#replyAgain(client, each));
@@ -115,6 +128,7 @@ export class ClientNotices {
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: window.isCongested ? window.batchBytes : 0,
+      ...(this.uploads.isContended && { isContended: true }),
       isProgressing:
         coordinator === self || this.#holdsLong(client)
           ? hasDelivered || links.areSaturated || transit?.isCrowded === true

@@ -23,6 +23,8 @@ export interface QueueReport {
   readonly batchBytes: number;
   /** From the client's coordinator: whether its batches execute or its links are full. From another replica: whether it is receiving that coordinator's backlog. */
   readonly isProgressing: boolean;
+  /** Present while clients wait long for permits, so that every long request needs one. */
+  readonly isContended?: true;
 }
 
 const NO_REPLICA = 0xffff;
@@ -53,6 +55,8 @@ export interface Notice {
   readonly lacks?: readonly Digest[];
   /** The requests of an inquiry whose timestamps have passed, and which the replica answers or refuses only if it gets them whole. */
   readonly passed?: readonly Digest[];
+  /** The answer to `uploadBytes`: 0 permits the request. Otherwise the expected wait, which is 1 if it is unknown. */
+  readonly uploadWait?: Micros;
 }
 
 export function isHeartbeat(frame: Uint8Array): boolean {
@@ -66,7 +70,11 @@ export function encodeNotice(notice: Notice, takesReports = false): Uint8Array {
   writeClient(out, client).u48(latest).u8(Number(assigns)).u8(Number(crowded));
   if (!takesReports || queue === undefined) return out.finish();
   out.u32(Math.min(Math.ceil(queue.wait), U32_MAX)).u32(Math.ceil(queue.batchBytes));
-  out.u8(Number(queue.isProgressing)).u16(moveTo);
+  out
+    .u8(Number(queue.isProgressing))
+    .u8(Number(queue.isContended === true))
+    .u16(moveTo);
+  out.u32(notice.uploadWait === undefined ? U32_MAX : Math.min(notice.uploadWait, U32_MAX - 1));
   return out.u32(lacks.length).digests(lacks).u32(passed.length).digests(passed).finish();
 }
 
@@ -81,12 +89,23 @@ export function decodeNotice(frame: Uint8Array): Notice | null {
   return { client, latest, assigns, crowded, ...report };
 }
 
-function readReport(input: Reader): Pick<Notice, "queue" | "moveTo" | "lacks" | "passed"> {
-  const queue = { wait: input.u32(), batchBytes: input.u32(), isProgressing: readFlag(input) };
-  const moveTo = input.u16();
+function readReport(input: Reader): Pick<Notice, "queue" | "moveTo" | "lacks" | "passed" | "uploadWait"> {
+  const queue = {
+    wait: input.u32(),
+    batchBytes: input.u32(),
+    isProgressing: readFlag(input),
+    ...(readFlag(input) && { isContended: true as const }),
+  };
+  const [moveTo, uploadWait] = [input.u16(), input.u32()];
   const readDigests = (): Digest[] =>
     Array.from({ length: input.count(INQUIRED_MAX, 32) }, () => input.digest());
-  return { queue, lacks: readDigests(), passed: readDigests(), ...(moveTo !== NO_REPLICA && { moveTo }) };
+  return {
+    queue,
+    lacks: readDigests(),
+    passed: readDigests(),
+    ...(moveTo !== NO_REPLICA && { moveTo }),
+    ...(uploadWait !== U32_MAX && { uploadWait }),
+  };
 }
 
 function readFlag(input: Reader): boolean {

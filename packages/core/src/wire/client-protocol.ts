@@ -39,6 +39,8 @@ export interface Inquiry {
   readonly isOverdue: boolean;
   /** In ascending order of their timestamps. */
   readonly requests: readonly Pick<Request, "timestamp" | "digest">[];
+  /** In an inquiry without requests: asks for a permit to send a request of this size. 0 withdraws that. */
+  readonly uploadBytes?: number;
 }
 
 /** A message from a client to a replica. */
@@ -97,10 +99,10 @@ function readClientMessage(input: Reader, hash: Hash): ClientMessage {
   }
 }
 
-function writeInquiry({ client, isOverdue, requests }: Inquiry, out: Writer): Writer {
+function writeInquiry({ client, isOverdue, requests, uploadBytes = 0 }: Inquiry, out: Writer): Writer {
   writeClient(out, client).u8(Number(isOverdue)).u32(requests.length);
   for (const { timestamp, digest } of requests) out.u48(timestamp).digest(digest);
-  return out;
+  return requests.length === 0 ? out.u32(uploadBytes) : out;
 }
 
 function readInquiry(input: Reader): Inquiry {
@@ -110,7 +112,8 @@ function readInquiry(input: Reader): Inquiry {
   // A repeated timestamp would let a short inquiry ask for many copies of a long reply.
   if (requests.some(({ timestamp }, i) => timestamp <= (requests[i - 1]?.timestamp ?? -1)))
     throw new DecodeError("an inquiry whose timestamps do not ascend");
-  return { client, isOverdue: flag === 1, requests };
+  const inquiry = { client, isOverdue: flag === 1, requests };
+  return length > 0 ? inquiry : { ...inquiry, uploadBytes: Math.min(input.u32(), LIMITS.requestBytesMax) };
 }
 
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {

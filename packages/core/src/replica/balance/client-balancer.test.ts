@@ -39,7 +39,10 @@ class Stage {
           ...{ self, orderer, links: this.links, unheard: this.unheard },
           faults: { n, oneCorrect: 2 } as FaultModel,
           status: { peers: this.#progress.filter(({ peer }) => peer !== self) },
-          notices: { send: (client, members) => void this.advice.set(client, members?.moveTo ?? -1) },
+          notices: {
+            uploads: { waiting: new Map() },
+            send: (client, members) => void this.advice.set(client, members?.moveTo ?? -1),
+          },
           handler: { coordinatorOf: (client) => this.#places.get(client) ?? 0 },
           queue: {
             held: () => this.#requestsAt(self),

@@ -37,7 +37,9 @@ export interface BalancerParts {
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly orderer: Pick<Orderer, "executed"> & { readonly routing: Pick<Routing, "away"> };
   readonly status: Pick<StatusExchange, "peers">;
-  readonly notices: Pick<ClientNotices, "send">;
+  readonly notices: Pick<ClientNotices, "send"> & {
+    readonly uploads: { readonly waiting: ReadonlyMap<ClientId, { readonly bytes: number }> };
+  };
   readonly handler: Pick<RequestHandler, "coordinatorOf">;
   readonly queue: {
     held(): Iterable<SizedRequest>;
@@ -122,9 +124,13 @@ export class ClientBalancer {
 
   /** Counts the sessions that wait here, even if nothing of theirs has executed. Returns their bytes. */
   #countHeld(): number {
-    const { self, queue, handler } = this.#parts;
+    const { self, queue, handler, notices } = this.#parts;
+    const unsent = [...notices.uploads.waiting].map(([client, { bytes }]) => ({
+      client,
+      bytes: { length: bytes },
+    }));
     let total = 0;
-    for (const { client, bytes } of queue.held()) {
+    for (const { client, bytes } of [...queue.held(), ...unsent]) {
       if (handler.coordinatorOf(client) !== self) continue;
       const session = this.#sessions.get(client) ?? this.#add(client);
       session.bytes = Math.max(session.bytes, bytes.length);

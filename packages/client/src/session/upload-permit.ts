@@ -1,0 +1,176 @@
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Notice } from "@destiny/core/wire/client-link";
+import { lateError } from "./backlog.ts";
+import type { Coordination } from "./coordination.ts";
+import type { Links } from "./links.ts";
+import type { RequestSender } from "./request-sender.ts";
+import type { SessionOptions } from "./session-port.ts";
+import type { Submission } from "./submission.ts";
+import type { Submissions } from "./submissions.ts";
+
+const NEVER = Number.POSITIVE_INFINITY;
+/** A reply within the first time lets the connection send without permits for the second. */
+const PROMPT_MICROS: Micros = 8_000_000;
+const MEASURED_MICROS: Micros = 10_000_000;
+/** A waiting client asks again after this time. What the coordinator has said holds as long. */
+const REPEAT_MICROS: Micros = 4_000_000;
+/** A call is refused at once if it would be late even at this multiple of the coordinator's rate. */
+const SPEED_UP_MAX = 1.5;
+/** Without a permit for one to two times these multiples of `retryMaxMicros`, a client leaves its coordinator, and sends anyway. */
+const PATIENCE = { leave: 3, send: 15 };
+
+interface PermitParts extends Pick<SessionOptions, "retryMicros" | "retryMaxMicros"> {
+  /** A byte that differs among clients. */
+  readonly seed: number;
+  readonly links: Links;
+  readonly coordination: Coordination;
+  readonly sender: RequestSender;
+  readonly submissions: Submissions;
+  moveTo(replica: ReplicaId, now: Micros): void;
+}
+
+/**
+ * Asks the coordinator before a long request is signed, unless a recent reply shows that the links have room. Many connections would
+ * otherwise fill a link with one request each, and none of these calls could be refused any more (docs/adr/waiting-clients.md).
+ */
+export class UploadPermit {
+  /** When {@link tick} is due. */
+  at: Micros = NEVER;
+  readonly #parts: PermitParts;
+  readonly #patience: Micros;
+  #measuredUntil: Micros = 0;
+  #contendedUntil: Micros = 0;
+  /** The coordinator at which the client has a place. */
+  #asked: ReplicaId | null = null;
+  #askedAt: Micros = 0;
+  #answer: { readonly from: ReplicaId; readonly wait: Micros; readonly at: Micros } | null = null;
+  #silentSince: Micros = NEVER;
+  /** Since when the client has tried to send, whichever calls were refused in between. */
+  #heldSince: Micros = NEVER;
+  #checkedAt: Micros = 0;
+  #leaveAt: Micros = NEVER;
+
+  constructor(parts: PermitParts) {
+    this.#parts = parts;
+    this.#patience = Math.ceil(parts.retryMaxMicros * (1 + parts.seed / 256));
+  }
+
+  /** Whether this submission, which is the next one, may be signed now. It is rejected if its permit would be late. */
+  check(submission: Submission, now: Micros): boolean | "refused" {
+    const { coordination, links, sender, submissions } = this.#parts;
+    const { coordinator } = coordination;
+    const isOld = coordinator !== null && links.isUp(coordinator) && !sender.takesInquiries(coordinator);
+    if (isOld || (now < this.#measuredUntil && now >= this.#contendedUntil))
+      return this.#allow(submission, now);
+    if (submissions.hasLongInFlight) return false;
+    // A closed connection starts the failover at once, unless many others wait and would do the same.
+    const isDown = coordinator !== null && links.isDown(coordinator);
+    if ((isDown && this.#answer === null) || this.#answer?.wait === 0) return this.#allow(submission, now);
+
+    this.#hold(now);
+    if (now >= this.#sendAt) return this.#allow(submission, now);
+    if (isDown || now >= this.#leaveAt) this.#leave(now);
+    return this.#wait(submission, now);
+  }
+
+  /** Takes a notice of the coordinator. */
+  onNotice(from: ReplicaId, { queue, uploadWait }: Notice, now: Micros): void {
+    if (queue?.isContended === true) this.#contendedUntil = now + REPEAT_MICROS;
+    if (uploadWait === undefined || from !== this.#asked) return;
+    this.#answer = { from, wait: uploadWait, at: now };
+    this.#silentSince = NEVER;
+  }
+
+  /** Gives back a permit for which no call has waited any longer. */
+  returnUnused(): void {
+    if (this.#answer?.wait !== 0) return;
+    this.#withdraw();
+    this.#answer = null;
+  }
+
+  /** Called for the reply to a request that is not short. */
+  onAnswered({ sentAt }: Submission, now: Micros): void {
+    this.#measuredUntil = now - sentAt < PROMPT_MICROS ? now + MEASURED_MICROS : 0;
+  }
+
+  tick(now: Micros): void {
+    if (now >= this.at) this.at = NEVER;
+  }
+
+  get #sendAt(): Micros {
+    return Math.min(
+      this.#silentSince + 2 * this.#parts.retryMicros,
+      this.#heldSince + PATIENCE.send * this.#patience,
+    );
+  }
+
+  #hold(now: Micros): void {
+    // A caller that has paused for long begins a new wait.
+    if (now - this.#checkedAt > PATIENCE.send * this.#patience) this.#endWait();
+    this.#checkedAt = now;
+    this.#heldSince = Math.min(this.#heldSince, now);
+    this.#leaveAt = Math.min(this.#leaveAt, now + PATIENCE.leave * this.#patience);
+  }
+
+  #wait(submission: Submission, now: Micros): false | "refused" {
+    const { bytes, deadline } = submission;
+    const { coordination, submissions, retryMaxMicros } = this.#parts;
+    const answer = this.#answer;
+    const isCurrent = answer?.from === coordination.coordinator && now < answer.at + REPEAT_MICROS;
+    const needed = Math.max(
+      submissions.window.replyMicros,
+      Math.min(retryMaxMicros, (deadline - this.#heldSince) / 2),
+    );
+    const lastAt = isCurrent ? Math.floor(deadline - needed) : NEVER;
+    if (isCurrent && Math.max(now, answer.at + answer.wait / SPEED_UP_MAX) >= lastAt) {
+      this.#withdraw();
+      submissions.settle(submission, { ok: false, error: lateError(answer.wait) });
+      return "refused";
+    }
+    this.#ask(bytes, now);
+    this.at = Math.min(lastAt, this.#sendAt, this.#asked === null ? NEVER : this.#askedAt + REPEAT_MICROS);
+    return false;
+  }
+
+  #ask(bytes: number, now: Micros): void {
+    const { coordination, links, sender } = this.#parts;
+    const { coordinator } = coordination;
+    const isUp = coordinator !== null && links.isUp(coordinator);
+    if (!isUp || this.#asked !== coordinator) this.#withdraw();
+    if (this.#asked !== null && now < this.#askedAt + REPEAT_MICROS) return;
+    this.#silentSince = Math.min(this.#silentSince, now);
+    if (!isUp) return;
+    this.#asked = coordinator;
+    this.#askedAt = now;
+    sender.askPermit(coordinator, bytes);
+  }
+
+  #withdraw(): void {
+    if (this.#asked !== null) this.#parts.sender.askPermit(this.#asked, 0);
+    this.#asked = null;
+  }
+
+  /** Moves to the next coordinator in ring order that can be reached, so that f moves pass all faulty ones. */
+  #leave(now: Micros): void {
+    const { coordination, links, sender, moveTo } = this.#parts;
+    if (coordination.coordinator === null || !sender.mayAssignTo(coordination.coordinator)) return;
+    const next = coordination.successor((replica) => !links.isDown(replica) && sender.mayAssignTo(replica));
+    if (next === undefined) return;
+    if (!links.isUp(next)) return links.dial(next);
+    this.#leaveAt = now + PATIENCE.leave * this.#patience;
+    moveTo(next, now);
+  }
+
+  #allow(submission: Submission, now: Micros): true {
+    submission.heldMicros = Math.max(0, now - this.#heldSince);
+    this.#endWait();
+    return true;
+  }
+
+  #endWait(): void {
+    if (this.#answer?.wait !== 0) this.#withdraw();
+    this.#asked = null;
+    this.#answer = null;
+    [this.at, this.#silentSince, this.#heldSince, this.#leaveAt] = [NEVER, NEVER, NEVER, NEVER];
+  }
+}

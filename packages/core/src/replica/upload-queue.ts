@@ -1,0 +1,140 @@
+import type { Micros } from "../kernel/ids.ts";
+import type { ClientId } from "../wire/client-id.ts";
+
+/** Permits cover the bytes that a quorum takes in this time. */
+const PERMITTED_SECONDS = 1;
+const PERMITTED_BYTES_MIN = 65_536;
+/** One request may always arrive while another is proposed. */
+const PERMITS_MIN = 2;
+/** Further clients get no answer, and then send without a permit. */
+const CLIENTS_MAX = 16_384;
+/** A client that has not asked again for this long has gone. */
+const SILENCE_MICROS: Micros = 10_000_000;
+/** A permit ends if its request has not arrived after the first time, or has not executed after the second. */
+const ARRIVAL_MICROS: Micros = 5_000_000;
+const PERMIT_MICROS: Micros = 30_000_000;
+/** Each permit that was not used adds this many, so that names without requests cannot hold up the queue for long. */
+const SPARES_PER_UNUSED = 8;
+/** Once a client has waited this long, all clients need permits. */
+const CONTENDED_MICROS: Micros = 3_000_000;
+/** The status periods over which the rate is measured. Clients first need about as long to spread. */
+const MEASURED_PERIODS = 6;
+
+interface UploadParts {
+  now(): Micros;
+  /** The bytes that a quorum takes in a second. */
+  rate(): number;
+  holdsRequestOf(client: ClientId): boolean;
+  /** Tells a client how long it must wait; 0 is the permit. */
+  tell(client: ClientId, wait: Micros): void;
+}
+
+interface Upload {
+  readonly bytes: number;
+  readonly since: Micros;
+}
+
+interface WaitingUpload extends Upload {
+  askedAt: Micros;
+  bytesAhead: number;
+}
+
+/** Permits clients to send long requests, in the order in which they ask and as fast as these execute (docs/adr/waiting-clients.md). */
+export class UploadQueue {
+  /** Oldest first. Only this class changes the two maps. */
+  readonly waiting: Map<ClientId, WaitingUpload> = new Map();
+  readonly permitted: Map<ClientId, Upload> = new Map();
+  /** Whether clients with a recent measurement must ask too, because they would pass those that wait. */
+  isContended = false;
+  readonly #parts: UploadParts;
+  #waitingBytes = 0;
+  #permittedBytes = 0;
+  #spares = 0;
+  #servedBytes = 0;
+  /** `#servedBytes` at the start of the last periods in which clients waited. */
+  #marks: Upload[] = [];
+
+  constructor(parts: UploadParts) {
+    this.#parts = parts;
+  }
+
+  /** Answers a client that wants to send this many bytes. With 0 it gives up its place or its permit. */
+  ask(client: ClientId, bytes: number): void {
+    if (bytes === 0) return this.#end(client);
+    if (this.permitted.has(client)) return this.#parts.tell(client, 0);
+    const now = this.#parts.now();
+    if (!this.waiting.has(client) && this.waiting.size + this.permitted.size < CLIENTS_MAX) {
+      this.waiting.set(client, { bytes, since: now, askedAt: now, bytesAhead: this.#waitingBytes });
+      this.#waitingBytes += bytes;
+      this.#permit();
+    }
+    const upload = this.waiting.get(client);
+    if (upload === undefined) return;
+    upload.askedAt = now;
+    this.#parts.tell(client, Math.max(1, this.#timeFor(upload.bytesAhead, now)));
+  }
+
+  onExecuted(client: ClientId, bytes: number): void {
+    if (!this.permitted.has(client)) return;
+    this.#servedBytes += bytes;
+    this.#spares = Math.floor(0.75 * this.#spares);
+    this.#end(client);
+  }
+
+  /** Begins a status period. */
+  renew(): void {
+    const now = this.#parts.now();
+    this.#expirePermits(now);
+    let bytesAhead = 0;
+    for (const [client, upload] of this.waiting) {
+      upload.bytesAhead = bytesAhead;
+      if (now - upload.askedAt < SILENCE_MICROS) bytesAhead += upload.bytes;
+      else this.#remove(client);
+    }
+    this.#permit();
+
+    const [oldest] = this.waiting.values();
+    this.isContended = oldest !== undefined && now - oldest.since >= CONTENDED_MICROS;
+    const mark = { bytes: this.#servedBytes, since: now };
+    this.#marks = oldest === undefined ? [] : [...this.#marks.slice(-MEASURED_PERIODS), mark];
+    if (this.permitted.size === 0) this.#spares = Math.floor(0.75 * this.#spares);
+  }
+
+  #expirePermits(now: Micros): void {
+    for (const [client, { since }] of this.permitted) {
+      if (now - since < (this.#parts.holdsRequestOf(client) ? PERMIT_MICROS : ARRIVAL_MICROS)) continue;
+      this.#remove(client);
+      this.#spares = Math.min(this.#spares + SPARES_PER_UNUSED, CLIENTS_MAX);
+    }
+  }
+
+  /** The time in which these bytes are served; 0 if unknown. */
+  #timeFor(bytes: number, now: Micros): Micros {
+    const first = this.#marks.at(-1 - MEASURED_PERIODS);
+    if (first === undefined || first.bytes === this.#servedBytes) return 0;
+    return Math.ceil((bytes * (now - first.since)) / (this.#servedBytes - first.bytes));
+  }
+
+  #permit(): void {
+    const bytesMax = Math.max(PERMITTED_BYTES_MIN, this.#parts.rate() * PERMITTED_SECONDS);
+    for (const [client, { bytes }] of this.waiting) {
+      if (this.permitted.size >= PERMITS_MIN + this.#spares && this.#permittedBytes >= bytesMax) return;
+      this.#remove(client);
+      this.permitted.set(client, { bytes, since: this.#parts.now() });
+      this.#permittedBytes += bytes;
+      this.#parts.tell(client, 0);
+    }
+  }
+
+  #end(client: ClientId): void {
+    this.#remove(client);
+    this.#permit();
+  }
+
+  #remove(client: ClientId): void {
+    this.#waitingBytes -= this.waiting.get(client)?.bytes ?? 0;
+    this.#permittedBytes -= this.permitted.get(client)?.bytes ?? 0;
+    this.waiting.delete(client);
+    this.permitted.delete(client);
+  }
+}
