@@ -118,7 +118,7 @@ export class CoordinatorChoice {
     const may = (replica: ReplicaId): boolean => {
       return this.#links.isUp(replica) && this.#coordination.mayChoose(replica);
     };
-    const next = this.#coordination.successor(may, comparison.tried);
+    const next = this.#coordination.successor(may, comparison.tried ?? this.#coordination.coordinator);
     // Keep the current coordinator until a link to another replica is up.
     if (next === undefined) return this.#links.dialAll();
     comparison.try(next);

@@ -127,3 +127,19 @@ test.each([
     ]);
   },
 );
+
+test.each([
+  { peers: [1, 2], seconds: 0 },
+  { peers: [1, 2, 3], seconds: 4.75 },
+])("a backlog for the peers $peers is remembered for $seconds s", ({ peers, seconds }) => {
+  const { transit, of, secondsWhile } = stage();
+  for (const peer of peers) of(peer).queueDelay = 700_000;
+  transit.survey();
+  for (const peer of peers) of(peer).queueDelay = 0;
+
+  const isBacklogged = (): boolean => {
+    transit.survey();
+    return transit.isBacklogged;
+  };
+  expect(secondsWhile(0, isBacklogged)).toBe(seconds);
+});

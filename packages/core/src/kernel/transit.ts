@@ -8,6 +8,8 @@ const RATE_MIN = 4_096;
 const PAUSE_MICROS: Micros = 1_000_000;
 /** Bulk that a peer has not acknowledged this long after one round trip waits in a queue. */
 const QUEUED_MICROS: Micros = 50_000;
+/** Bulk that stays unacknowledged for the first time is a backlog. It is remembered for the second, as callers often send in rounds. */
+const [BACKLOG_MICROS, BACKLOG_MEMORY_MICROS] = [600_000, 5_000_000];
 /** The measurements of all links are read at most once in this time. */
 const SURVEY_MICROS: Micros = 200_000;
 const ROUND_TRIP_MAX: Micros = 2_000_000;
@@ -53,6 +55,7 @@ export class Transit {
   readonly #inflows = new Map<ReplicaId, Inflow>();
   #surveyedAt: Micros = Number.NEGATIVE_INFINITY;
   #senderCount = 0;
+  #backloggedUntil: Micros = Number.NEGATIVE_INFINITY;
   /** The best rate that f + 1 links have reached together, in either direction. */
   #peakRate = 0;
   /** The recent bytes of bulk per second from all peers. */
@@ -67,6 +70,8 @@ export class Transit {
   retryDelay: Micros = 0;
   /** Whether this replica's own bulk waited in queues at the last survey. */
   isQueueing = false;
+  /** Whether this replica has recently had a backlog for f + 1 peers, be it due to links or to processors. */
+  isBacklogged = false;
   /** How often an answer with missed values was found to be still arriving. Its reader resets the count. */
   slowAnswers = 0;
   /** Whether a state transfer is making progress, or waits for the next checkpoint. The checkpointer sets it. */
@@ -88,6 +93,7 @@ export class Transit {
     const fading = PEAK_MICROS / (PEAK_MICROS + elapsed);
     const rates: number[] = [];
     let totalRate = 0;
+    let backlogs = 0;
     this.#surveyedAt = now;
     this.#senderCount = 0;
     const roundTrips: Micros[] = [];
@@ -102,6 +108,7 @@ export class Transit {
       inflow.peakRate = Math.max(fading * inflow.peakRate, inflow.rate);
       totalRate += rate;
       rates.push(Math.max(inflow.rate, link.rate));
+      if (link.queueDelay > BACKLOG_MICROS) backlogs += 1;
       roundTrips.push(link.roundTrip);
       queueDelays.push(Math.max(0, link.queueDelay - link.roundTrip));
     }
@@ -112,12 +119,19 @@ export class Transit {
     this.roundTrip = Math.min(ROUND_TRIP_MAX, this.#confirmed(roundTrips));
     this.retryDelay = 2 * this.roundTrip + queueDelay;
     this.isQueueing = queueDelay > QUEUED_MICROS || this.links.areSaturated;
+    if (backlogs >= this.#faults.oneCorrect) this.#backloggedUntil = now + BACKLOG_MEMORY_MICROS;
+    this.isBacklogged = now < this.#backloggedUntil;
   }
 
   /** Whether a correct peer has bulk waiting for this replica. */
   get isCrowded(): boolean {
     this.survey();
     return this.#senderCount >= this.#faults.oneCorrect;
+  }
+
+  /** The peers from which bulk has arrived in about the last second. */
+  get recentSenders(): ReplicaId[] {
+    return [...this.#inflows].flatMap(([peer, { rate }]) => (rate >= RATE_MIN ? [peer] : []));
   }
 
   get isAnySending(): boolean {

@@ -125,13 +125,16 @@ export class ClientNotices {
     if (links === undefined || window === undefined) return { wait: 0, batchBytes: 0, isProgressing: false };
     const coordinator = handler.coordinatorOf(client);
     const hasDelivered = links.now() - this.#deliveredAt < parameters.statusPeriod;
+    const holdsLong = this.#holdsLong(client);
+    // A batch that a quorum has taken may wait for the batches that other coordinators still send.
+    const awaitsValues = holdsLong && (transit?.isBacklogged === true || transit?.isAnySending === true);
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: window.isCongested ? window.batchBytes : 0,
       ...(this.uploads.isContended && { isContended: true }),
       isProgressing:
-        coordinator === self || this.#holdsLong(client)
-          ? hasDelivered || links.areSaturated || transit?.isCrowded === true
+        coordinator === self || holdsLong
+          ? hasDelivered || awaitsValues || links.areSaturated || transit?.isCrowded === true
           : transit?.mayBeSending(coordinator) === true,
     };
   }

@@ -336,6 +336,7 @@ export class Replica {
     return new ClientBalancer({
       ...{ self, faults, links, unheard, orderer: this.#orderer, status: this.#status },
       ...{ notices: this.notices, handler: this.#handler, queue: this.#handler.queue },
+      transit: this.#options.transit,
     });
   }
 

@@ -26,9 +26,12 @@ export function createComponents(environment: DqbftEnvironment): Components {
   const sequencer = createSequencer(context, state, failures.detector);
   const { instances, headers, log, assignments } = state;
   const { lagDetector, slowCoordinators } = failures;
+  const { transit } = context;
   // The O-primary has its own batches long before a quorum does, and all later entries would wait for them.
   const isSlow = (instance: ReplicaId, seq: SequenceNumber): boolean =>
-    (instance === context.self && context.transit?.isQueueing === true && !instances.own.hasDecided(seq)) ||
+    (instance === context.self &&
+      (transit?.isQueueing || transit?.isBacklogged) &&
+      !instances.own.hasDecided(seq)) ||
     lagDetector.isSlow(instance) ||
     slowCoordinators?.isSlow(instance) === true;
   const timer = Timer.OrderBatch;

@@ -9,6 +9,7 @@ class Stage {
     areSaturated: true,
     of: (peer: number) => ({ ...UNMEASURED_LINKS.of(peer), isUp: peer !== this.down, incomingBytes: 1 }),
   };
+  readonly transit = { isBacklogged: false, recentSenders: [] as number[] };
   readonly away: number[] = [];
   readonly unheard = new Set<number>();
   readonly pinned = new Set<string>();
@@ -36,7 +37,7 @@ class Stage {
     this.balancers = this.#progress.map(
       (orderer, self) =>
         new ClientBalancer({
-          ...{ self, orderer, links: this.links, unheard: this.unheard },
+          ...{ self, orderer, links: this.links, transit: this.transit, unheard: this.unheard },
           faults: { n, oneCorrect: 2 } as FaultModel,
           status: { peers: this.#progress.filter(({ peer }) => peer !== self) },
           notices: {
@@ -145,4 +146,17 @@ test("the requests of a client that takes advice are parked, until its assignmen
   expect([stage.run(14), [...stage.parked]]).toEqual([[2, 0, 0], ["c1"]]);
   stage.run(1);
   expect(stage.parked.size).toBe(0);
+});
+
+test("a backlog spreads the clients although busy processors hide the saturation of the links", () => {
+  const stage = new Stage([3, 0, 0]);
+  stage.links.areSaturated = false;
+  stage.transit.isBacklogged = true;
+  expect(stage.run(1, false)).toEqual([1, 1, 1]);
+});
+
+test("before anything has executed, two coordinators send their clients to different replicas that send nothing", () => {
+  const stage = new Stage([3, 3, 0, 0, 0, 0, 0]);
+  stage.transit.recentSenders = [0, 1];
+  expect(stage.run(1, false)).toEqual([1, 1, 1, 1, 1, 1, 0]);
 });

@@ -1,6 +1,7 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import { peersOf, type ReplicaId } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
+import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer, Routing } from "../../ordering/orderer.ts";
 import type { ClientId } from "../../wire/client-id.ts";
 import type { AssignRequest } from "../../wire/messages.ts";
@@ -34,6 +35,7 @@ export interface BalancerParts {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly links: Pick<PeerLinks, "of" | "areSaturated">;
+  readonly transit?: Pick<Transit, "isBacklogged" | "recentSenders"> | undefined;
   readonly unheard: ReadonlySet<ReplicaId>;
   readonly orderer: Pick<Orderer, "executed"> & { readonly routing: Pick<Routing, "away"> };
   readonly status: Pick<StatusExchange, "peers">;
@@ -103,10 +105,11 @@ export class ClientBalancer {
 
   /** Ends a status period. */
   renew(): void {
-    const { self, links, status, orderer } = this.#parts;
+    const { self, links, transit, status, orderer } = this.#parts;
     this.#laggards.renew([...status.peers, { peer: self, executed: orderer.executed }]);
     const isLimited =
       links.areSaturated ||
+      transit?.isBacklogged === true ||
       (this.#laggards.has(self) && this.#peers.some((peer) => links.of(peer).incomingBytes > 0));
     const heldBytes = isLimited ? this.#countHeld() : 0;
     if (isLimited) this.#advise();
@@ -142,8 +145,8 @@ export class ClientBalancer {
 
   /** Advises each active client of this replica to move or to stay. */
   #advise(): void {
-    const { self, faults, handler, notices } = this.#parts;
-    const moves = planMoves(this.#placements(), faults.n, this.#targets());
+    const { self, faults, handler, notices, transit } = this.#parts;
+    const moves = planMoves(this.#placements(), faults.n, this.#targets(), transit?.recentSenders);
     const targetOf = new Map(moves.map(({ client, to }) => [client, to]));
     for (const [client, session] of this.#sessions) {
       if (handler.coordinatorOf(client) !== self) continue;

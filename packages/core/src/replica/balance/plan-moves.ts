@@ -5,6 +5,8 @@ import type { ClientId } from "../../wire/client-id.ts";
 const GAP_MIN = 1.5;
 const GAP_SHARE_MIN = 0.125;
 const MOVES_MAX = 1_024;
+/** Multiples of the golden ratio lie far apart on a circle. */
+const GOLDEN_RATIO = 0.618;
 
 /** An active client session at its coordinator. */
 export interface Placement {
@@ -31,12 +33,14 @@ interface Coordinator {
 
 /**
  * Plans the moves that give the `targets` equal loads, and all other replicas none. Each coordinator plans for the whole cluster and
- * advises only its own clients, so two coordinators do not fill the same gap.
+ * advises only its own clients, so two coordinators do not fill the same gap. `senders` count as having a busy session even if none of
+ * their batches has executed yet.
  */
 export function planMoves(
   placements: readonly Placement[],
   n: number,
   targets: ReadonlySet<ReplicaId>,
+  senders: readonly ReplicaId[] = [],
 ): Move[] {
   const all = Array.from({ length: n }, (_, id): Coordinator => {
     return { id, load: targets.has(id) ? 0 : Number.POSITIVE_INFINITY, movable: [] };
@@ -46,13 +50,15 @@ export function planMoves(
     coordinator.load += placement.weight;
     if (placement.mayMove) coordinator.movable.push(placement);
   }
+  for (const sender of senders) (all[sender] as Coordinator).load ||= 1;
   const moves: Move[] = [];
   while (targets.size > 0 && moves.length < MOVES_MAX) {
-    const to = all.reduce((least, each) => (each.load < least.load ? each : least));
     const from = all.reduce(
       (most, each) => (each.movable.length > 0 && each.load > most.load ? each : most),
-      to,
+      leastLoaded(all, 0),
     );
+    // Coordinators that do not know each other's sessions yet must not all choose the same replica.
+    const to = leastLoaded(all, Math.floor(from.id * GOLDEN_RATIO * n) % n);
     const moved = from.movable.pop();
     if (moved === undefined || from.load - to.load < Math.max(GAP_MIN, GAP_SHARE_MIN * to.load)) break;
     from.load -= moved.weight;
@@ -60,4 +66,10 @@ export function planMoves(
     moves.push({ client: moved.client, from: from.id, to: to.id });
   }
   return moves;
+}
+
+/** Of equally loaded coordinators, the first in ring order from `start`. */
+function leastLoaded(all: readonly Coordinator[], start: ReplicaId): Coordinator {
+  const ring = [...all.slice(start), ...all.slice(0, start)];
+  return ring.reduce((least, each) => (each.load < least.load ? each : least));
 }
