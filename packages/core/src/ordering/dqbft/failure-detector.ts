@@ -118,8 +118,12 @@ export class FailureDetector {
     const { instances, context } = this.#options;
     if (from !== instances.order.primary) return;
     const due = Math.min(executed, status.decided[instances.orderInstance] ?? 0);
-    const hasSlowLink = context.transit?.isFarSlower(from) === true;
-    if (this.#primaryLag.onReport(status.executed, due, hasSlowLink)) this.complainOfSlowOrder();
+    const { transit } = context;
+    // A full uplink is shared unevenly, so a long queue then says nothing about the peer's link.
+    const hasSlowLink = transit?.isFarSlower(from) === true && !transit.links.areSaturated;
+    const areLinksFull = transit?.isQueueing || transit?.isBacklogged;
+    if (this.#primaryLag.onReport(status.executed, due, hasSlowLink, areLinksFull))
+      this.complainOfSlowOrder();
   }
 
   /** Called at each tick of the timer that drives the stopwatches of all instances. */

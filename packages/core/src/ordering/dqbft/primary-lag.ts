@@ -2,6 +2,8 @@ import type { SequenceNumber } from "../../kernel/ids.ts";
 
 /** An execution that is behind by a status period and this many slots is late. */
 const LAG_SLOTS = 8;
+/** The periods while links are full. Any replica outside the fastest quorum is then some seconds behind at times. */
+const BUSY_LAG_PERIODS = 6;
 /**
  * A complaint needs this many late reports. Four punctual reports undo one, as a slow link is idle between
  * batches.
@@ -14,16 +16,23 @@ const LATE_REPORTS = 3;
  * cluster runs at the rate of its link.
  */
 export class PrimaryLag {
-  #dueBefore: SequenceNumber = 0;
+  /** `due` of the last reports, newest first. */
+  #dueBefore: readonly SequenceNumber[] = [];
   #lateReports = 0;
 
   /**
    * Takes a status of the O-primary, and returns whether to complain. `due` is the last slot that is decided
    * there and executed here.
    */
-  onReport(executed: SequenceNumber, due: SequenceNumber, hasSlowLink: boolean): boolean {
-    const isLate = hasSlowLink || executed + LAG_SLOTS < this.#dueBefore;
-    this.#dueBefore = due;
+  onReport(
+    executed: SequenceNumber,
+    due: SequenceNumber,
+    hasSlowLink: boolean,
+    areLinksFull = false,
+  ): boolean {
+    const dueBefore = this.#dueBefore[areLinksFull ? BUSY_LAG_PERIODS - 1 : 0] ?? 0;
+    const isLate = hasSlowLink || executed + LAG_SLOTS < dueBefore;
+    this.#dueBefore = [due, ...this.#dueBefore].slice(0, BUSY_LAG_PERIODS);
     this.#lateReports = Math.max(0, Math.min(LATE_REPORTS + 0.5, this.#lateReports + (isLate ? 1 : -0.25)));
     return this.#lateReports >= LATE_REPORTS;
   }
