@@ -1,23 +1,20 @@
-import {
-  createServer,
-  type IncomingMessage,
-  type OutgoingHttpHeaders,
-  type Server,
-  type ServerResponse,
-} from "node:http";
+import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from "node:http";
 import { type Duplex, finished } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostPort } from "../genesis/genesis.ts";
 import { listen } from "../network/listen.ts";
+import { Acceptor } from "./http/acceptor.ts";
 import { type Answer, errorAnswer } from "./http/answer.ts";
 import type { BearerToken } from "./http/bearer-token.ts";
 import { refuseConditions } from "./http/conditions.ts";
 import { ConnectionLimit } from "./http/connection-limit.ts";
 import { CrossOrigin } from "./http/cross-origin.ts";
+import type { GatewayTls } from "./http/gateway-tls.ts";
 import { HostCheck, type HostOptions } from "./http/host-check.ts";
 import { HttpError, httpErrorOf } from "./http/http-error.ts";
+import { createHttpServer } from "./http/http-server.ts";
 import { DropPacer, LoadLimit } from "./http/load-limit.ts";
-import { HEADER_BYTES_MAX, refuseBytes, refuseTunnel } from "./http/refuse-connection.ts";
+import { refuseBytes, refuseTunnel } from "./http/refuse-connection.ts";
 import { touchesData } from "./routes.ts";
 
 /** Resource limits and timeouts of the gateway. */
@@ -37,6 +34,8 @@ export interface GatewayOptions extends HostOptions {
   readonly setting: "listen.http" | "listen.status" | "--listen";
   /** The token that requests for data must have. */
   readonly token?: BearerToken | undefined;
+  /** With this, the port serves only HTTPS. */
+  readonly tls?: GatewayTls | undefined;
   /** Answers a request. May throw or reject with an {@link HttpError} or an error of the client library. */
   readonly answer: (request: IncomingMessage) => Promise<Answer>;
   /**
@@ -52,13 +51,6 @@ export interface GatewayOptions extends HostOptions {
 
 /** The longest time from the first byte of an HTTP request to its last. */
 export const REQUEST_TIMEOUT_MILLIS = 30_000;
-const HEADERS_TIMEOUT_MILLIS = 10_000;
-/**
- * Longer than the idle timeouts of proxies (nginx 60 s, Go 90 s, Caddy 120 s), so that the proxy closes
- * first. A request sent on a connection that the gateway is just closing would fail.
- */
-const IDLE_TIMEOUT_MILLIS = 125_000;
-const TIMEOUT_CHECK_INTERVAL_MILLIS = 1_000;
 /** How long commands under way may take to finish once the gateway closes. */
 const CLOSING_MILLIS = 2_000;
 const SUPPORTED_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "DELETE"]);
@@ -71,7 +63,9 @@ const SUPPORTED_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "P
 export class HttpGateway {
   readonly #options: GatewayOptions;
   readonly #server: Server;
-  readonly #hostCheck: HostCheck;
+  readonly #acceptor: Acceptor | undefined;
+  /** Absent with TLS: a browser refuses the certificate under a rebound name. */
+  readonly #hostCheck: HostCheck | undefined;
   readonly #connections: ConnectionLimit<Duplex>;
   readonly #crossOrigin: CrossOrigin;
   /** The last response of each connection. */
@@ -92,19 +86,13 @@ export class HttpGateway {
     this.#options = options;
     this.#dataLoad = new LoadLimit(options.limits.commandsMax);
     this.#otherLoad = new LoadLimit(options.limits.commandsMax);
-    this.#hostCheck = new HostCheck(options);
+    const { tls, limits } = options;
+    const http1 = (socket: Duplex): boolean => this.#server.emit("connection", socket);
+    this.#acceptor = tls && new Acceptor({ tls, handshakesMax: limits.connectionsMax, http1 });
+    this.#hostCheck = tls === undefined ? new HostCheck(options) : undefined;
     this.#crossOrigin = new CrossOrigin(options.origins);
-    this.#server = createServer(
-      {
-        maxHeaderSize: HEADER_BYTES_MAX,
-        headersTimeout: Math.min(HEADERS_TIMEOUT_MILLIS, options.limits.requestTimeoutMillis),
-        requestTimeout: options.limits.requestTimeoutMillis,
-        keepAliveTimeout: IDLE_TIMEOUT_MILLIS,
-        connectionsCheckingInterval: Math.min(
-          TIMEOUT_CHECK_INTERVAL_MILLIS,
-          options.limits.requestTimeoutMillis,
-        ),
-      },
+    this.#server = createHttpServer(
+      limits.requestTimeoutMillis,
       (request, response) => void this.#onRequest(request, response),
     );
     this.#connections = new ConnectionLimit<Duplex>(options.limits.connectionsMax, (socket) =>
@@ -131,7 +119,7 @@ export class HttpGateway {
   /** Stops listening, gives pending requests {@link CLOSING_MILLIS} to finish, and closes all connections. */
   async close(): Promise<void> {
     this.#closing = true;
-    const closed = new Promise((resolve) => this.#server.close(resolve));
+    const closed = Promise.all([this.#acceptor?.close(), new Promise((resolve) => this.#server.close(resolve))]);
     for (const response of this.#streams) response.end();
     this.#server.closeIdleConnections();
     const late = setTimeout(() => this.#server.closeAllConnections(), CLOSING_MILLIS);
@@ -141,8 +129,9 @@ export class HttpGateway {
 
   async #listen(): Promise<void> {
     const { setting, listen: address } = this.#options;
+    const listener = this.#acceptor?.server ?? this.#server;
     try {
-      this.#port = await listen(this.#server, address);
+      this.#port = await listen(listener, address);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       const place = setting === "--listen" ? setting : `"${setting}" in replica.json`;
@@ -151,7 +140,8 @@ export class HttpGateway {
           `change ${place}, or stop the process that has the port`,
       );
     }
-    this.#server.on("error", this.#options.unexpected);
+    listener.on("error", this.#options.unexpected);
+    if (listener !== this.#server) this.#server.emit("listening");
   }
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -202,7 +192,7 @@ export class HttpGateway {
   async #answer(request: IncomingMessage): Promise<Answer> {
     let release: (() => void) | undefined;
     try {
-      if (!this.#crossOrigin.isListed(request)) this.#hostCheck.check(request);
+      if (!this.#crossOrigin.isListed(request)) this.#hostCheck?.check(request);
       if (isPreflight(request))
         return { status: 204, headers: this.#crossOrigin.preflight(request), body: "" };
       release = this.#admit(request);

@@ -1,7 +1,9 @@
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import {
-  constants,
   createServer,
   type Http2Server,
+  Http2ServerRequest,
+  Http2ServerResponse,
   type IncomingHttpHeaders,
   type ServerHttp2Session,
   type ServerHttp2Stream,
@@ -11,16 +13,21 @@ import { setTimeout as pause } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostPort } from "../../genesis/genesis.ts";
 import { listen } from "../../network/listen.ts";
+import { Acceptor } from "../http/acceptor.ts";
 import { AddressShares } from "../http/address-shares.ts";
+import type { GatewayTls } from "../http/gateway-tls.ts";
+import { createHttpServer } from "../http/http-server.ts";
+import { refuseSurplus } from "../http/refuse-connection.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import { GrpcCall, type MessageTypes } from "./grpc-call.ts";
 import { GRPC_LIMITS } from "./limits.ts";
+import { isGrpc, refusePlainSession, refuseSession } from "./refuse-http2.ts";
 
 const SWEEP_MILLIS = 1_000;
 /** How long unary calls may take to finish once the server closes. */
 const CLOSING_MILLIS = 2_000;
-/** The system probes a silent connection after this time, so that a client that has vanished loses its watches. */
-const PROBE_MILLIS = 60_000;
+/** The limit of handshakes, as a multiple of the limit of calls. */
+const HANDSHAKES_PER_CALL = 4;
 const CONNECTION_WINDOW_BYTES = 4_194_304;
 /** Node's limit on the memory of one connection, in MB. It is above the gateway's own limits, whose refusals are clearer. */
 const CONNECTION_MEGABYTES = 512;
@@ -43,16 +50,25 @@ export interface GrpcServerOptions {
   readonly listen: HostPort;
   /** Finds the method of a call, or throws the call's refusal. */
   readonly route: (call: GrpcCall) => GrpcMethod;
+  /**
+   * Serves HTTP/1.1, and requests of HTTP/2 that are not gRPC, which come as Node's compatible objects. The server
+   * limits connections and headers. The handler limits its requests, their bodies and their stalls.
+   */
+  readonly http1?: (request: IncomingMessage, response: ServerResponse) => void;
+  /** With this, the port serves only TLS. */
+  readonly tls?: GatewayTls | undefined;
   /** The most unary calls of one address at a time, and also its most streaming calls and connections. */
   readonly callsMax: number;
   /** Receives errors that have no status. The client gets no details. */
   readonly unexpected: (error: unknown) => void;
 }
 
-/** A server of gRPC over HTTP/2 without TLS. */
+/** A server of gRPC and of other HTTP requests on one port. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
-  readonly #server: Http2Server;
+  readonly #acceptor: Acceptor;
+  readonly #http1: Server;
+  readonly #http2: Http2Server;
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #sockets = new Set<Socket>();
   readonly #calls = new Set<GrpcCall>();
@@ -68,12 +84,18 @@ export class GrpcServer {
     this.#shares = { connections: share(), calls: share(), streams: share() };
     // A client queues calls above `maxConcurrentStreams` without a word, so the setting is above the limits that refuse.
     const settings = { maxConcurrentStreams: 2 * options.callsMax + 100, maxHeaderListSize: 16_384 };
-    this.#server = createServer({ settings, maxSessionMemory: CONNECTION_MEGABYTES });
-    this.#server.on("connection", (socket: Socket) => {
-      this.#sockets.add(socket.setKeepAlive(true, PROBE_MILLIS));
-      socket.on("close", () => this.#sockets.delete(socket));
+    this.#http2 = createServer({ settings, maxSessionMemory: CONNECTION_MEGABYTES });
+    this.#http2.on("session", (session) => this.#onSession(session));
+    this.#http1 = createHttpServer(GRPC_LIMITS.stallMillis, (request, response) => this.#onRequest(request, response));
+    this.#acceptor = new Acceptor({
+      tls: options.tls,
+      handshakesMax: HANDSHAKES_PER_CALL * options.callsMax,
+      http1: (socket) => this.#admit(socket, refuseSurplus) && this.#http1.emit("connection", socket),
+      http2: {
+        serve: (socket) => this.#admit(socket, refuseSession) && this.#http2.emit("connection", socket),
+        refusePlain: refusePlainSession,
+      },
     });
-    this.#server.on("session", (session) => this.#onSession(session));
   }
 
   /** Listens. Rejects with {@link ConfigurationError} if it cannot. */
@@ -90,7 +112,8 @@ export class GrpcServer {
   /** Stops listening, ends the streaming calls, gives unary calls a moment to finish, and closes all connections. */
   async close(): Promise<void> {
     clearInterval(this.#sweeper);
-    const closed = new Promise((resolve) => this.#server.close(resolve));
+    const closed = this.#acceptor.close();
+    this.#http1.close();
     for (const call of this.#streamingCalls) call.end(etcdError("stopped"));
     for (const session of this.#sessions) session.close();
     await Promise.race([closed, pause(CLOSING_MILLIS, undefined, { ref: false })]);
@@ -100,7 +123,7 @@ export class GrpcServer {
 
   async #listen(address: HostPort): Promise<void> {
     try {
-      this.#port = await listen(this.#server, address);
+      this.#port = await listen(this.#acceptor.server, address);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       throw new ConfigurationError(
@@ -108,26 +131,54 @@ export class GrpcServer {
           "change --etcd, or stop the process that has the port",
       );
     }
-    this.#server.on("error", this.#options.unexpected);
+    this.#acceptor.server.on("error", this.#options.unexpected);
+    this.#http1.emit("listening");
     this.#sweeper = setInterval(() => this.#endStalledCalls(), SWEEP_MILLIS).unref();
+  }
+
+  /** Counts a connection against its address's share, or refuses it. */
+  #admit(socket: Socket, refuse: (socket: Socket, limit: string) => void): boolean {
+    const { connections } = this.#shares;
+    if (!connections.hasRoom(socket.remoteAddress)) {
+      refuse(socket, this.#limitOf("connections"));
+      return false;
+    }
+    const free = connections.take(socket.remoteAddress);
+    this.#sockets.add(socket);
+    socket.once("close", () => {
+      this.#sockets.delete(socket);
+      free();
+    });
+    return true;
   }
 
   #onSession(session: ServerHttp2Session): void {
     const address = session.socket.remoteAddress ?? "";
-    const { connections } = this.#shares;
-    if (!connections.hasRoom(address)) {
-      session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from(this.#limitOf("connections")));
-      session.destroy();
-      return;
-    }
-    const free = connections.take(address);
     this.#sessions.add(session);
-    session.on("close", () => {
-      this.#sessions.delete(session);
-      free();
-    });
+    session.on("close", () => this.#sessions.delete(session));
     session.setLocalWindowSize(CONNECTION_WINDOW_BYTES);
-    session.on("stream", (stream, headers) => void this.#onStream(stream, headers, address));
+    session.on("stream", (stream, headers) => {
+      if (isGrpc(headers)) void this.#onStream(stream, headers, address);
+      else this.#onOtherStream(stream, headers);
+    });
+  }
+
+  #onOtherStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    const request = new Http2ServerRequest(stream, { host: headers[":authority"], ...headers }, {}, []);
+    const response = new Http2ServerResponse(stream);
+    this.#onRequest(request as unknown as IncomingMessage, response as unknown as ServerResponse);
+  }
+
+  #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    // An error of a response means that the client has gone.
+    response.on("error", () => undefined);
+    try {
+      if (this.#options.http1 === undefined) response.writeHead(415).end();
+      else this.#options.http1(request, response);
+    } catch (error) {
+      this.#options.unexpected(error);
+      response.destroy();
+    }
   }
 
   async #onStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, address: string): Promise<void> {
@@ -135,15 +186,6 @@ export class GrpcServer {
     this.#calls.add(call);
     call.onClose(() => this.#calls.delete(call));
     try {
-      if (
-        headers[":method"] !== "POST" ||
-        !/^application\/grpc(\+proto|;|$)/i.test(headers["content-type"] ?? "")
-      ) {
-        stream.respond({ ":status": 415, "content-type": "text/plain" });
-        stream.end(stream.writable ? "This port serves etcd's v3 API over gRPC.\n" : undefined);
-        call.dueAt = performance.now() + GRPC_LIMITS.stallMillis;
-        return;
-      }
       const method = this.#options.route(call);
       await ("streaming" in method ? this.#serveStream(call, method) : this.#serveUnary(call, method));
     } catch (error) {

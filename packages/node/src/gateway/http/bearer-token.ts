@@ -1,13 +1,11 @@
 import { hash } from "node:crypto";
-import { stat } from "node:fs/promises";
 import { bareToken } from "@destiny/client/token-text";
 import type { Logger } from "pino";
+import { followFiles } from "./follow-files.ts";
 import { HttpError } from "./http-error.ts";
 import { readTokenFile } from "./token-file.ts";
 
 const SCHEME = /^bearer +/i;
-/** The file is polled, because notifications miss a replaced link, as in a Kubernetes secret, and changes on network file systems. */
-const POLL_MILLIS = 1_000;
 
 type TokenLog = Pick<Logger, "info" | "warn">;
 
@@ -16,8 +14,6 @@ export class BearerToken {
   /** Digests are compared, so the time taken tells nothing about a token or its length. */
   #digests: ReadonlySet<string>;
   readonly #path: string | undefined;
-  /** The state of the file when it was last read, and whether its content was refused. */
-  #stamp: string | undefined;
   #isFileRefused = false;
   readonly #streams = new Set<{ readonly given: string; readonly end: () => void }>();
 
@@ -35,25 +31,7 @@ export class BearerToken {
   follow(log: TokenLog): () => void {
     const path = this.#path;
     if (path === undefined) return () => undefined;
-    // One look at a time, so that a disk that hangs occupies only one thread.
-    let isLooking = false;
-    const look = (): void => {
-      if (isLooking) return;
-      isLooking = true;
-      void this.#reloadIfChanged(path, log).finally(() => {
-        isLooking = false;
-      });
-    };
-    const onHangup = (): void => {
-      this.#stamp = undefined;
-      look();
-    };
-    const timer = setInterval(look, POLL_MILLIS).unref();
-    process.on("SIGHUP", onHangup);
-    return () => {
-      clearInterval(timer);
-      process.off("SIGHUP", onHangup);
-    };
+    return followFiles([path], () => this.#reload(path, log));
   }
 
   /** Whether a text is one of the tokens, alone or as a line of a token file: callers often send their copy of the file. */
@@ -82,12 +60,7 @@ export class BearerToken {
     return () => void this.#streams.delete(stream);
   }
 
-  async #reloadIfChanged(path: string, log: TokenLog): Promise<void> {
-    const file = await stat(path).catch(() => undefined);
-    const stamp = `${file?.ino} ${file?.ctimeMs} ${file?.size}`;
-    // A pipe can be read only once.
-    if (stamp === this.#stamp || file?.isFile() === false) return;
-    this.#stamp = stamp;
+  #reload(path: string, log: TokenLog): void {
     try {
       this.#replace(new Set(readTokenFile(path).map(digestOf)), log);
     } catch (error) {

@@ -32,10 +32,10 @@ export class ConnectionLimit<Socket extends LimitedSocket> {
     const own = (this.#socketsBySource.get(source) ?? new Set()).add(socket);
     this.#socketsBySource.set(source, own);
     this.#sources.set(socket, source);
-    socket.once("close", () => this.#forget(socket));
+    socket.once("close", () => this.forget(socket));
     if (this.#sources.size <= this.#connectionsMax) return;
     const surplus = this.#surplus(own) ?? socket;
-    this.#forget(surplus);
+    this.forget(surplus);
     surplus.destroy();
   }
 
@@ -65,7 +65,8 @@ export class ConnectionLimit<Socket extends LimitedSocket> {
     return newest;
   }
 
-  #forget(socket: Socket): void {
+  /** Stops counting a connection. */
+  forget(socket: Socket): void {
     const source = this.#sources.get(socket);
     if (source === undefined) return;
     this.#sources.delete(socket);

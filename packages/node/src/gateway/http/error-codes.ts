@@ -1,6 +1,6 @@
 /** The codes of a gateway's HTTP errors. The reference in the manual shows these comments. */
 export type GatewayErrorCode =
-  /** The request is not HTTP/1.1. */
+  /** The request is not HTTP/1.1, or has no TLS at a port that demands TLS. */
   | "bad-request"
   /**
    * The path has bytes beyond ASCII, has a parameter that the route does not take, or does not start with a

@@ -5,6 +5,9 @@ import type { GatewayErrorCode } from "./error-codes.ts";
 /** Bytes that a request line and headers have at most. */
 export const HEADER_BYTES_MAX = 16_384;
 
+/** What a client without TLS is told at a port with TLS. */
+export const TLS_ADVICE = "This port of the gateway demands TLS: use https:// in its address.";
+
 /**
  * How long we go on reading from a client that we have refused. A connection that is closed with bytes unread
  * is reset, and the client loses the answer that explains it.
@@ -38,6 +41,16 @@ export function refuseBytes(error: NodeJS.ErrnoException, socket: Duplex): void 
 /** Refuses a CONNECT request, because the gateway is not a proxy. */
 export function refuseTunnel(socket: Duplex): void {
   refuse(socket, ["405 Method Not Allowed", "method", "This is no proxy: send the request itself."]);
+}
+
+/** Refuses a connection without TLS at a port with TLS. */
+export function refusePlainHttp(socket: Duplex): void {
+  refuse(socket, ["400 Bad Request", "bad-request", TLS_ADVICE]);
+}
+
+/** Refuses a connection that is above a limit, and names the limit. */
+export function refuseSurplus(socket: Duplex, limit: string): void {
+  refuse(socket, ["503 Service Unavailable", "busy", limit]);
 }
 
 function refuse(socket: Duplex, [status, code, message]: Refusal): void {
