@@ -136,6 +136,12 @@ test("etcdctl puts, gets, deletes, runs a transaction and watches", async () => 
   expect(await native.get("ctl/a").finally(() => native.close())).toBe("2");
 });
 
+test("etcdctl gets a range of several pages whole", async () => {
+  const value = "v".repeat(150_000);
+  await Promise.all(["a", "b"].map((key) => client.put(`long/${key}`).value(value)));
+  expect((await etcdctl("get --prefix long/")).replaceAll(value, "V")).toBe("long/a\nV\nlong/b\nV\n");
+});
+
 test("etcdctl sees the gateway as the only member, and needs the token", async () => {
   const members = await etcdctl("member list");
   expect(members).toMatch(new RegExp(`^[\\da-f]+, started, destiny-gateway, , http://${endpoint}, false\n$`));

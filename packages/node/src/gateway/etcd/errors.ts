@@ -48,6 +48,7 @@ const ETCD_ERRORS = {
   "no space": ["ResourceExhausted", "mvcc: database space exceeded"],
   busy: ["ResourceExhausted", "too many requests"],
   "timed out": ["Unavailable", "request timed out"],
+  "no leader": ["Unavailable", "no leader"],
   stopped: ["Unavailable", "server stopped"],
   "not capable": ["Unimplemented", "not capable"],
 } as const;

@@ -3,10 +3,13 @@ import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:h
 import { connect as connectTcp } from "node:net";
 import { Random } from "@destiny/core/kernel/random";
 import { encodePut } from "@destiny/core/service/key-value";
+import { encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
+import { decodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, expect, test, vi } from "vitest";
+import { AddressShares } from "../http/address-shares.ts";
 import { BearerToken } from "../http/bearer-token.ts";
 import { type EtcdServerOptions, openEtcdServer } from "./etcd-server.ts";
 import type { GrpcServer } from "./grpc-server.ts";
@@ -244,6 +247,60 @@ test("a range of many pages has one revision, while other keys change between th
   expect(await ask("KV/Txn", { success: [{ range }, { range }] })).toMatchObject({ responses });
 });
 
+/** Puts seven keys that fill four pages, and leaves the gateway no room to keep a page. */
+async function openWithLongRange(): Promise<void> {
+  await open();
+  for (let i = 0; i < 7; i += 1) await ask("KV/Put", { key: b(`${i}`), value: Buffer.alloc(100_000, i) });
+  vi.spyOn(AddressShares.prototype, "hasRoom").mockImplementation(
+    (_, bytes = 1) => bytes < 100_000 || bytes > 300_000,
+  );
+}
+
+test("a range whose pages are read twice has its order, filter and limit, also in a nested transaction", async () => {
+  await openWithLongRange();
+  const kvs = (...keys: number[]): object[] =>
+    keys.map((i) => ({
+      key: b(`${i}`),
+      value: expect.toSatisfy((value) => Buffer.alloc(100_000, i).equals(value)),
+    }));
+  const queries = vi.spyOn(store, "query");
+  expect(await ask("KV/Range", ALL)).toMatchObject({ count: 7, kvs: kvs(0, 1, 2, 3, 4, 5, 6) });
+  expect(queries).toHaveBeenCalledTimes(8);
+  const nested = { success: [{ range: { ...ALL, sortOrder: 2, maxModRevision: 6 } }] };
+  const success = [{ range: { ...ALL, limit: 4, minModRevision: 3 } }, { txn: nested }];
+  expect(await ask("KV/Txn", { success })).toMatchObject({
+    header: { revision: 8 },
+    succeeded: true,
+    responses: [
+      { range: { count: 7, more: true, kvs: kvs(1, 2, 3, 4) } },
+      { txn: { responses: [{ range: { count: 7, kvs: kvs(4, 3, 2, 1, 0) } }] } },
+    ],
+  });
+});
+
+test.each([
+  { page: 1, key: "55", revision: 0, result: { header: { revision: 9 }, count: 8 } },
+  { page: 4, key: "45", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
+  { page: 4, key: "5", revision: 0, result: expect.stringMatching(/^14 .* repeat the call/) },
+  { page: 1, key: "5", revision: 8, result: expect.stringMatching(/^11 .* compacted/) },
+])(
+  "a range at revision $revision, with a put of $key and a compaction after page $page, is compacted only if it names a revision",
+  async ({ page, key, revision, result }) => {
+    await openWithLongRange();
+    const query = store.query.bind(store);
+    let pages = 0;
+    vi.spyOn(store, "query").mockImplementation((...given) => {
+      const answer = query(...given);
+      pages += 1;
+      if (pages !== page) return answer;
+      store.apply(encodePut(key, b("later")));
+      store.apply(encodeEtcdRequest({ type: "compact", revision: decodeEtcdResult(answer).revision + 1 }));
+      return answer;
+    });
+    expect([await ask("KV/Range", { ...ALL, revision })]).toMatchObject([result]);
+  },
+);
+
 test("every call for data needs the token, which Authenticate gives for the password", async () => {
   const token = "a-token-of-some-length";
   await open({ token: new BearerToken(token) });
@@ -298,12 +355,15 @@ test("calls, streams, watches and connections above their limits are refused, an
   expect(await ask("KV/Put", PUT)).toMatch(/^8 etcdserver: too many requests: .* 2 calls/);
   const [watches] = [new Call("Watch/Watch"), new Call("Watch/Watch")] as const;
   expect(await ask("Watch/Watch", {})).toMatch(/^8 .* 2 streams/);
-  for (let i = 0; i < GRPC_LIMITS.watchesMax; i += 1) await watches.ask({ create: ALL });
+  watches.stream.write(
+    Buffer.concat(Array(GRPC_LIMITS.watchesMax).fill(encode("Watch/Watch", { create: ALL }))),
+  );
+  while (watches.responses.length < GRPC_LIMITS.watchesMax) await once(watches.stream, "data");
   expect(await watches.ask({ create: ALL })).toMatchObject({
-    cancelReason: expect.stringContaining("500 watches"),
+    cancelReason: expect.stringContaining("10000 watches"),
   });
   await watches.ask({ cancel: { watchId: 1 } });
-  expect(await watches.ask({ create: ALL })).toMatchObject({ watchId: 500 });
+  expect(await watches.ask({ create: ALL })).toMatchObject({ watchId: 10_000 });
   const second = dial();
   await once(second, "remoteSettings");
   expect(String((await once(dial(), "goaway"))[2])).toContain("2 connections");

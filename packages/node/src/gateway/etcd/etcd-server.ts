@@ -10,7 +10,9 @@ import { LeaseService } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { LockService } from "./lock-service.ts";
 import type { WatchRequest } from "./messages.ts";
+import { QuorumProbe } from "./quorum-probe.ts";
 import { messageType } from "./schema.ts";
+import { WatchFeeds } from "./watch-feeds.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 /** The version of etcd whose answers the gateway gives. */
@@ -50,9 +52,16 @@ function dataMethods(
   { progressMillis = PROGRESS_MILLIS, unexpected }: EtcdServerOptions,
 ): Record<string, GrpcMethod> {
   const [kv, leases] = [new KvService(store), new LeaseService(store)];
-  const watching = { store, places: new AddressShares(GRPC_LIMITS.watchesMax), progressMillis, unexpected };
+  const watching = {
+    store,
+    feeds: new WatchFeeds(store),
+    quorum: new QuorumProbe(store),
+    places: new AddressShares(GRPC_LIMITS.watchesMax),
+    progressMillis,
+    unexpected,
+  };
   const watch = (stream: CallStream<WatchRequest>): Promise<void> => new WatchStream(stream, watching).run();
-  const locks = new LockService(watching);
+  const locks = new LockService({ ...watching, places: new AddressShares(GRPC_LIMITS.waitersMax) });
   return {
     "/v3lockpb.Lock/Lock": unary("LockRequest", "LockResponse", locks.lock.bind(locks)),
     "/v3lockpb.Lock/Unlock": unary("UnlockRequest", "HeaderResponse", locks.unlock.bind(locks)),

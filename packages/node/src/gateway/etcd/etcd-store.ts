@@ -1,3 +1,4 @@
+import { setTimeout as pause } from "node:timers/promises";
 import {
   type EtcdRequest,
   type EtcdStep,
@@ -19,7 +20,9 @@ import type { GatewayEvents } from "../backend/gateway-events.ts";
 import { httpErrorOfOutcome } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
 import { etcdError } from "./errors.ts";
+import { GRPC_LIMITS } from "./limits.ts";
 import type { Header } from "./messages.ts";
+import { Notifier } from "./notifier.ts";
 
 /** The result of this many steps without keys and values has at most `SHORT_RESULT_BYTES`. */
 const SHORT_STEPS_MAX = 32;
@@ -39,7 +42,11 @@ export class EtcdStore {
   readonly events: GatewayEvents;
   /** The id of the cluster, and of the one member that clients see. All gateways of a cluster have the same id. */
   readonly id: number;
+  /** The number of the cluster's replies so far. */
+  replies = 0;
   readonly #context: EtcdContext;
+  readonly #delaysEnded = new Notifier();
+  #delays = 0;
 
   constructor(context: EtcdContext) {
     this.#context = context;
@@ -49,6 +56,15 @@ export class EtcdStore {
 
   header(revision: number): Header {
     return { clusterId: this.id, memberId: this.id, revision, raftTerm: 1 };
+  }
+
+  /** Makes each write of keys wait for a limited time, or until the returned function is called. */
+  delayWrites(): () => void {
+    this.#delays += 1;
+    return () => {
+      this.#delays -= 1;
+      if (this.#delays === 0) this.#delaysEnded.notify();
+    };
   }
 
   /** The newest revision. */
@@ -79,9 +95,9 @@ export class EtcdStore {
 
   /** Executes a request. While the store builds its index, the request is repeated as a command, which extends the index. */
   async execute(request: EtcdRequest, deadline: number = this.deadline()): Promise<EtcdResult> {
-    const { backend, learning } = this.#context;
-    const learned = learning?.();
-    if (learned !== undefined) await learned;
+    const { backend } = this.#context;
+    const ready = this.#waitBefore(request, deadline);
+    if (ready !== undefined) await ready;
     if (backend.service().kind !== "store")
       throw etcdError("not capable", "the cluster does not run the key-value store");
     const body = encodeEtcdRequest(request);
@@ -90,13 +106,27 @@ export class EtcdStore {
       const millis = Math.floor(deadline - performance.now());
       if (millis <= 0) throw etcdError("timed out");
       const operation = encodeOperation(isQuery ? OperationKind.Query : OperationKind.Command, body);
-      const result = resultOf(
+      const result = this.#resultOf(
         await (isQuery
           ? backend.reads.read(operation, millis, null)
           : this.#submit(request, operation, millis)),
       );
       if (result.answer.type !== "indexing") return result;
     }
+  }
+
+  /** A request waits while the gateway learns the cluster's service. Writes are delayed only after that is known. */
+  #waitBefore(request: EtcdRequest, deadline: number): Promise<unknown> | undefined {
+    if (this.#delays === 0 || request.type === "lease" || isEtcdQuery(request)) return this.#context.learning?.();
+    const millis = Math.min(GRPC_LIMITS.writeDelayMillis, Math.max(0, deadline - performance.now()) / 2);
+    return Promise.race([this.#delaysEnded.wait(), pause(millis, undefined, { ref: false })]);
+  }
+
+  #resultOf({ outcome }: GatewayReply): EtcdResult {
+    this.replies += 1;
+    if (outcome.ok) return decodeEtcdResult(outcome.result);
+    if (outcome.code !== OutcomeCode.Malformed) throw httpErrorOfOutcome(outcome);
+    throw etcdError("not capable", "the cluster needs feature level 4, to which destiny upgrade raises it");
   }
 
   #submit(request: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {
@@ -108,12 +138,6 @@ export class EtcdStore {
       hasShortResult(request) ? SHORT_RESULT_BYTES : undefined,
     );
   }
-}
-
-function resultOf({ outcome }: GatewayReply): EtcdResult {
-  if (outcome.ok) return decodeEtcdResult(outcome.result);
-  if (outcome.code !== OutcomeCode.Malformed) throw httpErrorOfOutcome(outcome);
-  throw etcdError("not capable", "the cluster needs feature level 4, to which destiny upgrade raises it");
 }
 
 function hasShortResult(request: EtcdRequest): boolean {

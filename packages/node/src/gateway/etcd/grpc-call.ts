@@ -3,6 +3,8 @@ import protobuf from "protobufjs";
 import type { AddressShares } from "../http/address-shares.ts";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import { GRPC_LIMITS } from "./limits.ts";
+import { encodeLong } from "./long-encoding.ts";
+import { LongResponse } from "./long-response.ts";
 
 /** A message follows a byte that says whether it is compressed, and its length in four bytes. */
 const PREFIX_BYTES = 5;
@@ -55,6 +57,11 @@ export class GrpcCall {
   /** Whether the response is complete, or the client has gone. */
   get isOver(): boolean {
     return this.#isOver || this.#stream.destroyed || this.#stream.closed;
+  }
+
+  /** Whether the client wants its stream to end while the cluster has no quorum. */
+  get requiresLeader(): boolean {
+    return this.headers["hasleader"] === "true";
   }
 
   /** The address at which the client has reached the gateway. */
@@ -141,14 +148,16 @@ export class GrpcCall {
     return this.#drained;
   }
 
-  /** Ends a unary call with its response. */
-  respond(type: protobuf.Type, message: object): void {
-    if (this.isOver) return;
+  /** Ends a unary call with its response. Returns a promise for a {@link LongResponse}, which rejects if a page cannot be read. */
+  respond(type: protobuf.Type, message: object): Promise<void> | undefined {
+    if (this.isOver) return undefined;
+    if (message instanceof LongResponse) return this.#respondInChunks(type, message);
     const bytes = encode(type, message);
     // The command has executed, so a response is counted and never refused.
     if (bytes.length > SMALL_BYTES) this.onClose(this.#heldBytes.take(this.address, bytes.length));
     this.#begin();
     this.#finish(OK, bytes);
+    return undefined;
   }
 
   /** Ends the call with an error, or a streaming call without one. */
@@ -167,6 +176,20 @@ export class GrpcCall {
 
   destroy(): void {
     this.#stream.destroy(new Error("the client has stalled"));
+  }
+
+  async #respondInChunks(type: protobuf.Type, { message }: LongResponse): Promise<void> {
+    const { length, chunks } = encodeLong(type, message);
+    const prefix = Buffer.alloc(PREFIX_BYTES);
+    prefix.writeUInt32BE(length, 1);
+    this.#begin();
+    this.#stream.write(prefix);
+    for await (const chunk of chunks) {
+      if (this.isOver) return;
+      this.#stream.write(chunk);
+      await this.drained();
+    }
+    this.end();
   }
 
   #begin(): void {

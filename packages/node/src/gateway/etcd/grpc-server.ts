@@ -200,7 +200,7 @@ export class GrpcServer {
     const free = this.#take("calls", call);
     try {
       const request = await call.receiveOne(method.request);
-      call.respond(method.response, await method.unary(request as never, call));
+      await call.respond(method.response, await method.unary(request as never, call));
     } finally {
       call.onClose(free);
     }

@@ -1,7 +1,9 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { BranchResult, KeysResult } from "@destiny/core/service/key-value/etcd/results";
+import { AddressShares } from "../http/address-shares.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { GrpcCall } from "./grpc-call.ts";
+import { GRPC_LIMITS } from "./limits.ts";
 import {
   type DeleteRequest,
   type Int64,
@@ -13,13 +15,18 @@ import {
   type TxnRequest,
 } from "./messages.ts";
 import { PutBatcher } from "./put-batcher.ts";
+import { OvertakenError } from "./range-pages.ts";
 import { RangeResponses } from "./range-response.ts";
 import { openEmptyEnds, putOf, stepOf, transactionOf } from "./store-steps.ts";
+
+/** How often a call begins, if compactions take the revision at which it reads its pages. */
+const ATTEMPTS_MAX = 4;
 
 /** The methods of etcd's service `KV`. Every read is linearizable, also if the client would take a serializable one. */
 export class KvService {
   readonly #store: EtcdStore;
   readonly #puts: PutBatcher;
+  readonly #keptBytes = new AddressShares(GRPC_LIMITS.keptBytesMax);
 
   constructor(store: EtcdStore) {
     this.#store = store;
@@ -28,9 +35,10 @@ export class KvService {
 
   async range(range: RangeRequest, call: GrpcCall): Promise<object> {
     openEmptyEnds([range]);
-    const result = await this.#store.runAlone(stepOf({ range }));
-    const response = await new RangeResponses(this.#store, call).complete(range, result);
-    return { ...response, header: this.#store.header(result.revision) };
+    return await this.#withRanges(call, async (responses) => {
+      const result = await this.#store.runAlone(stepOf({ range }));
+      return { ...(await responses.complete(range, result)), header: this.#store.header(result.revision) };
+    });
   }
 
   async put(put: PutRequest): Promise<object> {
@@ -57,9 +65,13 @@ export class KvService {
   async txn(request: TxnRequest, call: GrpcCall): Promise<object> {
     const ranges = [...request.success, ...request.failure].map(({ range }) => range ?? null);
     if (ranges.every((range) => range !== null)) openEmptyEnds([...request.compare, ...ranges]);
-    const { revision, answer } = await this.#store.ask(transactionOf(request), "transaction");
-    const response = await branchResponseOf(request, answer, new RangeResponses(this.#store, call));
-    return { ...response, header: this.#store.header(revision) };
+    return await this.#withRanges(call, async (responses) => {
+      const { revision, answer } = await this.#store.ask(transactionOf(request), "transaction");
+      return {
+        ...(await branchResponseOf(request, answer, responses)),
+        header: this.#store.header(revision),
+      };
+    });
   }
 
   async compact(request: { readonly revision: Int64 }): Promise<object> {
@@ -67,6 +79,18 @@ export class KvService {
     return {
       header: this.#store.header((await this.#store.ask({ type: "compact", revision }, "done")).revision),
     };
+  }
+
+  /** Only a call that cannot write has ranges of several pages, so no write is repeated. */
+  async #withRanges(call: GrpcCall, run: (responses: RangeResponses) => Promise<object>): Promise<object> {
+    for (let attempt = 1; ; attempt += 1) {
+      const responses = new RangeResponses(this.#store, call, this.#keptBytes);
+      try {
+        return responses.finish(await run(responses));
+      } catch (error) {
+        if (!(error instanceof OvertakenError) || attempt === ATTEMPTS_MAX) throw error;
+      }
+    }
   }
 }
 

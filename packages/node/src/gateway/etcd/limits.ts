@@ -2,12 +2,22 @@
 export const GRPC_LIMITS = {
   /** The maximum size of a request: 500,000 bytes. */
   messageBytesMax: 500_000,
-  /** The maximum size of the keys and values that one call reads: 64 MiB. */
-  rangeBytesMax: 67_108_864,
+  /** The maximum size of the ranges in one response. Protocol Buffers allow no message of 2 GiB. */
+  responseBytesMax: 2_146_435_072,
+  /** The maximum size of the keys and values that one call sorts in memory: 64 MiB. */
+  sortedBytesMax: 67_108_864,
+  /** The ranges of one address keep pages of this size until they are sent, and read further pages twice: 32 MiB. */
+  keptBytesMax: 33_554_432,
   /** The bytes of large requests and responses that the calls of one address may hold: 128 MiB. */
   heldBytesMax: 134_217_728,
-  /** The watches of one address. All addresses together get twice as many, which is below a replica's limit of waiting reads. */
-  watchesMax: 500,
+  /** The watches of one address. All addresses together get twice as many. */
+  watchesMax: 10_000,
+  /** The calls of one address that wait for a lock. Twice as many are below a replica's limit of waiting reads. */
+  waitersMax: 480,
+  /** A stream of watches that requires a leader ends after this time without a reply, which is longer than a view change. */
+  noLeaderSeconds: 15,
+  /** The longest time for which a write waits while the gateway's watches are behind. */
+  writeDelayMillis: 2_000,
   /** A call ends if its client takes this long to send a unary request, or to read a response. */
   stallMillis: 30_000,
 } as const;

@@ -1,77 +1,171 @@
-import { compareBytes, NO_BYTES } from "@destiny/core/service/key-value/bytes";
+import { compareBytes, joinBytes, NO_BYTES } from "@destiny/core/service/key-value/bytes";
 import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import type { Listed } from "@destiny/core/service/key-value/results";
+import type { AddressShares } from "../http/address-shares.ts";
 import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { GrpcCall } from "./grpc-call.ts";
 import { GRPC_LIMITS } from "./limits.ts";
-import { type Int64, keyValueOf, numberOf, type RangeRequest } from "./messages.ts";
+import { encodeKeyValues } from "./long-encoding.ts";
+import { LongList, LongResponse } from "./long-response.ts";
+import { type Int64, type KeyValue, keyValueOf, numberOf, type RangeRequest } from "./messages.ts";
+import { RangePages } from "./range-pages.ts";
 import { rangeOf, SORT_ORDERS, SORT_TARGETS } from "./store-steps.ts";
 
 /** The memory that a listed key takes in the gateway, apart from the bytes of the key and the value. */
 const ENTRY_OVERHEAD_BYTES = 256;
+/** A response has this many pages under way while it is sent, and counts these bytes for them. */
+const READ_AHEAD = { pages: 4, bytes: 1_048_576 };
+
+/** A page of a response, or the function that reads it again. */
+type Part = readonly Listed[] | (() => Promise<readonly Listed[]>);
+
+/** The keys of a response. `more` says whether the limit has left keys out. */
+interface Selected {
+  readonly kvs: readonly KeyValue[] | LongList;
+  readonly more: boolean;
+}
 
 /** Makes the responses to the ranges of one call. */
 export class RangeResponses {
   readonly #store: EtcdStore;
   readonly #call: GrpcCall;
-  #bytesLeft: number = GRPC_LIMITS.rangeBytesMax;
+  readonly #keptBytes: AddressShares;
+  #sortedBytes = 0;
+  #encodedBytes = 0;
+  #isLong = false;
 
-  constructor(store: EtcdStore, call: GrpcCall) {
+  constructor(store: EtcdStore, call: GrpcCall, keptBytes: AddressShares) {
     this.#store = store;
     this.#call = call;
+    this.#keptBytes = keptBytes;
   }
 
-  /** Reads the rest of a range at the revision of its first page, and then filters, sorts and limits the keys. */
+  /** Reads the rest of a range, and filters, sorts and limits the keys. */
   async complete(request: RangeRequest, first: KeysResult): Promise<object> {
-    const { count, entries } = first.next === null ? first : await this.#readRest(request, first);
-    const selected = entries.filter(
-      ({ revisions }) =>
-        isWithin(revisions.modRevision, request.minModRevision, request.maxModRevision) &&
-        isWithin(revisions.createRevision, request.minCreateRevision, request.maxCreateRevision),
-    );
-    selected.sort(orderOf(request));
-    const limit = numberOf(request.limit) > 0 ? numberOf(request.limit) : selected.length;
-    const kvs = selected
-      .slice(0, limit)
-      .map((entry) => keyValueOf(request.keysOnly ? { ...entry, value: NO_BYTES } : entry));
-    return { header: { revision: first.revision }, kvs, more: selected.length > limit, count };
+    const header = { revision: first.revision };
+    if (first.next === null)
+      return { header, ...sorted(request, first.entries.filter(filterOf(request))), count: first.count };
+    const pages = new RangePages(this.#store, this.#call, rangeOf(request), first);
+    const followsPages =
+      SORT_TARGETS[request.sortTarget] === "key" && !(isDescending(request) && numberOf(request.limit) > 0);
+    const selected = await (followsPages ? this.#measure(request, pages) : this.#sort(request, pages));
+    return { header, ...selected, count: pages.count };
   }
 
-  async #readRest(request: RangeRequest, first: KeysResult): Promise<Pick<KeysResult, "count" | "entries">> {
-    const step = rangeOf(request);
-    const revision = step.revision || first.revision;
-    const entries = [...first.entries];
-    let { count, next } = first;
-    while (next !== null && !this.#call.isOver) {
-      const keys = { start: next.length === 0 ? step.keys.start : next, end: step.keys.end };
-      const page = await this.#store.runAlone({
-        ...step,
-        keys,
-        revision,
-        take: Math.max(0, step.take - count),
-      });
-      this.#hold(page.entries);
-      entries.push(...page.entries);
-      [count, next] = [count + page.count, page.next];
-    }
-    return { count, entries };
+  /** The response of the call, given its message with the completed ranges. */
+  finish(message: object): object {
+    if (!this.#isLong) return message;
+    this.#call.hold(READ_AHEAD.bytes);
+    return new LongResponse(message);
   }
 
-  #hold(entries: readonly Listed[]): void {
-    const bytes = entries.reduce(
-      (sum, { key, value }) => sum + ENTRY_OVERHEAD_BYTES + key.length + value.length,
-      0,
-    );
-    this.#bytesLeft -= bytes;
-    if (this.#bytesLeft < 0) {
-      throw etcdError(
-        "too large",
-        `a call may read ${GRPC_LIMITS.rangeBytesMax} bytes: give a limit, and sort by ascending keys`,
-      );
+  /** Finds the size of a range in the order of its keys. Pages for which there is no room are read again when they are sent. */
+  async #measure(request: RangeRequest, pages: RangePages): Promise<Selected> {
+    const [isSelected, before] = [filterOf(request), this.#encodedBytes];
+    const parts: Part[] = [];
+    let left = limitOf(request);
+    for await (const page of pages.all()) {
+      const selected = page.filter(isSelected);
+      const entries = selected.slice(0, Math.max(0, left));
+      left -= selected.length;
+      if (entries.length === 0) continue;
+      this.#encodedBytes += encodeKeyValues(keyValuesOf(request, entries)).length;
+      if (this.#encodedBytes > GRPC_LIMITS.responseBytesMax)
+        throw etcdError(
+          "too large",
+          `a response may have ${GRPC_LIMITS.responseBytesMax} bytes: give a limit`,
+        );
+      parts.push(this.#keep(entries) ?? readerOf(pages, entries, isSelected));
     }
-    this.#call.hold(bytes);
+    if (isDescending(request)) parts.reverse();
+    this.#isLong = true;
+    return { kvs: new LongList(this.#encodedBytes - before, () => pagesOf(request, parts)), more: left < 0 };
   }
+
+  #keep(entries: readonly Listed[]): Part | undefined {
+    const [bytes, { address }] = [memoryOf(entries), this.#call];
+    if (!this.#keptBytes.hasRoom(address, bytes)) return undefined;
+    this.#call.onClose(this.#keptBytes.take(address, bytes));
+    return entries.map(copyOf);
+  }
+
+  /** Sorts in memory, which holds only the keys within the limit, and one to show that there are more. */
+  async #sort(request: RangeRequest, pages: RangePages): Promise<Selected> {
+    const [wanted, best]: [number, Listed[]] = [limitOf(request) + 1, []];
+    let bytes = this.#sortedBytes;
+    for await (const page of pages.all()) {
+      const entries = page.filter(filterOf(request)).map(copyOf);
+      best.push(...entries);
+      bytes += memoryOf(entries);
+      if (best.length > wanted) bytes -= memoryOf(best.sort(orderOf(request)).splice(wanted));
+      if (bytes > GRPC_LIMITS.sortedBytesMax) {
+        const limit = `a call may sort ${GRPC_LIMITS.sortedBytesMax} bytes`;
+        throw etcdError("too large", `${limit}: give a lower limit, or sort by ascending keys`);
+      }
+      if (bytes > this.#sortedBytes) this.#call.hold(bytes - this.#sortedBytes);
+      this.#sortedBytes = Math.max(this.#sortedBytes, bytes);
+    }
+    return sorted(request, best);
+  }
+}
+
+/** The returned function holds none of the entries. */
+function readerOf(
+  pages: RangePages,
+  entries: readonly Listed[],
+  isSelected: (entry: Listed) => boolean,
+): Part {
+  const [first, last, count] = [entries[0] as Listed, entries.at(-1) as Listed, entries.length];
+  const keys = { start: new Uint8Array(first.key), end: joinBytes(last.key, [0]) };
+  return () => pages.again(keys, count, isSelected);
+}
+
+async function* pagesOf(request: RangeRequest, parts: readonly Part[]): AsyncGenerator<KeyValue[]> {
+  for (let at = 0; at < parts.length; at += READ_AHEAD.pages) {
+    const reads = parts
+      .slice(at, at + READ_AHEAD.pages)
+      .map((part) => (typeof part === "function" ? part() : part));
+    for (const entries of await Promise.all(reads)) {
+      const kvs = keyValuesOf(request, entries);
+      yield isDescending(request) ? kvs.reverse() : kvs;
+    }
+  }
+}
+
+function sorted(request: RangeRequest, entries: Listed[]): Selected {
+  const limit = limitOf(request);
+  return {
+    kvs: keyValuesOf(request, entries.sort(orderOf(request)).slice(0, limit)),
+    more: entries.length > limit,
+  };
+}
+
+function keyValuesOf({ keysOnly }: RangeRequest, entries: readonly Listed[]): KeyValue[] {
+  return entries.map((entry) => keyValueOf(keysOnly ? { ...entry, value: NO_BYTES } : entry));
+}
+
+/** An entry's bytes are views of a whole reply. */
+function copyOf({ key, value, revisions }: Listed): Listed {
+  return { key: Buffer.from(key), value: Buffer.from(value), revisions };
+}
+
+function memoryOf(entries: readonly Listed[]): number {
+  return entries.reduce((sum, { key, value }) => sum + ENTRY_OVERHEAD_BYTES + key.length + value.length, 0);
+}
+
+function limitOf({ limit }: RangeRequest): number {
+  return numberOf(limit) > 0 ? numberOf(limit) : Number.POSITIVE_INFINITY;
+}
+
+function isDescending({ sortOrder }: RangeRequest): boolean {
+  return SORT_ORDERS[sortOrder] === "descending";
+}
+
+function filterOf(request: RangeRequest): (entry: Listed) => boolean {
+  return ({ revisions }) =>
+    isWithin(revisions.modRevision, request.minModRevision, request.maxModRevision) &&
+    isWithin(revisions.createRevision, request.minCreateRevision, request.maxCreateRevision);
 }
 
 /** A bound of 0 is no bound. */

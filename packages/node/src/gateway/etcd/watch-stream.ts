@@ -1,20 +1,30 @@
 import { compareBytes } from "@destiny/core/service/key-value/bytes";
 import type { AddressShares } from "../http/address-shares.ts";
+import { CompactedError, sizeOf } from "./change-reader.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { CallStream } from "./grpc-server.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { type Int64, numberOf, type WatchCreate, type WatchEvent, type WatchRequest } from "./messages.ts";
+import { Notifier } from "./notifier.ts";
+import type { QuorumProbe } from "./quorum-probe.ts";
 import { intervalOfRange } from "./store-steps.ts";
-import { RESPONSE_BYTES, sizeOf, Watch, type WatchOutput, type WatchPlan } from "./watch.ts";
+import { Watch, type WatchPlan } from "./watch.ts";
+import type { WatchFeeds } from "./watch-feeds.ts";
 
 /** The id in a response that concerns no watch, or all watches of the stream. */
 const NO_WATCH = -1;
 const LOWEST_KEY = Uint8Array.of(0);
+/** A client that takes fragments gets a revision in parts of this size. */
+const FRAGMENT_BYTES = 1_048_576;
+/** A stream's watches wait for their client after events of this size. */
+const UNREAD_BYTES_MAX = 262_144;
 
 /** What the streams of watches share. */
 export interface WatchSettings {
   readonly store: EtcdStore;
+  readonly feeds: WatchFeeds;
+  readonly quorum: QuorumProbe;
   readonly places: AddressShares;
   /** How often a watch without events gets the store's revision, if it has asked for that. */
   readonly progressMillis: number;
@@ -37,7 +47,10 @@ export class WatchStream {
   #nextId = 0;
   /** The highest revision in any response. */
   #newestSent = 0;
-  #hold: ReturnType<WatchOutput["hold"]> = null;
+  /** No event above this revision is sent until a report of progress has been sent. */
+  #heldAbove = Number.POSITIVE_INFINITY;
+  readonly #reported = new Notifier();
+  #unreadBytes = 0;
 
   constructor(stream: CallStream<WatchRequest>, settings: WatchSettings) {
     this.#stream = stream;
@@ -47,6 +60,8 @@ export class WatchStream {
   /** Settles when the call is over. As in etcd, the watches go on after the client's last request. */
   async run(): Promise<void> {
     const { call, requests } = this.#stream;
+    if (call.requiresLeader)
+      call.onClose(this.#settings.quorum.onLost(() => call.end(etcdError("no leader"))));
     const timer = setInterval(
       () => void this.#notifyQuietWatches().catch(this.#fail),
       this.#settings.progressMillis,
@@ -110,10 +125,11 @@ export class WatchStream {
     // etcd has no previous values for the changes of the compacted revision.
     const previousAfter = request.prevKv ? compacted : Number.POSITIVE_INFINITY;
     const filters = [0, 1].filter((type) => request.filters.includes(type));
+    const firstRevision = wanted || revision + 1;
     return {
       revision,
       compacted,
-      plan: { keys, after, firstRevision: wanted || revision + 1, previousAfter, filters },
+      plan: { keys, after, firstRevision, isCurrent: firstRevision > revision, previousAfter, filters },
     };
   }
 
@@ -138,32 +154,40 @@ export class WatchStream {
     plan: WatchPlan,
     free: () => void,
   ): Promise<void> {
-    const watch = new Watch(this.#settings.store, plan, {
-      hold: () => this.#hold,
+    const watch = new Watch(plan, {
+      blocked: (revision) => this.#blocked(revision),
       send: (events) => this.#sendEvents(open, events, fragment),
-      drained: () => this.#stream.call.drained(),
+      fail: (error) => this.#onFailure(open, error),
     });
     const open: OpenWatch = { id, watch, wantsProgress: progressNotify, isQuiet: true };
     this.#watches.set(`${id}`, open);
-    try {
-      const compactRevision = await watch.run();
-      if (compactRevision !== null) this.#close(open, 0, { compactRevision });
-    } catch (error) {
-      const known = grpcErrorOf(error);
-      if (known?.status === Status.PermissionDenied) this.#close(open, 0, { cancelReason: reasonOf(known) });
-      else this.#fail(error);
-    } finally {
-      free();
-    }
+    await watch.run(this.#settings.store, this.#settings.feeds).finally(free);
+  }
+
+  #onFailure(open: OpenWatch, error: unknown): void {
+    const known = grpcErrorOf(error);
+    if (error instanceof CompactedError) this.#close(open, 0, { compactRevision: error.revision });
+    else if (known?.status === Status.PermissionDenied)
+      this.#close(open, 0, { cancelReason: reasonOf(known) });
+    else if (!this.#stream.call.isOver) this.#fail(error);
+  }
+
+  #blocked(revision: number): Promise<void> | undefined {
+    if (revision > this.#heldAbove) return this.#reported.wait();
+    if (this.#unreadBytes < UNREAD_BYTES_MAX) return undefined;
+    const drained = this.#stream.call.drained();
+    if (drained === undefined) this.#unreadBytes = 0;
+    return drained;
   }
 
   #sendEvents(open: OpenWatch, events: readonly WatchEvent[], mayFragment: boolean): void {
     const revision = events.at(-1)?.kv.modRevision ?? 0;
     open.isQuiet = false;
+    for (const event of events) this.#unreadBytes += sizeOf(event);
     let [first, bytes] = [0, 0];
     for (const [index, event] of mayFragment ? events.entries() : []) {
       bytes += sizeOf(event);
-      if (bytes <= RESPONSE_BYTES || index === first) continue;
+      if (bytes <= FRAGMENT_BYTES || index === first) continue;
       this.#send(revision, { watchId: open.id, events: events.slice(first, index), fragment: true });
       [first, bytes] = [index, sizeOf(event)];
     }
@@ -186,15 +210,11 @@ export class WatchStream {
   async #reportProgress(): Promise<void> {
     const newest = await this.#settings.store.revision();
     const revision = Math.max(newest, this.#newestSent);
-    let release: (() => void) | undefined;
-    const released = new Promise<void>((resolve) => {
-      release = resolve;
-    });
-    this.#hold = { revision, released };
-    const reached = await Promise.all([...this.#watches.values()].map(({ watch }) => watch.reach(revision)));
-    if (reached.every(Boolean)) this.#send(revision, { watchId: NO_WATCH });
-    this.#hold = null;
-    release?.();
+    this.#heldAbove = revision;
+    await Promise.all([...this.#watches.values()].map(({ watch }) => watch.reach(revision)));
+    this.#send(revision, { watchId: NO_WATCH });
+    this.#heldAbove = Number.POSITIVE_INFINITY;
+    this.#reported.notify();
   }
 
   async #notifyQuietWatches(): Promise<void> {
@@ -205,9 +225,9 @@ export class WatchStream {
     if (quiet.length === 0) return;
     const revision = await this.#settings.store.revision();
     const notify = async (open: OpenWatch): Promise<void> => {
-      const hasReached = (await open.watch.reach(revision)) && open.watch.through >= revision;
-      if (hasReached && this.#watches.get(`${open.id}`) === open)
-        this.#send(open.watch.through, { watchId: open.id });
+      await open.watch.reach(revision);
+      if (open.watch.through >= revision && this.#watches.get(`${open.id}`) === open)
+        this.#send(Math.min(open.watch.through, this.#heldAbove), { watchId: open.id });
     };
     await Promise.all(quiet.map(notify));
   }

@@ -1,20 +1,15 @@
-import { setTimeout as pause } from "node:timers/promises";
-import { CursorTooOldError } from "@destiny/client/client-errors";
-import { invariant } from "@destiny/core/kernel/invariant";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
-import { type Interval, NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import type { Replaced } from "@destiny/core/service/key-value/change-history";
-import type { EtcdAnswer } from "@destiny/core/service/key-value/etcd/results";
-import { decodeChange } from "@destiny/core/service/key-value/results";
-import { ofType } from "../store/ask-store.ts";
-import { grpcErrorOf, Status } from "./errors.ts";
+import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
+import { ChangeReader, CompactedError, type KeyChange } from "./change-reader.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import { keyValueOf, type WatchEvent } from "./messages.ts";
-import { WatchedEvents } from "./watched-events.ts";
+import type { WatchEvent } from "./messages.ts";
+import { Notifier } from "./notifier.ts";
+import type { Follower, WatchFeed } from "./watch-feed.ts";
+import type { WatchFeeds } from "./watch-feeds.ts";
+import { filterOf, type Scope } from "./watch-scope.ts";
 
-const RETRY_MILLIS = 250;
-/** A response ends with the revision in which its events reach this size. */
-export const RESPONSE_BYTES = 1_048_576;
+/** A watch that catches up gives way to others after this many pages. */
+const PAGES_PER_TURN = 16;
 
 /** What a watch selects, and where it begins. */
 export interface WatchPlan {
@@ -22,6 +17,8 @@ export interface WatchPlan {
   /** The number of the event after which the watch begins. */
   readonly after: number;
   readonly firstRevision: number;
+  /** Whether the first revision was still to come when the watch was created. */
+  readonly isCurrent: boolean;
   /** Events of later revisions get their previous values. Infinite if the client wants none. */
   readonly previousAfter: number;
   /** The types of the events to leave out. */
@@ -30,174 +27,179 @@ export interface WatchPlan {
 
 /** Where a watch sends its events. */
 export interface WatchOutput {
-  /** While a hold lasts, no event above its revision may be sent. */
-  hold(): { readonly revision: number; readonly released: Promise<void> } | null;
-  /** Sends the events of whole revisions. */
+  /** Undefined if the events of this revision may be sent now. Otherwise resolves when the watch should ask again. */
+  blocked(revision: number): Promise<void> | undefined;
+  /** Sends the events of one revision. */
   send(events: readonly WatchEvent[]): void;
-  drained(): Promise<void> | undefined;
+  /** The watch has ended with a {@link CompactedError} or an error of the store. */
+  fail(error: unknown): void;
 }
 
-/**
- * One watch. The certified events say when a key has changed, and have its new value. A verified read of the store's history then
- * gives the etcd revisions and the previous values, and says up to which revision the events are complete.
- */
-export class Watch {
-  /** The watch has sent all its events up to this revision. */
-  through = 0;
-  readonly #store: EtcdStore;
+/** One watch. It gets its changes from a shared feed, and reads the history by itself while it is too far behind for that. */
+export class Watch implements Follower {
+  readonly keys: Interval;
+  readonly scope: Scope;
   readonly #plan: WatchPlan;
   readonly #output: WatchOutput;
-  readonly #ended = new AbortController();
-  readonly #unsent: WatchEvent[] = [];
-  #unsentBytes = 0;
-  /** The history has been read up to the event with this number. */
-  #examined = 0;
-  #waiters: { readonly revision: number; readonly resolve: (hasReached: boolean) => void }[] = [];
-  #wake: (() => void) | undefined;
+  readonly #changed = new Notifier();
+  /** The watch has sent all its events up to this number and this revision. A live watch is also as far as its feed. */
+  #after: number;
+  #through = 0;
+  #feed: WatchFeed | undefined;
+  /** The feed, while the watch has sent all that the feed has delivered. */
+  #live: WatchFeed | undefined;
+  #ownReader: ChangeReader | undefined;
+  #isBlocked = false;
+  #hasEnded = false;
 
-  constructor(store: EtcdStore, plan: WatchPlan, output: WatchOutput) {
-    this.#store = store;
+  constructor(plan: WatchPlan, output: WatchOutput) {
+    this.keys = plan.keys;
+    this.scope = { ...filterOf(plan.keys), withValues: Number.isFinite(plan.previousAfter) };
     this.#plan = plan;
     this.#output = output;
+    this.#after = plan.after;
   }
 
-  /**
-   * Sends events until the watch ends, and then resolves with null. If the next event is no longer kept, resolves with the oldest
-   * revision at which a new watch can begin.
-   */
-  async run(): Promise<number | null> {
-    const { keys, after } = this.#plan;
-    const { signal } = this.#ended;
+  /** The watch has sent all its events up to this revision. */
+  get through(): number {
+    return Math.max(this.#through, this.#live?.position.through ?? 0);
+  }
+
+  /** Sends events, and resolves when the watch has ended. */
+  async run(store: EtcdStore, feeds: WatchFeeds): Promise<void> {
     try {
-      const events = new WatchedEvents(this.#store.events, {
-        keys,
-        after,
-        signal,
-        onReady: () => this.#wake?.(),
-      });
-      while (!signal.aborted) {
-        const compacted =
-          events.isReady || this.#waiters.length > 0 ? await this.#advance(events) : await this.#sleep();
-        if (compacted !== null) return compacted;
+      for (let { isCurrent } = this.#plan; !this.#hasEnded; ) {
+        const feed = feeds.find(this.scope);
+        if (feed !== undefined) this.#join(feed);
+        else if (isCurrent) await feeds.provide(this.scope, this.#after, (found) => this.#join(found));
+        if (this.#feed !== undefined) await this.#follow(this.#feed);
+        if (this.#hasEnded) return;
+        isCurrent = await feeds.inTurn(() => this.#catchUp(store));
+        await this.#idle();
       }
-      return null;
     } catch (error) {
-      if (error instanceof CursorTooOldError) return await this.#store.revision();
-      throw error;
-    } finally {
-      this.end();
+      this.fail(error);
     }
   }
 
-  /** Resolves with true when all events up to a revision are sent or the watch has ended, and with false if the history cannot tell. */
-  reach(revision: number): Promise<boolean> {
-    if (this.through >= revision || this.#ended.signal.aborted) return Promise.resolve(true);
-    return new Promise((resolve) => {
-      this.#waiters.push({ revision, resolve });
-      this.#wake?.();
-    });
+  /** Resolves when all events up to an existing revision are sent, or the watch has ended. */
+  async reach(revision: number): Promise<void> {
+    while (!this.#hasEnded && this.through < revision) {
+      void this.#live?.approach(revision).then(() => this.#changed.notify());
+      await this.#changed.wait();
+    }
+  }
+
+  take(changes: readonly KeyChange[]): void {
+    if (this.#live !== undefined && !this.#offer(changes)) this.#live = undefined;
+  }
+
+  lose({ number }: NumberedEvent, compacted: number): void {
+    if (number > this.#after && this.#plan.firstRevision < compacted)
+      this.fail(new CompactedError(compacted));
+  }
+
+  detach(): void {
+    if (this.#live !== undefined) this.#moveTo(this.#live.position);
+    this.#live = undefined;
+  }
+
+  fail(error: unknown): void {
+    if (!this.#hasEnded) this.#output.fail(error);
+    this.end();
   }
 
   end(): void {
-    this.#ended.abort();
-    this.#settleWaiters(Number.POSITIVE_INFINITY, true);
-    this.#wake?.();
+    this.#hasEnded = true;
+    this.#live = undefined;
+    this.#ownReader?.close();
+    this.#changed.notify();
   }
 
-  #sleep(): Promise<null> {
-    return new Promise((resolve) => {
-      this.#wake = () => resolve(null);
-    });
+  #join(feed: WatchFeed): void {
+    this.#feed = feed;
+    feed.add(this);
   }
 
-  /** Reads one page of the history and sends its events. Returns like `run`. */
-  async #advance(events: WatchedEvents): Promise<number | null> {
-    const hasEvent = events.isReady;
-    if (hasEvent && (await events.peek()) === null) this.end();
-    const page = await this.#readHistory(Math.max(this.#examined, events.position));
-    if (page === null) return null;
-    if (page.type === "failed") {
-      this.#settleWaiters(Number.POSITIVE_INFINITY, hasEvent);
-      return hasEvent ? page.compacted : null;
-    }
-    return await this.#sendPage(ofType(page, "changes"), events);
-  }
-
-  async #sendPage(
-    { changes, last, through }: EtcdAnswer & { readonly type: "changes" },
-    events: WatchedEvents,
-  ): Promise<number | null> {
-    for (const change of changes) {
-      const event = await events.take();
-      if (event === null) return null;
-      if (this.#unsentBytes >= RESPONSE_BYTES) await this.#sendThrough(change.revision - 1);
-      if (!this.#add(event, change)) return change.revision;
-    }
-    this.#examined = last;
-    await this.#sendThrough(through);
-    return null;
-  }
-
-  /** Asks until the cluster answers. Null if the watch has ended first. */
-  async #readHistory(after: number): Promise<EtcdAnswer | null> {
-    const { keys, previousAfter } = this.#plan;
-    const withValues = Number.isFinite(previousAfter);
-    while (!this.#ended.signal.aborted) {
-      try {
-        return (await this.#store.execute({ type: "changes", keys, after, withValues })).answer;
-      } catch (error) {
-        const status = grpcErrorOf(error)?.status;
-        if (status !== Status.Unavailable && status !== Status.ResourceExhausted) throw error;
-        await pause(RETRY_MILLIS);
+  /** Resolves when the watch has ended, or needs changes that the feed does not have. */
+  async #follow(feed: WatchFeed): Promise<void> {
+    const offerOwn = (changes: readonly KeyChange[]): boolean =>
+      this.#offer(changes.filter(({ key }) => contains(this.keys, key)));
+    try {
+      while (!this.#hasEnded && feed.reachesBackTo(this.#after)) {
+        if (feed.since(this.#after).every(offerOwn)) this.#live = feed;
+        this.#changed.notify();
+        await this.#idle();
       }
+    } finally {
+      this.#feed = undefined;
+      feed.delete(this);
     }
-    return null;
   }
 
-  /** Returns false if the event needs a previous value that the history lacks. */
-  #add({ key, number, data }: NumberedEvent, change: Replaced): boolean {
-    invariant(number === change.number, "the history must have the same changes as the events");
+  async #idle(): Promise<void> {
+    while (!this.#hasEnded && (this.#live !== undefined || this.#isBlocked)) await this.#changed.wait();
+  }
+
+  /** Reads for one turn, which never waits for the client. Resolves with whether the watch has reached the end of the history. */
+  async #catchUp(store: EtcdStore): Promise<boolean> {
+    const start = { keys: this.keys, withValues: this.scope.withValues, after: this.#after };
+    const reader: ChangeReader = new ChangeReader(store, start, {
+      take: (changes) => this.#offer(changes) || reader.close(),
+      lose: (event, compacted) => this.lose(event, compacted),
+    });
+    this.#ownReader = reader;
+    try {
+      for (
+        let pages = 0;
+        !this.#hasEnded && (pages < PAGES_PER_TURN || this.#after === start.after);
+        pages += 1
+      ) {
+        const isCurrent = await reader.readPage();
+        if (reader.isClosed) break;
+        this.#moveTo(reader);
+        if (isCurrent) return true;
+      }
+      return false;
+    } finally {
+      reader.close();
+      this.#ownReader = undefined;
+    }
+  }
+
+  /** Sends the changes of the watch's next revision. Returns false if the watch must wait or has ended. */
+  #offer(changes: readonly KeyChange[]): boolean {
+    const [first, last] = [changes[0], changes.at(-1)];
+    if (first === undefined || last === undefined || last.number <= this.#after) return true;
+    const revision = first.event.kv.modRevision;
+    const blocked = this.#output.blocked(revision);
+    if (blocked === undefined) {
+      this.#send(changes, revision);
+      this.#after = last.number;
+      this.#through = revision;
+      return !this.#hasEnded;
+    }
+    this.#isBlocked = true;
+    this.#moveTo({ after: first.number - 1, through: revision - 1 });
+    void blocked.then(() => {
+      this.#isBlocked = false;
+      this.#changed.notify();
+    });
+    return false;
+  }
+
+  #send(changes: readonly KeyChange[], revision: number): void {
     const { firstRevision, previousAfter, filters } = this.#plan;
-    const { revision: modRevision, before } = change;
-    const { stored } = decodeChange(data);
-    const type = Number(stored === null);
-    if (modRevision < firstRevision || filters.includes(type)) return true;
-    const prevKv = before !== null && modRevision > previousAfter ? keyValueOf({ key, ...before }) : null;
-    if (prevKv !== null && change.lacksValue) return false;
-    const createRevision = before?.revisions.createRevision ?? modRevision;
-    const kv =
-      stored === null
-        ? { key, value: NO_BYTES, createRevision: 0, modRevision, version: 0, lease: 0 }
-        : { key, value: stored.value, ...stored.revisions, createRevision, modRevision };
-    this.#unsent.push({ type, kv, prevKv });
-    this.#unsentBytes += sizeOf({ type, kv, prevKv });
-    return true;
+    const wanted = changes.filter(({ event }) => !filters.includes(event.type));
+    if (revision < firstRevision || wanted.length === 0) return;
+    if (revision <= previousAfter) this.#output.send(wanted.map(({ event }) => ({ ...event, prevKv: null })));
+    else if (wanted.some(({ lacksValue }) => lacksValue)) this.fail(new CompactedError(revision));
+    else this.#output.send(wanted.map(({ event }) => event));
   }
 
-  async #sendThrough(revision: number): Promise<void> {
-    while (!this.#ended.signal.aborted) {
-      const hold = this.#output.hold();
-      const allowed = Math.min(revision, hold?.revision ?? revision);
-      const events = this.#unsent.splice(
-        0,
-        this.#unsent.findLastIndex(({ kv }) => kv.modRevision <= allowed) + 1,
-      );
-      for (const event of events) this.#unsentBytes -= sizeOf(event);
-      if (events.length > 0) this.#output.send(events);
-      this.through = Math.max(this.through, allowed);
-      this.#settleWaiters(this.through, true);
-      if (allowed === revision) return await this.#output.drained();
-      await hold?.released;
-    }
+  #moveTo({ after, through }: WatchFeed["position"]): void {
+    this.#after = Math.max(this.#after, after);
+    this.#through = Math.max(this.#through, through);
+    this.#changed.notify();
   }
-
-  #settleWaiters(upTo: number, hasReached: boolean): void {
-    for (const { revision, resolve } of this.#waiters) if (revision <= upTo) resolve(hasReached);
-    this.#waiters = this.#waiters.filter(({ revision }) => revision > upTo);
-  }
-}
-
-/** An upper bound on an event's encoding. */
-export function sizeOf({ kv, prevKv }: WatchEvent): number {
-  return 96 + 2 * kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
 }

@@ -1,0 +1,210 @@
+import { setTimeout as pause } from "node:timers/promises";
+import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
+import type { Interval } from "@destiny/core/service/key-value/bytes";
+import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import {
+  ChangeReader,
+  type ChangeSink,
+  CompactedError,
+  isDenied,
+  type KeyChange,
+  RETRY_MILLIS,
+  sizeOf,
+} from "./change-reader.ts";
+import type { EtcdStore } from "./etcd-store.ts";
+import { Notifier } from "./notifier.ts";
+import { WatchIndex } from "./watch-index.ts";
+import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
+
+/** A feed keeps its newest changes up to this size, for watches that are a little behind. */
+const RECENT_BYTES_MAX = 16_777_216;
+/** The memory of a change, apart from its encoded size. */
+const CHANGE_OVERHEAD_BYTES = 512;
+/** The gateway's writes wait once a feed has read this much without reaching the end of the history. */
+const BACKLOG_BYTES_MIN = 1_048_576;
+/** A longer backlog comes from other writers, so the gateway's writes no longer wait. It counts new and previous values. */
+const BACKLOG_BYTES_MAX = 2 * ETCD_LIMITS.historyBytesMax;
+/** After this many pages a feed narrows its scope to the watches that remain. */
+const NARROWING_PAGES = 200;
+
+/** A watch, as its feed sees it. */
+export interface Follower extends ChangeSink {
+  readonly keys: Interval;
+  readonly scope: Scope;
+  /** The feed is about to close, and the watch must read by itself. */
+  detach(): void;
+  fail(error: unknown): void;
+}
+
+/** Reads the newest changes once for many watches, and never waits for a client. It closes when its last watch leaves. */
+export class WatchFeed {
+  scope: Scope;
+  readonly #store: EtcdStore;
+  readonly #onClose: () => void;
+  readonly #followers = new WatchIndex<Follower>();
+  readonly #work = new Notifier();
+  readonly #progress = new Notifier();
+  #reader: ChangeReader;
+  /** The delivered changes after the event `#recentAfter`, by revision. */
+  #recent: (readonly KeyChange[])[] = [];
+  #recentAfter = 0;
+  #recentBytes = 0;
+  #wantedRevision = 0;
+  #backlogBytes = 0;
+  #releaseWrites: (() => void) | undefined;
+
+  constructor(store: EtcdStore, scope: Scope, after: number, onClose: () => void) {
+    this.#store = store;
+    this.#onClose = onClose;
+    this.scope = scope;
+    this.#reader = this.#startReader(after);
+  }
+
+  /** The event and the revision up to which all changes are delivered. */
+  get position(): { readonly after: number; readonly through: number } {
+    return this.#reader;
+  }
+
+  add(follower: Follower): void {
+    this.#followers.add(follower);
+  }
+
+  delete(follower: Follower): void {
+    this.#followers.delete(follower);
+    if (this.#followers.isEmpty) this.#close();
+  }
+
+  /** Whether the feed has, or will deliver, all changes after an event. */
+  reachesBackTo(after: number): boolean {
+    return after >= this.#recentAfter && !this.#reader.isClosed;
+  }
+
+  /** The delivered revisions with changes after an event. */
+  since(after: number): (readonly KeyChange[])[] {
+    return this.#recent.slice(this.#recent.findLastIndex((changes) => lastNumberOf(changes) <= after) + 1);
+  }
+
+  /** Makes the feed read up to an existing revision, even without an event. Resolves after the next page. */
+  approach(revision: number): Promise<void> {
+    this.#wantedRevision = Math.max(this.#wantedRevision, revision);
+    this.#work.notify();
+    return this.#progress.wait();
+  }
+
+  /** Continues with another scope, which must cover all followers. */
+  changeScope(scope: Scope): void {
+    const { after, isClosed } = this.#reader;
+    if (isClosed) return;
+    this.#stopReader();
+    this.scope = scope;
+    this.#reader = this.#startReader(after);
+  }
+
+  #startReader(after: number): ChangeReader {
+    const reader = new ChangeReader(
+      this.#store,
+      { keys: keysOf(this.scope), withValues: this.scope.withValues, after },
+      {
+        take: (changes) => this.#dispatch(changes),
+        lose: (event, compacted) => this.#lose(event, compacted),
+      },
+    );
+    this.#forgetUpTo(after);
+    this.#run(reader).catch((error: unknown) => this.#onFailure(reader, error));
+    return reader;
+  }
+
+  #stopReader(): void {
+    this.#reader.close();
+    this.#setBacklog(0);
+    this.#work.notify();
+  }
+
+  async #run(reader: ChangeReader): Promise<void> {
+    const wake = (): void => this.#work.notify();
+    for (let pages = 0; !reader.isClosed; ) {
+      if (!reader.hasEvent(wake) && this.#backlogBytes === 0 && reader.through >= this.#wantedRevision) {
+        await this.#work.wait();
+        continue;
+      }
+      if (await reader.readPage()) this.#setBacklog(0);
+      this.#progress.notify();
+      pages += 1;
+      if (pages % NARROWING_PAGES === 0) this.#narrow();
+    }
+  }
+
+  /** A refusal or a loss may concern only some watches, so each finds out by itself. The pause keeps a lasting cause from making a busy loop. */
+  async #onFailure(reader: ChangeReader, error: unknown): Promise<void> {
+    await pause(RETRY_MILLIS);
+    if (reader.isClosed) return;
+    const mayConcernFew = error instanceof CompactedError || isDenied(error);
+    for (const follower of this.#followers.all()) {
+      if (mayConcernFew) follower.detach();
+      else follower.fail(error);
+    }
+    this.#close();
+  }
+
+  #close(): void {
+    this.#stopReader();
+    this.#onClose();
+  }
+
+  #narrow(): void {
+    const scopes = this.#followers.all().map(({ scope }) => scope);
+    const needed = scopes.reduce(unionOf, scopes[0] ?? this.scope);
+    if (!covers(needed, this.scope)) this.changeScope(needed);
+  }
+
+  #dispatch(changes: readonly KeyChange[]): void {
+    const selected = new Map<Follower, KeyChange[]>();
+    for (const change of changes) {
+      for (const follower of this.#followers.of(change.key)) {
+        const own = selected.get(follower);
+        if (own === undefined) selected.set(follower, [change]);
+        else own.push(change);
+      }
+    }
+    for (const [follower, own] of selected) follower.take(own);
+    const bytes = memoryOf(changes);
+    this.#setBacklog(this.#backlogBytes + bytes);
+    this.#recent.push(changes);
+    for (this.#recentBytes += bytes; this.#recentBytes > RECENT_BYTES_MAX; ) {
+      const oldest = this.#recent.shift() ?? [];
+      this.#recentBytes -= memoryOf(oldest);
+      this.#recentAfter = Math.max(this.#recentAfter, lastNumberOf(oldest));
+    }
+  }
+
+  #lose(event: NumberedEvent, compacted: number): void {
+    this.#forgetUpTo(event.number);
+    this.#setBacklog(BACKLOG_BYTES_MAX);
+    for (const follower of this.#followers.of(event.key)) follower.lose(event, compacted);
+  }
+
+  #forgetUpTo(number: number): void {
+    this.#recent = [];
+    this.#recentAfter = number;
+    this.#recentBytes = 0;
+  }
+
+  /** Writes displace the oldest changes from the history, and many writers are faster than one reader. */
+  #setBacklog(bytes: number): void {
+    this.#backlogBytes = bytes;
+    if (bytes >= BACKLOG_BYTES_MIN && bytes < BACKLOG_BYTES_MAX)
+      this.#releaseWrites ??= this.#store.delayWrites();
+    else {
+      this.#releaseWrites?.();
+      this.#releaseWrites = undefined;
+    }
+  }
+}
+
+function lastNumberOf(changes: readonly KeyChange[]): number {
+  return changes.at(-1)?.number ?? 0;
+}
+
+function memoryOf(changes: readonly KeyChange[]): number {
+  return changes.reduce((sum, { event }) => sum + CHANGE_OVERHEAD_BYTES + sizeOf(event), 0);
+}

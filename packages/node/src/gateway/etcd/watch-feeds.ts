@@ -1,0 +1,71 @@
+import { isDenied, isTransient } from "./change-reader.ts";
+import type { EtcdStore } from "./etcd-store.ts";
+import { WatchFeed } from "./watch-feed.ts";
+import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
+
+/** The most watches that read the history by themselves at a time. Each holds a page, and has a read waiting at a replica. */
+const CATCHING_UP_MAX = 32;
+
+/** The feeds of a gateway: one, or one for each prefix if access rules forbid the gateway to read the keys between its watches. */
+export class WatchFeeds {
+  readonly #store: EtcdStore;
+  readonly #feeds = new Set<WatchFeed>();
+  readonly #waiting: (() => void)[] = [];
+  #catchingUp = 0;
+  #widening: Promise<unknown> = Promise.resolve();
+
+  constructor(store: EtcdStore) {
+    this.#store = store;
+  }
+
+  find(scope: Scope): WatchFeed | undefined {
+    return [...this.#feeds].find((feed) => covers(feed.scope, scope));
+  }
+
+  /**
+   * Calls `join` with a feed that covers a scope, unless the cluster does not answer. A new feed begins after the event `after`, and
+   * needs a follower from `join`. Calls take turns, so that concurrent watches get one feed.
+   */
+  provide(scope: Scope, after: number, join: (feed: WatchFeed) => void): Promise<void> {
+    const done = this.#widening.then(async () => {
+      try {
+        if (this.find(scope) === undefined) await this.#widenNearest(scope);
+      } catch (error) {
+        if (isTransient(error)) return;
+        if (!isDenied(error)) throw error;
+      }
+      join(this.find(scope) ?? this.#open(scope, after));
+    });
+    this.#widening = done.catch(() => null);
+    return done;
+  }
+
+  /** Runs a watch's own read of the history when its turn has come. */
+  async inTurn<T>(read: () => Promise<T>): Promise<T> {
+    if (this.#catchingUp < CATCHING_UP_MAX) this.#catchingUp += 1;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      return await read();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#catchingUp -= 1;
+      else next();
+    }
+  }
+
+  /** Access rules grant prefixes, so if they forbid the longest common prefix, they forbid all others. */
+  async #widenNearest(scope: Scope): Promise<void> {
+    const [nearest] = [...this.#feeds]
+      .map((feed) => ({ feed, union: unionOf(feed.scope, scope) }))
+      .sort((a, b) => b.union.key.length - a.union.key.length);
+    if (nearest === undefined) return;
+    await this.#store.ask({ type: "locate", keys: keysOf(nearest.union), revision: 0 }, "located");
+    nearest.feed.changeScope(nearest.union);
+  }
+
+  #open(scope: Scope, after: number): WatchFeed {
+    const feed: WatchFeed = new WatchFeed(this.#store, scope, after, () => this.#feeds.delete(feed));
+    this.#feeds.add(feed);
+    return feed;
+  }
+}

@@ -1,0 +1,223 @@
+import { PassThrough } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
+import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { AddressShares } from "../http/address-shares.ts";
+import { EtcdStore } from "./etcd-store.ts";
+import { GRPC_LIMITS } from "./limits.ts";
+import type { Header, WatchEvent } from "./messages.ts";
+import { Notifier } from "./notifier.ts";
+import { QuorumProbe } from "./quorum-probe.ts";
+import { messageType } from "./schema.ts";
+import { WatchFeeds } from "./watch-feeds.ts";
+import { type WatchSettings, WatchStream } from "./watch-stream.ts";
+
+const LARGE = Buffer.alloc(250_000);
+/** So many puts of `LARGE` to one key displace all earlier changes. */
+const DISPLACING = Math.ceil(ETCD_LIMITS.historyBytesMax / LARGE.length) + 2;
+
+interface Response {
+  readonly header: Header;
+  readonly watchId: number;
+  readonly events?: readonly WatchEvent[];
+  readonly canceled?: boolean;
+}
+
+let memory: StoreInMemory;
+let bed: GatewayBed;
+let settings: WatchSettings;
+const closers: (() => void)[] = [];
+
+beforeEach(async () => {
+  memory = new StoreInMemory();
+  bed = await GatewayBed.open(memory, { featureLevel: 4 });
+  const store = new EtcdStore(bed.context);
+  settings = {
+    store,
+    feeds: new WatchFeeds(store),
+    quorum: new QuorumProbe(store),
+    places: new AddressShares(GRPC_LIMITS.watchesMax),
+    progressMillis: 600_000,
+    unexpected: (error) => void bed.unexpected.push(error),
+  };
+});
+
+afterEach(async () => {
+  for (const close of closers.splice(0)) close();
+  vi.useRealTimers();
+  await bed.close();
+  expect(bed.unexpected).toEqual([]);
+});
+
+/** The client of one stream, without a connection. */
+class Client {
+  readonly responses: Response[] = [];
+  /** Defined while the client reads nothing. */
+  stall: Promise<void> | undefined;
+  failure: string | undefined;
+  readonly #requests = new PassThrough({ objectMode: true });
+  readonly #responded = new Notifier();
+
+  constructor(requiresLeader = false) {
+    const call = {
+      address: "127.0.0.1",
+      requiresLeader,
+      onClose: (listener: () => void) => closers.push(listener),
+      drained: () => this.stall,
+      end: (error: Error) => {
+        this.failure = error.message;
+      },
+    };
+    const send = (response: object): void => {
+      this.responses.push(response as Response);
+      this.#responded.notify();
+    };
+    void new WatchStream({ call: call as never, requests: this.#requests, send }, settings).run();
+  }
+
+  get cancellations(): Response[] {
+    return this.responses.filter(({ canceled }) => canceled);
+  }
+
+  async watch(key: string, options: object = {}): Promise<void> {
+    await this.#ask({ create: { key: Buffer.from(key), ...options } }, (each) => "created" in each);
+  }
+
+  /** Resolves with the reported revision. */
+  async progress(): Promise<number> {
+    return (await this.#ask({ progress: {} }, ({ watchId }) => watchId === -1)).header.revision;
+  }
+
+  /** The revisions of the events in each response to a watch. */
+  revisionsOf(id: number): number[][] {
+    return this.responses.flatMap(({ watchId, events }) =>
+      watchId === id && events ? [events.map(({ kv }) => kv.modRevision)] : [],
+    );
+  }
+
+  async #ask(request: object, isAnswer: (response: Response) => boolean): Promise<Response> {
+    const [type, from] = [messageType("WatchRequest"), this.responses.length];
+    this.#requests.write(type.decode(type.encode(request).finish()));
+    for (;;) {
+      const answer = this.responses.slice(from).find(isAnswer);
+      if (answer !== undefined) return answer;
+      await this.#responded.wait();
+    }
+  }
+}
+
+/** Puts each key at a revision of its own, in one operation. */
+async function put(keys: readonly string[], value = Buffer.alloc(1), store = settings.store): Promise<void> {
+  await store.ask(
+    { type: "puts", puts: keys.map((key) => ({ key: Buffer.from(key), value, lease: 0 })) },
+    "done",
+  );
+}
+
+function delayReads(delay: () => Promise<unknown>): void {
+  const { reads } = bed.context.backend;
+  const read = reads.read.bind(reads);
+  reads.read = (...given) => delay().then(() => read(...given));
+}
+
+function eachRevision(count: number): number[][] {
+  return Array.from({ length: count }, (_, index) => [index + 2]);
+}
+
+test("200 watches share one stream of events and one read, and get one revision in a response", async () => {
+  const streams = vi.spyOn(bed.context.backend.events, "read");
+  const client = new Client();
+  await put(["k/7"]);
+  for (let i = 0; i < 199; i += 1) await client.watch(`k/${i}`);
+  await client.watch("k/7", { rangeEnd: Buffer.from("k/71"), startRevision: 2, prevKv: true });
+  await nextTurn();
+  const queries = vi.spyOn(memory, "query");
+  await put(["k/7", "k/70", "k/71", "k/7"]);
+  await nextTurn();
+  expect(queries).toHaveBeenCalledTimes(1);
+  expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toHaveLength(1);
+  expect([7, 8, 199].map((id) => client.revisionsOf(id))).toEqual([[[3], [6]], [], [[2], [3], [4], [6]]]);
+  const previous = (id: number): unknown =>
+    client.responses.findLast(({ watchId }) => watchId === id)?.events?.[0]?.prevKv;
+  expect([previous(7), previous(199)]).toMatchObject([null, { modRevision: 3, value: Buffer.alloc(1) }]);
+  for (const close of closers.splice(0)) close();
+  await nextTurn();
+  expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toEqual([]);
+});
+
+test("narrower access rules end only the watches that they forbid", async () => {
+  const client = new Client();
+  for (const key of ["a", "b", "c"]) await client.watch(key);
+  await client.progress();
+  memory.service.restrict([{ clients: [GatewayBed.KEY], read: [], write: ["a", "b"] }]);
+  for (const revision of [3, 5]) {
+    await put(["a", "b"]);
+    expect(await client.progress()).toBe(revision);
+  }
+  expect([0, 1].map((id) => client.revisionsOf(id).flat())).toEqual([
+    [2, 4],
+    [3, 5],
+  ]);
+  expect(client.cancellations).toMatchObject([
+    { watchId: 2, cancelReason: expect.stringContaining("denied") },
+  ]);
+});
+
+test.each([5, 50])(
+  "a client that reads nothing during %i large puts delays no other, and misses nothing",
+  async (count) => {
+    const [slow, prompt, resumed] = [new Client(), new Client(), new Notifier()];
+    for (const client of [slow, prompt]) await client.watch("a", { prevKv: true });
+    slow.stall = resumed.wait();
+    for (let i = 0; i < count; i += 1) await put(["a"], LARGE);
+    await prompt.progress();
+    expect([slow.revisionsOf(0), prompt.revisionsOf(0)]).toEqual([eachRevision(2), eachRevision(count)]);
+    slow.stall = undefined;
+    resumed.notify();
+    await slow.progress();
+    expect(slow.revisionsOf(0)).toEqual(eachRevision(count));
+  },
+);
+
+test("the gateway's writers do not overtake a watch whose reads are slower", async () => {
+  const client = new Client();
+  await client.watch("a", { prevKv: true });
+  delayReads(nextTurn);
+  const count = DISPLACING + 40;
+  for (let i = 0; i < count; i += 1) {
+    await put(["a"], LARGE);
+    if (i % 10 === 0) await nextTurn();
+  }
+  await client.progress();
+  expect(client.revisionsOf(0)).toEqual(eachRevision(count));
+});
+
+test("when other writers displace the history, only watches that lose a change end, and progress is reported", async () => {
+  const [client, resumed] = [new Client(), new Notifier()];
+  for (const key of ["a", "b"]) await client.watch(key);
+  await client.progress();
+  const stall = resumed.wait();
+  delayReads(() => stall);
+  for (let i = 0; i < DISPLACING; i += 1) await put(["b"], LARGE, new EtcdStore(bed.context));
+  resumed.notify();
+  expect(await client.progress()).toBe(DISPLACING + 1);
+  expect(client.cancellations).toMatchObject([{ watchId: 1, compactRevision: expect.any(Number) }]);
+  await put(["a"]);
+  await client.progress();
+  expect(client.revisionsOf(0)).toEqual([[DISPLACING + 2]]);
+});
+
+test("a stream that requires a leader outlasts an idle cluster, and ends when the cluster is silent", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  const clients = [new Client(true), new Client(false)];
+  for (const client of clients) await client.watch("a");
+  const failuresLater = async (): Promise<unknown> => {
+    await vi.advanceTimersByTimeAsync(2_000 * GRPC_LIMITS.noLeaderSeconds);
+    return clients.map(({ failure }) => failure);
+  };
+  expect(await failuresLater()).toEqual([undefined, undefined]);
+  delayReads(() => new Promise(() => undefined));
+  expect(await failuresLater()).toEqual(["etcdserver: no leader", undefined]);
+});
