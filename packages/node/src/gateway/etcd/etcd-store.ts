@@ -117,7 +117,8 @@ export class EtcdStore {
 
   /** A request waits while the gateway learns the cluster's service. Writes are delayed only after that is known. */
   #waitBefore(request: EtcdRequest, deadline: number): Promise<unknown> | undefined {
-    if (this.#delays === 0 || request.type === "lease" || isEtcdQuery(request)) return this.#context.learning?.();
+    if (this.#delays === 0 || request.type === "lease" || isEtcdQuery(request))
+      return this.#context.learning?.();
     const millis = Math.min(GRPC_LIMITS.writeDelayMillis, Math.max(0, deadline - performance.now()) / 2);
     return Promise.race([this.#delaysEnded.wait(), pause(millis, undefined, { ref: false })]);
   }
