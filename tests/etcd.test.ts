@@ -9,6 +9,7 @@ import { Etcd3, EtcdLockFailedError } from "etcd3";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { EtcdCluster } from "../benchmarks/peers/etcd-cluster.ts";
 import { EtcdComparison } from "./support/etcd-comparison.ts";
+import { jsonTranscript } from "./support/etcd-json.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
@@ -96,7 +97,7 @@ async function etcdctl(...args: Parameters<typeof start>): Promise<string> {
   return run.output;
 }
 
-// This test is the first, because it needs an unused store.
+// These two tests are the first, because they need equal revisions in both stores.
 test("random requests get the same answers and events as from etcd", { timeout: 900_000 }, async () => {
   const real = new Etcd3({ hosts: etcd.leader });
   const comparison = new EtcdComparison(client, real);
@@ -118,6 +119,15 @@ test("random requests get the same answers and events as from etcd", { timeout: 
     expect(seen).toContain(outcome);
   }
   expect(comparison.seen["events"]).toBeGreaterThan(50);
+});
+
+test("requests in JSON, with an election and a watch, get the same answers as from etcd", async () => {
+  const [own, real] = await Promise.all([
+    jsonTranscript(endpoint, { Authorization: TOKEN }),
+    jsonTranscript(etcd.leader, {}),
+  ]);
+  expect(own).toEqual(real);
+  expect(JSON.stringify(own)).toMatch(/response_delete_range.*election: not leader.*"DELETE"/);
 });
 
 test("etcdctl puts, gets, deletes, runs a transaction and watches", async () => {
@@ -146,9 +156,9 @@ test("etcdctl sees the gateway as the only member, and needs the token", async (
   const members = await etcdctl("member list");
   expect(members).toMatch(new RegExp(`^[\\da-f]+, started, destiny-gateway, , http://${endpoint}, false\n$`));
   expect(await etcdctl("endpoint health --cluster")).toContain(`http://${endpoint} is healthy`);
-  expect(await etcdctl("endpoint status")).toContain("3.4.23, 0 B, true");
+  expect(await etcdctl("endpoint status")).toMatch(/3\.5\.24, [\d.]+ [kM]B, true/);
   expect(await etcdctl("get ctl/a", "", "another-password")).toContain("authentication failed");
-  expect(await etcdctl("defrag")).toContain("not capable");
+  expect(await etcdctl("defrag")).toMatch(/not capable: .* destiny compact/);
 });
 
 test.concurrent("etcdctl's lease is renewed and listed, and its key goes when the lease runs out", async () => {

@@ -2,13 +2,13 @@
 import { spawnSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { Command } from "../support/command.ts";
 import { alertExpressions, DEPLOY, dashboardQueries, readDeployed } from "../support/deployment-files.ts";
+import { freeAddress } from "../support/free-address.ts";
 import { Program, run } from "../support/shell.ts";
 import { TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
@@ -29,15 +29,6 @@ function serve(folder: string, command: string[]): void {
   onTestFinished(async () => {
     program.child.kill("SIGKILL");
     await program.end().catch(() => undefined);
-  });
-}
-
-function freeAddress(): Promise<string> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(`127.0.0.1:${port}`));
-    });
   });
 }
 

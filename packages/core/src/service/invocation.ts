@@ -16,6 +16,17 @@ export interface EventFilter {
   readonly isPrefix: boolean;
 }
 
+/** The size of the replicated state, and its limits. */
+export interface StateSize {
+  /** The size with the history and the events. */
+  readonly storedBytes: number;
+  /** The size that counts against the quota. */
+  readonly countedBytes: number;
+  readonly quotaBytes: number | null;
+  /** By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room. */
+  readonly diskRoomBytes: number | null;
+}
+
 /**
  * The context that a replica gives a service with one operation. Every method returns the same at all
  * replicas. Events and scheduled commands take effect only if the operation returns. The object is valid only
@@ -45,6 +56,8 @@ export interface Invocation {
    * grow or, if negative, shrink. It throws if there is no room, and the service must then leave its state unchanged.
    */
   readonly reserve?: ((bytes: number) => void) | undefined;
+  /** Measures the state. Returns undefined below feature level 5, and in a query outside the order. */
+  stateSize?(): StateSize | undefined;
   /** An id of 32 bytes that is unique among all operations of this cluster. */
   id(): Digest;
   /**

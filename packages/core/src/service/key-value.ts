@@ -114,6 +114,8 @@ export class KeyValue implements Service {
     const request = isOfEtcd
       ? { etcd: decoded(decodeEtcdRequest, operation) }
       : decoded(decodeRequest, operation);
+    if ("etcd" in request && request.etcd.type === "size" && !rulesOf(invocation).stateQuota)
+      throw new MalformedOperation("an operation of feature level 5");
     const { entries } = this.state;
     if (entries?.tree === undefined) {
       const needs = "ranges, transactions and leases need the state as a tree";

@@ -1,6 +1,11 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { agreedRandom } from "@destiny/core/service/agreed-random";
-import { cancelThrough, type Invocation, type ServiceEvent } from "@destiny/core/service/invocation";
+import {
+  cancelThrough,
+  type Invocation,
+  type ServiceEvent,
+  type StateSize,
+} from "@destiny/core/service/invocation";
 import { inScope } from "./built-ins/command-scope.ts";
 
 /** What `Date.now()` and `Math.random()` give inside a command or query. */
@@ -74,6 +79,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
   get reserve(): Invocation["reserve"] {
     const { reserve } = this.#inner;
     return reserve && ((bytes) => inScope("replica", () => reserve(bytes)));
+  }
+
+  stateSize(): StateSize | undefined {
+    return inScope("replica", () => this.#inner.stateSize?.());
   }
 
   id(): Digest {

@@ -3,7 +3,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { PartEntries } from "@destiny/core/replica/tree-form";
 import { Part } from "@destiny/core/replica/tree-parts";
 import { failureText } from "@destiny/core/service/failure-text";
-import type { Invocation, ServiceEvent } from "@destiny/core/service/invocation";
+import type { Invocation, ServiceEvent, StateSize } from "@destiny/core/service/invocation";
 import { KeyValue } from "@destiny/core/service/key-value";
 import { OperationKind } from "@destiny/core/service/operation";
 import { MalformedOperation } from "@destiny/core/service/service";
@@ -30,6 +30,8 @@ export class StoreInMemory {
   readonly events: ServiceEvent[] = [];
   featureLevel: number = NEWEST_FEATURE_LEVEL;
   restoreMark = 0;
+  /** What the store is told of the state's size. */
+  size: StateSize = { storedBytes: 2_000, countedBytes: 1_000, quotaBytes: null, diskRoomBytes: null };
   #scheduled: Scheduled[] = [];
   #now = 1_700_000_000_000;
 
@@ -85,6 +87,7 @@ export class StoreInMemory {
       isScheduled,
       featureLevel: this.featureLevel,
       restoreMark: this.restoreMark,
+      stateSize: () => this.size,
       id: () => ANYBODY,
       seed: () => ANYBODY,
       now: () => this.#now,

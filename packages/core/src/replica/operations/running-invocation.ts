@@ -1,6 +1,6 @@
 import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
-import { type Invocation, type ServiceEvent, TimeNeeded } from "../../service/invocation.ts";
+import { type Invocation, type ServiceEvent, type StateSize, TimeNeeded } from "../../service/invocation.ts";
 import { WORK, type WorkMeter } from "../../service/work.ts";
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
 import type { Outcome } from "../../wire/reply.ts";
@@ -139,6 +139,10 @@ export class RunningInvocation implements Invocation {
     for (const event of events) this.#options.events?.append(event, this.#occasion.caller);
     scheduleChanges?.commit();
     return null;
+  }
+
+  stateSize(): StateSize | undefined {
+    return this.#options.quota?.size;
   }
 
   id(): Digest {

@@ -5,6 +5,7 @@ import type { Parameters } from "../../parameters.ts";
 import { collection } from "../../service/collection.ts";
 import { defineService } from "../../service/define-service.ts";
 import { encodeEtcdRequest } from "../../service/key-value/etcd/requests.ts";
+import { decodeEtcdResult } from "../../service/key-value/etcd/results.ts";
 import { encodeDelete, encodePut, KeyValue } from "../../service/key-value.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import type { Service } from "../../service/service.ts";
@@ -54,6 +55,26 @@ test("a store takes puts up to its quota exactly, and more after a delete", () =
   ];
   expect(commands.map((each) => run(stage, each))).toEqual(["ok", "quota", "ok", "quota", "ok", "ok"]);
   expect(statusOf(stage)).toMatchObject({ bytes: 601, refused: 2 });
+});
+
+test("the store answers the state's size and limits, alike after a restart, and not at level 4", () => {
+  const sizeAt = (stage: Stage): unknown => {
+    timestamp += 1;
+    const query = encodeOperation(OperationKind.Query, encodeEtcdRequest({ type: "size" }));
+    const outcome = decodeOutcome(
+      present(stage.execute(request("ann", timestamp, [query]))[0]?.[0], "a result"),
+    );
+    return outcome.ok ? decodeEtcdResult(outcome.result).answer : outcome.code;
+  };
+  const stage = store({ quotaBytes: 10_000 });
+  for (const each of [KEEP_HISTORY, put("a", 9_000), put("a", 5_000), put("b", 20)]) run(stage, each);
+  const answer = sizeAt(stage);
+  const [storedBytes, countedBytes] = [expect.closeTo(28_400, -3), expect.closeTo(5_200, -3)];
+  expect(answer).toMatchObject({
+    size: { storedBytes, countedBytes, quotaBytes: 10_000, diskRoomBytes: null },
+  });
+  expect(sizeAt(store({ quotaBytes: 10_000 }, { after: stage }))).toEqual(answer);
+  expect(sizeAt(store({ featureLevel: 4 }))).toBe(OutcomeCode.Malformed);
 });
 
 test("a refused put leaves no entry, revision or event, and a delete makes room although the history keeps the value", () => {

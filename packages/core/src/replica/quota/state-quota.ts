@@ -2,6 +2,7 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import type { Parameters } from "../../parameters.ts";
+import type { StateSize } from "../../service/invocation.ts";
 import { StoreDraft } from "../../service/key-value/store-draft.ts";
 import type { Service } from "../../service/service.ts";
 import type { Entries, StateTree } from "../../state-tree/state-tree.ts";
@@ -124,6 +125,14 @@ export class StateQuota implements DirectPart {
       },
       refused: this.#refusedCount,
     };
+  }
+
+  /** Equal at all replicas. Undefined while the state is not a tree, and for pages, which reach the tree only at checkpoints. */
+  get size(): StateSize | undefined {
+    const { status } = this;
+    if (status === undefined || this.isPaged) return undefined;
+    const { bytes: countedBytes, quotaBytes, diskRoomBytes } = status;
+    return { storedBytes: this.storedBytes, countedBytes, quotaBytes, diskRoomBytes };
   }
 
   /** The size that counts against the capacity of the disks: the service's state with its history, the idempotency keys, and the events. */

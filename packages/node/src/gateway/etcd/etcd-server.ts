@@ -1,29 +1,33 @@
 import { formatAddress } from "@destiny/signer/connection/address";
 import { AddressShares } from "../http/address-shares.ts";
 import type { BearerToken } from "../http/bearer-token.ts";
-import { etcdError } from "./errors.ts";
+import type { Call } from "./call.ts";
+import { ElectionService } from "./election-service.ts";
+import { etcdError, GrpcError, Status } from "./errors.ts";
 import { type EtcdContext, EtcdStore } from "./etcd-store.ts";
-import type { GrpcCall } from "./grpc-call.ts";
 import { type CallStream, type GrpcMethod, GrpcServer, type GrpcServerOptions } from "./grpc-server.ts";
+import { HealthService } from "./health-service.ts";
+import { JsonApi } from "./json-api.ts";
 import { KvService } from "./kv-service.ts";
 import { LeaseService } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { LockService } from "./lock-service.ts";
+import { MaintenanceService } from "./maintenance-service.ts";
 import type { WatchRequest } from "./messages.ts";
+import { grpcPathOf, refusalOf } from "./method-names.ts";
 import { QuorumProbe } from "./quorum-probe.ts";
 import { messageType } from "./schema.ts";
 import { WatchFeeds } from "./watch-feeds.ts";
-import { WatchStream } from "./watch-stream.ts";
+import { type WatchSettings, WatchStream } from "./watch-stream.ts";
 
-/** The version of etcd whose answers the gateway gives. */
-const ETCD_VERSION = "3.4.23";
 /** etcd's default interval of progress notifications: ten minutes. */
 const PROGRESS_MILLIS = 600_000;
-const PACKAGE = "/etcdserverpb.";
 /** These methods need no token. etcdctl lists the members before it authenticates. */
-const OPEN_PATHS = [`${PACKAGE}Auth/Authenticate`, `${PACKAGE}Cluster/MemberList`];
+const OPEN_PATHS = ["Auth/Authenticate", "Cluster/MemberList", "Health/Check", "Health/Watch"].map(
+  grpcPathOf,
+);
 
-export interface EtcdServerOptions extends EtcdContext, Omit<GrpcServerOptions, "route"> {
+export interface EtcdServerOptions extends EtcdContext, Omit<GrpcServerOptions, "route" | "http1"> {
   /** The token that calls must have. Clients get it from `Authenticate`, with the token as any user's password. */
   readonly token?: BearerToken | undefined;
   readonly progressMillis?: number;
@@ -32,19 +36,30 @@ export interface EtcdServerOptions extends EtcdContext, Omit<GrpcServerOptions, 
 /** Serves etcd's v3 API (docs/etcd.md). Rejects with `ConfigurationError` if it cannot listen. */
 export function openEtcdServer(options: EtcdServerOptions): Promise<GrpcServer> {
   const store = new EtcdStore(options);
-  const named = Object.entries({ ...dataMethods(store, options), ...clusterMethods(store, options) });
-  const methods = new Map(
-    named.map(([name, method]) => [name.startsWith("/") ? name : PACKAGE + name, method]),
-  );
-  const route = (call: GrpcCall): GrpcMethod => {
+  const maintenance = new MaintenanceService(store);
+  const health = new HealthService(maintenance);
+  const named = Object.entries({
+    ...dataMethods(store, options),
+    ...clusterMethods(store, options),
+    "Maintenance/Status": unary("Empty", "StatusResponse", maintenance.status.bind(maintenance)),
+    "Maintenance/Alarm": unary("AlarmRequest", "AlarmResponse", maintenance.alarm.bind(maintenance)),
+    "Health/Check": unary("HealthRequest", "HealthResponse", health.check.bind(health)),
+    "Health/Watch": serverStreaming("HealthRequest", "HealthResponse", health.watch.bind(health)),
+  });
+  const methods = new Map(named.map(([name, method]) => [grpcPathOf(name), method]));
+  const authorize = (call: Call, path: string): void => {
+    if (options.token !== undefined && !OPEN_PATHS.includes(path)) checkToken(call, path, options.token);
+  };
+  const route = (call: Call): GrpcMethod => {
     const path = call.headers[":path"] ?? "";
-    if (options.token !== undefined && !OPEN_PATHS.includes(path)) checkToken(call, options.token);
+    authorize(call, path);
     const method = methods.get(path);
     if (method === undefined)
-      throw etcdError("not capable", `the gateway has no method ${path.slice(0, 100)}`);
+      throw refusalOf(path) ?? etcdError("not capable", `the gateway has no method ${path.slice(0, 100)}`);
     return method;
   };
-  return GrpcServer.open({ ...options, route });
+  const json = new JsonApi({ ...options, methods, authorize, health });
+  return GrpcServer.open({ ...options, route, http1: json.handle.bind(json) });
 }
 
 function dataMethods(
@@ -61,10 +76,8 @@ function dataMethods(
     unexpected,
   };
   const watch = (stream: CallStream<WatchRequest>): Promise<void> => new WatchStream(stream, watching).run();
-  const locks = new LockService({ ...watching, places: new AddressShares(GRPC_LIMITS.waitersMax) });
   return {
-    "/v3lockpb.Lock/Lock": unary("LockRequest", "LockResponse", locks.lock.bind(locks)),
-    "/v3lockpb.Lock/Unlock": unary("UnlockRequest", "HeaderResponse", locks.unlock.bind(locks)),
+    ...queueMethods({ ...watching, places: new AddressShares(GRPC_LIMITS.waitersMax) }),
     "KV/Range": unary("RangeRequest", "RangeResponse", kv.range.bind(kv)),
     "KV/Put": unary("PutRequest", "PutResponse", kv.put.bind(kv)),
     "KV/DeleteRange": unary("DeleteRequest", "DeleteResponse", kv.deleteRange.bind(kv)),
@@ -79,23 +92,32 @@ function dataMethods(
   };
 }
 
+function queueMethods(settings: WatchSettings): Record<string, GrpcMethod> {
+  const [locks, elections] = [new LockService(settings), new ElectionService(settings)];
+  return {
+    "Lock/Lock": unary("LockRequest", "LockResponse", locks.lock.bind(locks)),
+    "Lock/Unlock": unary("UnlockRequest", "HeaderResponse", locks.unlock.bind(locks)),
+    "Election/Campaign": unary("CampaignRequest", "CampaignResponse", elections.campaign.bind(elections)),
+    "Election/Proclaim": unary("ProclaimRequest", "HeaderResponse", elections.proclaim.bind(elections)),
+    "Election/Resign": unary("ResignRequest", "HeaderResponse", elections.resign.bind(elections)),
+    "Election/Leader": unary("LeaderRequest", "LeaderResponse", elections.leader.bind(elections)),
+    "Election/Observe": serverStreaming("LeaderRequest", "LeaderResponse", elections.observe.bind(elections)),
+  };
+}
+
 /** The gateway shows itself as the only member and the leader, so a client that follows the list of members stays with the gateway. */
-function clusterMethods(store: EtcdStore, { token }: EtcdServerOptions): Record<string, GrpcMethod> {
+function clusterMethods(store: EtcdStore, { token, tls }: EtcdServerOptions): Record<string, GrpcMethod> {
   const { id } = store;
+  const scheme = tls === undefined ? "http" : "https";
   return {
     "Cluster/MemberList": unary("Empty", "MembersResponse", async (_, call) => ({
       header: store.header(0),
-      members: [{ id, name: "destiny-gateway", clientUrls: [`http://${endpointOf(call)}`] }],
+      members: [{ id, name: "destiny-gateway", clientUrls: [`${scheme}://${endpointOf(call)}`] }],
     })),
-    "Maintenance/Status": unary("Empty", "StatusResponse", async () => {
-      const revision = await store.revision();
-      const raft = { raftIndex: revision, raftAppliedIndex: revision, raftTerm: 1 };
-      return { header: store.header(revision), version: ETCD_VERSION, leader: id, ...raft };
-    }),
-    "Maintenance/Alarm": unary("AlarmRequest", "HeaderResponse", async ({ action }: { action: number }) => {
-      if (action !== 0) throw etcdError("not capable", "the store has no alarms");
-      return { header: store.header(await store.revision()) };
-    }),
+    "Auth/AuthStatus": unary("Empty", "AuthStatusResponse", async () => ({
+      header: store.header(0),
+      enabled: token !== undefined,
+    })),
     "Auth/Authenticate": unary(
       "AuthenticateRequest",
       "AuthenticateResponse",
@@ -108,20 +130,19 @@ function clusterMethods(store: EtcdStore, { token }: EtcdServerOptions): Record<
   };
 }
 
-/** etcd's clients send the header `token`. The header `authorization` works as it does over HTTP. */
-function checkToken(call: GrpcCall, token: BearerToken): void {
+/** etcd's clients send the header `token`, or `authorization` with JSON. They authenticate again at the exact texts of these errors. */
+function checkToken(call: Call, path: string, token: BearerToken): void {
   const { headers } = call;
   const given = headers["token"]?.toString() ?? headers.authorization?.replace(/^bearer +/i, "");
-  if (given === undefined)
-    throw etcdError("no token", "give any user name, with the gateway's token as the password");
+  if (given === undefined) throw etcdError("no token");
   if (!token.matches(given)) throw etcdError("wrong token");
-  // Of all calls, only these two streams have no end of their own.
-  if (/\/(Watch|LeaseKeepAlive)$/.test(headers[":path"] ?? ""))
+  // Of all calls, only these streams have no end of their own.
+  if (/\/(Watch|LeaseKeepAlive|Observe)$/.test(path))
     call.onClose(token.onRevoked(given, () => call.end(etcdError("wrong token"))));
 }
 
 /** The name by which the client has reached the gateway, which also works through a forwarded port. Some clients send none. */
-function endpointOf(call: GrpcCall): string {
+function endpointOf(call: Call): string {
   const authority = call.headers[":authority"] ?? "";
   if (/^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(authority)) return authority;
   const { host, port } = call.localAddress;
@@ -131,7 +152,7 @@ function endpointOf(call: GrpcCall): string {
 function unary(
   request: string,
   response: string,
-  handler: (request: never, call: GrpcCall) => Promise<object>,
+  handler: (request: never, call: Call) => Promise<object>,
 ): GrpcMethod {
   return { request: messageType(request), response: messageType(response), unary: handler };
 }
@@ -142,4 +163,21 @@ function streaming(
   handler: (stream: CallStream<never>) => Promise<void>,
 ): GrpcMethod {
   return { request: messageType(request), response: messageType(response), streaming: handler };
+}
+
+/** A method with one request and a stream of responses. */
+function serverStreaming(
+  request: string,
+  response: string,
+  handler: (request: never, call: Call) => AsyncIterable<object>,
+): GrpcMethod {
+  return streaming(request, response, async ({ call, requests, send }) => {
+    const given: unknown[] = [];
+    for await (const each of requests) if (given.push(each) > 1) break;
+    if (given.length !== 1) throw new GrpcError(Status.InvalidArgument, "the method takes one request");
+    for await (const each of handler(given[0] as never, call)) {
+      send(each);
+      await call.drained();
+    }
+  });
 }

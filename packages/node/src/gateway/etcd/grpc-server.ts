@@ -18,6 +18,7 @@ import { AddressShares } from "../http/address-shares.ts";
 import type { GatewayTls } from "../http/gateway-tls.ts";
 import { createHttpServer } from "../http/http-server.ts";
 import { refuseSurplus } from "../http/refuse-connection.ts";
+import type { Call } from "./call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import { GrpcCall, type MessageTypes } from "./grpc-call.ts";
 import { GRPC_LIMITS } from "./limits.ts";
@@ -34,7 +35,7 @@ const CONNECTION_MEGABYTES = 512;
 
 /** The requests of a streaming call, and the way to respond. */
 export interface CallStream<Request> {
-  readonly call: GrpcCall;
+  readonly call: Call;
   readonly requests: AsyncIterable<Request>;
   send(response: object): void;
 }
@@ -42,7 +43,7 @@ export interface CallStream<Request> {
 /** A method. A handler's parameter has the type of the decoded request. A streaming call ends when its handler settles. */
 export type GrpcMethod = MessageTypes &
   (
-    | { readonly unary: (request: never, call: GrpcCall) => Promise<object> }
+    | { readonly unary: (request: never, call: Call) => Promise<object> }
     | { readonly streaming: (stream: CallStream<never>) => Promise<void> }
   );
 
@@ -86,7 +87,9 @@ export class GrpcServer {
     const settings = { maxConcurrentStreams: 2 * options.callsMax + 100, maxHeaderListSize: 16_384 };
     this.#http2 = createServer({ settings, maxSessionMemory: CONNECTION_MEGABYTES });
     this.#http2.on("session", (session) => this.#onSession(session));
-    this.#http1 = createHttpServer(GRPC_LIMITS.stallMillis, (request, response) => this.#onRequest(request, response));
+    this.#http1 = createHttpServer(GRPC_LIMITS.stallMillis, (request, response) =>
+      this.#onRequest(request, response),
+    );
     this.#acceptor = new Acceptor({
       tls: options.tls,
       handshakesMax: HANDSHAKES_PER_CALL * options.callsMax,

@@ -1,8 +1,8 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { BranchResult, KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import { AddressShares } from "../http/address-shares.ts";
+import type { Call } from "./call.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import type { GrpcCall } from "./grpc-call.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import {
   type DeleteRequest,
@@ -33,7 +33,7 @@ export class KvService {
     this.#puts = new PutBatcher(store);
   }
 
-  async range(range: RangeRequest, call: GrpcCall): Promise<object> {
+  async range(range: RangeRequest, call: Call): Promise<object> {
     openEmptyEnds([range]);
     return await this.#withRanges(call, async (responses) => {
       const result = await this.#store.runAlone(stepOf({ range }));
@@ -62,7 +62,7 @@ export class KvService {
     return writeResponseOf(result, this.#store.header(result.revision));
   }
 
-  async txn(request: TxnRequest, call: GrpcCall): Promise<object> {
+  async txn(request: TxnRequest, call: Call): Promise<object> {
     const ranges = [...request.success, ...request.failure].map(({ range }) => range ?? null);
     if (ranges.every((range) => range !== null)) openEmptyEnds([...request.compare, ...ranges]);
     return await this.#withRanges(call, async (responses) => {
@@ -82,7 +82,7 @@ export class KvService {
   }
 
   /** Only a call that cannot write has ranges of several pages, so no write is repeated. */
-  async #withRanges(call: GrpcCall, run: (responses: RangeResponses) => Promise<object>): Promise<object> {
+  async #withRanges(call: Call, run: (responses: RangeResponses) => Promise<object>): Promise<object> {
     for (let attempt = 1; ; attempt += 1) {
       const responses = new RangeResponses(this.#store, call, this.#keptBytes);
       try {

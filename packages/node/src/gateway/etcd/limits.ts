@@ -21,3 +21,11 @@ export const GRPC_LIMITS = {
   /** A call ends if its client takes this long to send a unary request, or to read a response. */
   stallMillis: 30_000,
 } as const;
+
+/** Further limits of the JSON API. */
+export const JSON_LIMITS = {
+  /** The requests in the body of a streaming call. */
+  requestsMax: 1_000,
+  /** The requests of one connection that wait for the response to an earlier request. */
+  pipelinedMax: 64,
+} as const;

@@ -2,9 +2,9 @@ import { compareBytes, joinBytes, NO_BYTES } from "@destiny/core/service/key-val
 import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import type { Listed } from "@destiny/core/service/key-value/results";
 import type { AddressShares } from "../http/address-shares.ts";
+import type { Call } from "./call.ts";
 import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import type { GrpcCall } from "./grpc-call.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { encodeKeyValues } from "./long-encoding.ts";
 import { LongList, LongResponse } from "./long-response.ts";
@@ -29,13 +29,13 @@ interface Selected {
 /** Makes the responses to the ranges of one call. */
 export class RangeResponses {
   readonly #store: EtcdStore;
-  readonly #call: GrpcCall;
+  readonly #call: Call;
   readonly #keptBytes: AddressShares;
   #sortedBytes = 0;
   #encodedBytes = 0;
   #isLong = false;
 
-  constructor(store: EtcdStore, call: GrpcCall, keptBytes: AddressShares) {
+  constructor(store: EtcdStore, call: Call, keptBytes: AddressShares) {
     this.#store = store;
     this.#call = call;
     this.#keptBytes = keptBytes;

@@ -9,6 +9,7 @@ import {
   lockRangeOf,
 } from "@destiny/client/store/lock-queue";
 import { rangeOf } from "@destiny/client/store/parse-transaction";
+import type { EventFilter } from "@destiny/core/service/invocation";
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
@@ -46,7 +47,7 @@ export async function lockRoute(
   try {
     const remaining = sharingDeadline(context);
     const waitFor = async (other: string, after: number): Promise<void> => {
-      await nextChange(context.backend.events, encodeKey(other), after, signal);
+      await nextChange(context.backend.events, { key: encodeKey(other), isPrefix: false }, after, signal);
       if (!signal.aborted) return;
       throw new HttpError(423, "locked", "Another lease holds the lock. Repeat the request to keep waiting.");
     };
@@ -105,12 +106,11 @@ async function readLockQueue(
 /** Resolves at the next change of a key, when the signal aborts, or if the changes are no longer kept. */
 export async function nextChange(
   events: GatewayEvents,
-  key: Uint8Array,
+  filter: EventFilter,
   after: number,
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) return;
-  const filter = { key, isPrefix: false };
   try {
     for await (const _ of events.read({ after, filter, signal, present: () => null })) return;
   } catch (error) {

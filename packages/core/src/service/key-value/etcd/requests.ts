@@ -14,7 +14,7 @@ import {
 
 /** The first byte of every request of etcd's API. The tags below it are for the store's own requests. */
 const ETCD_TAG = 32;
-const REQUESTS = ["transaction", "lease", "leases", "compact", "locate", "changes", "puts"] as const;
+const REQUESTS = ["transaction", "lease", "leases", "compact", "locate", "changes", "puts", "size"] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
 /** An interval's end has one byte more than the longest key, if the interval holds only that key. */
@@ -84,6 +84,8 @@ export type EtcdRequest =
   | { readonly type: "puts"; readonly puts: readonly BlindPut[] }
   | { readonly type: "lease"; readonly request: LeaseRequest }
   | { readonly type: "leases" }
+  /** Asks for the size of the state. From feature level 5 on. */
+  | { readonly type: "size" }
   | { readonly type: "compact"; readonly revision: number }
   /** Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next change. */
   | { readonly type: "locate"; readonly keys: Interval; readonly revision: number }
@@ -190,6 +192,7 @@ function readRequest(input: Reader): EtcdRequest {
         throw new DecodeError("an unknown operation");
       return { type, request };
     }
+    case "size":
     case "leases":
       return { type };
     case "compact":

@@ -1,5 +1,6 @@
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
+import type { StateSize } from "../../invocation.ts";
 import { readChoice, readList } from "../bytes.ts";
 import { type Replaced, readReplaced, writeReplaced } from "../change-history.ts";
 import { KEY_BYTES_MAX } from "../limits.ts";
@@ -11,6 +12,7 @@ import {
   type StoreResult,
   writeListed,
 } from "../results.ts";
+import { NUMBER_MAX } from "./requests.ts";
 
 const RESULTS = [
   "transaction",
@@ -21,6 +23,7 @@ const RESULTS = [
   "changes",
   "failed",
   "indexing",
+  "size",
 ] as const;
 const STEP_RESULTS = ["range", "put", "delete", "transaction"] as const;
 const FAILURES = ["compacted", "future revision", "key not found"] as const;
@@ -55,6 +58,7 @@ export type EtcdAnswer =
   | BranchResult
   | { readonly type: "lease"; readonly result: StoreResult }
   | { readonly type: "leases"; readonly leases: readonly number[] }
+  | { readonly type: "size"; readonly size: StateSize }
   | { readonly type: "done" | "indexing" }
   | { readonly type: "located"; readonly after: number; readonly compacted: number }
   /** `changes` has all selected changes up to the event `last`, and so all selected changes up to the revision `through`. */
@@ -77,6 +81,7 @@ export function encodeEtcdResult({ revision, answer }: EtcdResult): Uint8Array {
   if (answer.type === "transaction") writeBranch(out, answer);
   else if (answer.type === "lease") out.raw(encodeResult(answer.result));
   else if (answer.type === "leases") writeList(out, answer.leases, (id) => out.u48(id));
+  else if (answer.type === "size") writeSize(out, answer.size);
   else if (answer.type === "located") out.u48(answer.after).u48(answer.compacted);
   else if (answer.type === "failed") out.u8(FAILURES.indexOf(answer.failure)).u48(answer.compacted);
   else if (answer.type === "changes") {
@@ -112,6 +117,8 @@ function readAnswer(input: Reader): EtcdAnswer {
       return { type, result: decodeResult(input.raw(input.remaining)) };
     case "leases":
       return { type, leases: readList(input, () => input.u48()) };
+    case "size":
+      return { type, size: readSize(input) };
     case "located":
       return { type, after: input.u48(), compacted: input.u48() };
     case "failed":
@@ -132,6 +139,19 @@ function readStepResult(input: Reader): EtcdStepResult {
   if (type === "transaction") return readBranch(input);
   const [revision, count, entries] = [input.u48(), input.u32(), readList(input, readListed)];
   return { type, revision, count, entries, next: input.flag() ? input.bytes(KEY_BYTES_MAX) : null };
+}
+
+function writeSize(out: Writer, { storedBytes, countedBytes, quotaBytes, diskRoomBytes }: StateSize): void {
+  out.u48(storedBytes).u48(countedBytes);
+  for (const limit of [quotaBytes, diskRoomBytes]) {
+    out.u8(Number(limit !== null));
+    if (limit !== null) out.u48(Math.min(limit, NUMBER_MAX));
+  }
+}
+
+function readSize(input: Reader): StateSize {
+  const limit = (): number | null => (input.flag() ? input.u48() : null);
+  return { storedBytes: input.u48(), countedBytes: input.u48(), quotaBytes: limit(), diskRoomBytes: limit() };
 }
 
 function writeList<T>(out: Writer, items: readonly T[], write: (item: T) => void): void {

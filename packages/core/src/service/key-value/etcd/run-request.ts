@@ -69,6 +69,8 @@ function run(
       if (request.request.type === "grant" && result.type === "lease") draft.leases.addToList(result.lease);
       return { type: "lease", result };
     }
+    case "size":
+      return measure(context);
     case "leases":
       return { type: "leases", leases: draft.leases.listed() };
     case "compact":
@@ -83,6 +85,12 @@ function run(
         ? "compacted"
         : listChanges(history, request, draft.revision);
   }
+}
+
+function measure({ invocation }: RequestContext): EtcdAnswer {
+  const size = invocation.stateSize?.();
+  if (size === undefined) throw new MalformedOperation("a question for the size outside the order");
+  return { type: "size", size };
 }
 
 function putEach(draft: StoreDraft, puts: readonly BlindPut[], { caller }: RequestContext): EtcdAnswer {

@@ -1,0 +1,30 @@
+import type { IncomingHttpHeaders } from "node:http2";
+import type { GrpcError } from "./errors.ts";
+
+/** What a method knows of its call, which has come over gRPC or as JSON. */
+export interface Call {
+  /** The headers under their names in gRPC. */
+  readonly headers: IncomingHttpHeaders;
+  readonly address: string;
+  /** The address at which the client has reached the gateway. */
+  readonly localAddress: { readonly host: string; readonly port: number };
+  /** Whether the client wants the call to end while the cluster has no quorum. */
+  readonly requiresLeader: boolean;
+  /** Whether the response is complete, or the client has gone. */
+  readonly isOver: boolean;
+  /** Calls `listener` once when the call has closed, or at once if it is closed. */
+  onClose(listener: () => void): void;
+  /** Counts bytes against the address's share until the call closes. Throws a {@link GrpcError} if they exceed the share. */
+  hold(bytes: number): void;
+  /** Resolves when the client has read enough of the responses, or has gone. */
+  drained(): Promise<void> | undefined;
+  /** Ends the call with an error, or a streaming call without one. */
+  end(error?: GrpcError): void;
+}
+
+/** A signal that aborts when the call closes. */
+export function closingOf(call: Call): AbortSignal {
+  const closed = new AbortController();
+  call.onClose(() => closed.abort());
+  return closed.signal;
+}

@@ -1,0 +1,132 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { AddressShares } from "../http/address-shares.ts";
+import { mayBeBrowser } from "../http/browser-headers.ts";
+import { withoutQuery } from "../http/target.ts";
+import type { Call } from "./call.ts";
+import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
+import type { GrpcMethod, GrpcServerOptions } from "./grpc-server.ts";
+import type { HealthService } from "./health-service.ts";
+import { JsonCall } from "./json-call.ts";
+import { errorBodyOf, requestsOf } from "./json-codec.ts";
+import { GRPC_LIMITS, JSON_LIMITS } from "./limits.ts";
+import { ETCD_VERSION } from "./maintenance-service.ts";
+import { grpcPathOfJson, refusalOf } from "./method-names.ts";
+
+const STATUS_PATHS = ["/version", "/health", "/livez", "/readyz"];
+const VERSIONS = JSON.stringify({ etcdserver: ETCD_VERSION, etcdcluster: ETCD_VERSION.replace(/\d+$/, "0") });
+
+type Kind = "calls" | "streams" | "probes";
+
+interface JsonApiOptions extends Pick<GrpcServerOptions, "callsMax" | "unexpected"> {
+  /** The methods by their paths in gRPC. */
+  readonly methods: ReadonlyMap<string, GrpcMethod>;
+  /** Throws unless the call may use the method at this path. */
+  readonly authorize: (call: Call, path: string) => void;
+  readonly health: HealthService;
+}
+
+/** What etcd serves beside gRPC: the same methods as JSON, its version, and its health. */
+export class JsonApi {
+  readonly #options: JsonApiOptions;
+  readonly #shares: Readonly<Record<Kind, AddressShares>>;
+  readonly #heldBytes = new AddressShares(GRPC_LIMITS.heldBytesMax);
+  readonly #pipelined = new WeakMap<Socket, number>();
+
+  constructor(options: JsonApiOptions) {
+    this.#options = options;
+    const share = (): AddressShares => new AddressShares(options.callsMax);
+    this.#shares = { calls: share(), streams: share(), probes: share() };
+  }
+
+  /** Answers a request. A pipelined request waits for its turn, because Node does not tell a queued response that its client has gone. */
+  handle(request: IncomingMessage, response: ServerResponse): void {
+    const { socket } = request;
+    if (response.socket !== null) return void this.#serve(request, response);
+    if (this.#countPipelined(socket, 1) > JSON_LIMITS.pipelinedMax) socket.destroy();
+    response.once("socket", () => {
+      this.#countPipelined(socket, -1);
+      queueMicrotask(() => socket.destroyed || void this.#serve(request, response));
+    });
+  }
+
+  #countPipelined(socket: Socket, change: number): number {
+    const count = (this.#pipelined.get(socket) ?? 0) + change;
+    this.#pipelined.set(socket, count);
+    return count;
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const call = new JsonCall(request, response, this.#heldBytes);
+    try {
+      await this.#route(call, request, response);
+    } catch (error) {
+      const known = grpcErrorOf(error);
+      if (known === undefined) this.#options.unexpected(error);
+      call.end(known ?? new GrpcError(Status.Internal, "the gateway failed"));
+    }
+  }
+
+  async #route(call: JsonCall, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { url = "", method: verb = "", headers } = request;
+    const path = withoutQuery(url);
+    if (this.#options.methods.has(path))
+      return call.finish(415, errorBodyOf(Status.InvalidArgument, `${path} takes gRPC; JSON is under /v3/`));
+    const grpcPath = grpcPathOfJson(path) ?? "";
+    const method = this.#options.methods.get(grpcPath);
+    if (method === undefined && !STATUS_PATHS.includes(path)) {
+      const paths = `this port serves etcd's API under /v3/, and ${STATUS_PATHS.join(", ")}`;
+      throw refusalOf(path) ?? new GrpcError(Status.NotFound, `no such path: ${paths}`);
+    }
+    const verbs = method === undefined ? ["GET", "HEAD"] : ["POST"];
+    if (!verbs.includes(verb)) {
+      response.setHeader("Allow", verbs.join(", "));
+      return call.finish(405, errorBodyOf(Status.Unimplemented, `${path} takes ${verbs[0]}`));
+    }
+    if (method === undefined) {
+      const query = new URLSearchParams(url.slice(path.length));
+      return this.#counted("probes", call, () => this.#serveStatus(call, path, query));
+    }
+    call.isStreaming = "streaming" in method;
+    // Any site can make its visitor's browser post to a port of the visitor's machine.
+    if (mayBeBrowser(headers)) throw etcdError("denied", "browsers may use only the gateway's HTTP port");
+    this.#options.authorize(call, grpcPath);
+    await this.#counted(call.isStreaming ? "streams" : "calls", call, () => serveMethod(call, method));
+  }
+
+  async #serveStatus(call: JsonCall, path: string, query: URLSearchParams): Promise<void> {
+    if (path === "/version") return call.finish(200, VERSIONS);
+    const reason = await this.#options.health.trouble({
+      needsQuorum: path !== "/livez" && query.get("serializable") !== "true",
+      needsSpace: path === "/health" && !query.getAll("exclude").includes("NOSPACE"),
+    });
+    call.finish(reason === "" ? 200 : 503, JSON.stringify({ health: `${reason === ""}`, reason }));
+  }
+
+  /** A call counts until its work is done and its response has closed. */
+  async #counted(kind: Kind, call: JsonCall, serve: () => Promise<void>): Promise<void> {
+    if (!this.#shares[kind].hasRoom(call.address)) {
+      const share = `${this.#options.callsMax} ${kind} (--requests-max)`;
+      throw etcdError("busy", `this address has reached its share of ${share}`);
+    }
+    const free = this.#shares[kind].take(call.address);
+    try {
+      await serve();
+    } finally {
+      call.onClose(free);
+    }
+  }
+}
+
+async function serveMethod(call: JsonCall, method: GrpcMethod): Promise<void> {
+  const body = (await call.receive()).trim() || "{}";
+  const requests = requestsOf(method.request, body, call.isStreaming ? JSON_LIMITS.requestsMax : 1);
+  if ("unary" in method) return call.respond(method.response, await method.unary(requests[0] as never, call));
+  const send = (response: object): void => call.send(method.response, response);
+  await method.streaming({ call, requests: whileOpen(call, requests), send });
+  call.end();
+}
+
+async function* whileOpen(call: Call, requests: readonly unknown[]): AsyncGenerator<never> {
+  for (const request of requests) if (!call.isOver) yield request as never;
+}

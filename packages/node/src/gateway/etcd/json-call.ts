@@ -1,0 +1,170 @@
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
+import { Http2ServerResponse, type IncomingHttpHeaders } from "node:http2";
+import type protobuf from "protobufjs";
+import type { AddressShares } from "../http/address-shares.ts";
+import { HttpError } from "../http/http-error.ts";
+import { readBody } from "../http/read-body.ts";
+import type { Call } from "./call.ts";
+import { etcdError, GrpcError, Status } from "./errors.ts";
+import { errorBodyOf, jsonOf, jsonPiecesOf } from "./json-codec.ts";
+import { GRPC_LIMITS } from "./limits.ts";
+import { LongResponse } from "./long-response.ts";
+
+/** Base64 makes the largest request a third longer, and the names of fields add to that. */
+const BODY_BYTES_MAX = 2 * GRPC_LIMITS.messageBytesMax;
+/** The status of HTTP for a status of gRPC, if it is not 500. */
+const HTTP_STATUS: Readonly<Record<number, number>> = {
+  [Status.InvalidArgument]: 400,
+  [Status.NotFound]: 404,
+  [Status.PermissionDenied]: 403,
+  [Status.ResourceExhausted]: 429,
+  [Status.FailedPrecondition]: 400,
+  [Status.OutOfRange]: 400,
+  [Status.Unimplemented]: 501,
+  [Status.Unavailable]: 503,
+  [Status.Unauthenticated]: 401,
+};
+
+/** One request to etcd's port that is not gRPC, over HTTP/1.1 or HTTP/2. Once the call is over, all methods that write do nothing. */
+export class JsonCall implements Call {
+  readonly headers: IncomingHttpHeaders;
+  readonly address: string;
+  readonly localAddress: Call["localAddress"];
+  readonly requiresLeader: boolean;
+  /** Whether the method streams its responses. Such a method has another form of errors. */
+  isStreaming = false;
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  readonly #heldBytes: AddressShares;
+  readonly #closeListeners: (() => void)[] = [];
+  #isClosed = false;
+  #needsDrain = false;
+  #stallTimer: NodeJS.Timeout | undefined;
+  #drained: Promise<void> | undefined;
+
+  constructor(request: IncomingMessage, response: ServerResponse, heldBytes: AddressShares) {
+    const { headers, socket } = request;
+    const token = headers["grpc-metadata-token"];
+    this.headers = { ":authority": headers.host, authorization: headers.authorization, token };
+    this.address = socket.remoteAddress ?? "";
+    this.localAddress = { host: socket.localAddress ?? "", port: socket.localPort ?? 0 };
+    this.requiresLeader = headers["grpc-metadata-hasleader"] === "true";
+    this.#request = request;
+    this.#response = response;
+    this.#heldBytes = heldBytes;
+    response.setHeader("Content-Type", "application/json");
+    response.on("drain", () => {
+      this.#needsDrain = false;
+    });
+    response.on("close", () => {
+      this.#isClosed = true;
+      clearTimeout(this.#stallTimer);
+      for (const listener of this.#closeListeners.splice(0)) listener();
+    });
+  }
+
+  get isOver(): boolean {
+    const response: unknown = this.#response;
+    const { destroyed, closed } = response instanceof Http2ServerResponse ? response.stream : this.#response;
+    return this.#isClosed || destroyed || closed || this.#response.writableEnded;
+  }
+
+  onClose(listener: () => void): void {
+    if (this.#isClosed) listener();
+    else this.#closeListeners.push(listener);
+  }
+
+  hold(bytes: number): void {
+    this.onClose(this.#take(bytes));
+  }
+
+  /** Resolves with the whole body. Rejects with a {@link GrpcError}. */
+  async receive(): Promise<string> {
+    const declared = Number(this.#request.headers["content-length"] ?? BODY_BYTES_MAX);
+    const free = this.#take(Math.min(declared, BODY_BYTES_MAX));
+    this.#expectClient();
+    try {
+      const body = await readBody(this.#request, BODY_BYTES_MAX);
+      if (this.isOver) throw new GrpcError(Status.InvalidArgument, "the request is incomplete");
+      this.onClose(this.#heldBytes.take(this.address, body.length));
+      return new TextDecoder().decode(body);
+    } catch (error) {
+      if (!(error instanceof HttpError)) throw error;
+      throw error.status === 413
+        ? etcdError("too large")
+        : new GrpcError(Status.InvalidArgument, error.message);
+    } finally {
+      free();
+      if (!this.isOver) clearTimeout(this.#stallTimer);
+    }
+  }
+
+  /** Sends one response of a streaming call. It is one chunk, because etcd3gw parses each chunk alone. */
+  send(type: protobuf.Type, message: object): void {
+    if (!this.isOver) this.#needsDrain = !this.#response.write(`{"result":${jsonOf(type, message)}}\n`);
+  }
+
+  drained(): Promise<void> | undefined {
+    if (this.isOver || !this.#needsDrain) return undefined;
+    this.#drained ??= new Promise((resolve) => {
+      this.#expectClient();
+      const done = (): void => {
+        this.#response.off("drain", done).off("close", done);
+        if (!this.isOver) clearTimeout(this.#stallTimer);
+        this.#drained = undefined;
+        resolve();
+      };
+      this.#response.on("drain", done).on("close", done);
+    });
+    return this.#drained;
+  }
+
+  /** Ends a unary call with its response. */
+  async respond(type: protobuf.Type, response: object): Promise<void> {
+    if (!(response instanceof LongResponse)) return this.finish(200, jsonOf(type, response));
+    for await (const piece of jsonPiecesOf(type, response.message)) {
+      if (this.isOver) return;
+      this.#needsDrain = !this.#response.write(piece);
+      await this.drained();
+    }
+    this.end();
+  }
+
+  end(error?: GrpcError): void {
+    if (error === undefined) return this.finish(200, "");
+    const { status: code, message } = error;
+    const status = HTTP_STATUS[code] ?? 500;
+    if (this.isStreaming) {
+      const statuses = `"grpc_code":${code},"http_code":${status},"http_status":"${STATUS_CODES[status]}"`;
+      this.finish(status, `{"error":{${statuses},"message":${JSON.stringify(message)}}}\n`);
+    } else if (!this.#response.headersSent) this.finish(status, errorBodyOf(code, message));
+    // A client must not take a part of a long response for the whole.
+    else if (!this.isOver) this.#response.destroy(error);
+  }
+
+  /** Ends the response with a text. The status counts only if nothing has been sent. */
+  finish(status: number, text: string): void {
+    if (this.isOver) return;
+    // The command has executed, so a response is counted and never refused.
+    this.onClose(this.#heldBytes.take(this.address, text.length));
+    this.#expectClient();
+    this.#response.statusCode = status;
+    this.#response.end(text);
+  }
+
+  #expectClient(): void {
+    clearTimeout(this.#stallTimer);
+    this.#stallTimer = setTimeout(
+      () => this.#response.destroy(new Error("the client has stalled")),
+      GRPC_LIMITS.stallMillis,
+    ).unref();
+  }
+
+  #take(bytes: number): () => void {
+    if (this.#heldBytes.hasRoom(this.address, bytes)) return this.#heldBytes.take(this.address, bytes);
+    throw etcdError(
+      "busy",
+      `this address has reached its share of ${GRPC_LIMITS.heldBytesMax} bytes under way`,
+    );
+  }
+}
