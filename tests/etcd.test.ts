@@ -1,8 +1,12 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { get as getHttps } from "node:https";
 import { join } from "node:path";
+import { text as readAll } from "node:stream/consumers";
+import { promisify } from "node:util";
 import { createClientKey } from "@destiny/node/configuration/key-files";
+import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
@@ -260,6 +264,49 @@ test.runIf(IS_FULL_RUN)(
     expect(revisions).toEqual(revisions.map((_, index) => (revisions[0] ?? 0) + index));
   },
 );
+
+test("etcdctl and HTTPS need a client certificate at a gateway with TLS, which reloads its changed files", async () => {
+  const cwd = cluster.local.directory;
+  const issue = async (): Promise<{ ca: string; cert?: string; key?: string }> => {
+    const authority = await issueCertificate("authority");
+    const { cert, key } = await issueCertificate("both-ends", authority);
+    writeFileSync(join(cwd, "ca.pem"), authority.cert);
+    writeFileSync(join(cwd, "tls.pem"), cert + key);
+    return { ca: authority.cert, cert, key };
+  };
+  const run = async (line: string): Promise<string> =>
+    (await promisify(execFile)("etcdctl", line.split(" "), { cwd, env: { PATH: process.env["PATH"] } }))
+      .stdout;
+  let pems = await issue();
+  const { command, url } = await startGateway(
+    ...["--dir", cwd, "--key", join(cwd, "org.key"), "--etcd", "127.0.0.1:0", "--client-cert-auth=true"],
+    ...[`--cert-file=${cwd}/tls.pem`, `--key-file=${cwd}/tls.pem`, `--trusted-ca-file=${cwd}/ca.pem`],
+  );
+  children.push(command.child);
+  const files = "--cacert ca.pem --cert tls.pem --key tls.pem";
+  const get = async (path: string, options = pems): Promise<string> =>
+    readAll((await once(getHttps(new URL(path, url), { ...options, agent: false }), "response"))[0]);
+  await until("the gateway is ready", async () => (await get("/kv/tls")).includes("no-such-key"));
+  await until("the port is named", () => command.stdout.includes("etcd"));
+  const address = /etcd's clients on https:\/\/(\S+)/.exec(command.stdout)?.[1];
+  const at = `--dial-timeout 30s --command-timeout 30s --endpoints ${address}`;
+
+  expect(await run(`${at} ${files} put tls yes`)).toBe("OK\n");
+  expect(await run(`${at} ${files} member list`)).toContain(`https://${address}`);
+  await expect(run(`${at} put tls no`)).rejects.toThrow("demands TLS");
+  for (const base of [url, `https://${address}`]) await expect(get(base, { ca: pems.ca })).rejects.toThrow();
+  expect(await get("/")).toContain("https://ADDRESS");
+  expect(JSON.parse(await get("/openapi.json")).security).toEqual([{ certificate: [] }]);
+  expect(await get("/openapi.json?openapi=3.0")).not.toContain("mutualTLS");
+
+  pems = await issue();
+  await until("the new files apply", async () => (await get("/kv/tls")) === "yes");
+  expect(await run(`${at} ${files} get tls`)).toBe("tls\nyes\n");
+  expect(await command.interrupt()).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("sent no certificate"),
+  });
+});
 
 test("the gateway stops while watches are open, and has logged no error", async () => {
   const { code, stderr } = await gateway.command.interrupt();

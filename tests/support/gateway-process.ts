@@ -14,7 +14,7 @@ export async function startGateway(...args: readonly string[]): Promise<GatewayP
     "the gateway listens or ends",
     () => command.stdout.includes("\n") || command.child.exitCode !== null,
   );
-  const url = /http:\/\/\S+/.exec(command.stdout)?.[0];
+  const url = /https?:\/\/\S+/.exec(command.stdout)?.[0];
   if (url === undefined) throw new Error(`the gateway has not started: ${(await command.end()).stderr}`);
   return { command, url };
 }

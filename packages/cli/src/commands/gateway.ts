@@ -3,6 +3,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { newestOf } from "@destiny/node/configuration/program";
 import { BearerToken } from "@destiny/node/gateway/http/bearer-token";
+import { GatewayTls } from "@destiny/node/gateway/http/gateway-tls";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { openLog } from "@destiny/node/observability/logger";
 import type { KnownService } from "@destiny/node/process/ask-facts";
@@ -20,6 +21,7 @@ import {
 import { keepClientFile } from "../cluster/keep-client-file.ts";
 import { checkExposure, parseListenAddress } from "../gateway/listen-address.ts";
 import { lockIdempotencyFile } from "../gateway/released/lock-idempotency-file.ts";
+import { type TlsFlags, tlsFilesOf, tlsOptions } from "../gateway/tls-flags.ts";
 import { UsageError } from "../output/failure.ts";
 import { aborted, interruption } from "../output/interruption.ts";
 import { printLine } from "../output/print.ts";
@@ -31,13 +33,14 @@ Examples:
   destiny gateway --connect client.json --key org.key
   destiny gateway --connect client.json --key org.key --listen 0.0.0.0:7080 --token-file token
   destiny gateway --connect client.json --key org.key --etcd 127.0.0.1:2379
+  destiny gateway --connect client.json --key org.key --cert-file tls.crt --key-file tls.key --trusted-ca-file ca.crt
 
 Whoever may use the gateway acts with its key. From feature level 5, gateways may share a key. The gateway waits while the cluster
 is down, and updates client.json when the members change. GET / lists the routes, and GET /openapi.json describes them.`;
 
 const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };
 
-interface GatewayOptions extends ClientOptions, IdempotencyFlags {
+interface GatewayOptions extends ClientOptions, IdempotencyFlags, TlsFlags {
   readonly key: string;
   readonly etcd?: HostPort;
   readonly tokenFile?: string;
@@ -57,7 +60,7 @@ export function gatewayCommand(): Command {
     "--key <file>",
     "the key with which the gateway signs every call",
   );
-  for (const option of [...accessOptions(), ...workOptions()]) command.addOption(option);
+  for (const option of [...accessOptions(), ...tlsOptions(), ...workOptions()]) command.addOption(option);
   return command.addHelpText("after", EXAMPLES).action(gateway);
 }
 
@@ -109,21 +112,25 @@ function addHostName(text: string, others: readonly string[] = []): readonly str
 }
 
 async function gateway(options: GatewayOptions): Promise<void> {
+  const tlsFiles = tlsFilesOf(options);
   checkExposure("--listen", options.listen, options);
   if (options.etcd !== undefined) checkExposure("--etcd", options.etcd, options);
   restartWithRuntimeOptions();
   const log = openLog({ level: "info" });
   surviveHangups((message) => log.logger.info(message));
   const settings = await settingsOf(options);
+  const tls = tlsFiles && new GatewayTls(tlsFiles, log.logger);
   const stopping = interruption();
   if (!rulesOf(findCluster(options)).idempotencyKeys)
     lockIdempotencyFile(settings.idempotency.owner.journal, (message) => log.logger.warn(message));
-  const running = await StandaloneGateway.open({ ...settings, etcd: options.etcd, logger: log.logger });
+  const running = await StandaloneGateway.open({ ...settings, tls, etcd: options.etcd, logger: log.logger });
   try {
-    printLine(`the gateway listens on http://${formatAddress({ ...options.listen, port: running.port })}`);
+    printLine(
+      `the gateway listens on ${tls ? "https" : "http"}://${formatAddress({ ...options.listen, port: running.port })}`,
+    );
     if (options.etcd !== undefined)
       printLine(
-        `the gateway serves etcd's clients on ${formatAddress({ ...options.etcd, port: running.etcdPort })}`,
+        `the gateway serves etcd's clients on ${tls ? "https://" : ""}${formatAddress({ ...options.etcd, port: running.etcdPort })}`,
       );
     await aborted(stopping);
   } finally {

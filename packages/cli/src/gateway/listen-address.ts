@@ -4,6 +4,7 @@ import { ANY_HOST } from "@destiny/node/network/listen";
 import { EVERY_HOST, formatAddress, parseListen } from "@destiny/signer/connection/address";
 import { InvalidArgumentError } from "commander";
 import { UsageError } from "../output/failure.ts";
+import type { TlsFlags } from "./tls-flags.ts";
 
 const ADVICE = "Give HOST:PORT or [IPV6]:PORT with a port up to 65535, such as 127.0.0.1:7080.";
 
@@ -22,10 +23,15 @@ export function parseListenAddress(text: string): HostPort {
 export function checkExposure(
   flag: string,
   address: HostPort,
-  { tokenFile, withoutToken }: { readonly tokenFile?: string; readonly withoutToken?: true },
+  {
+    tokenFile,
+    withoutToken,
+    trustedCaFile,
+  }: TlsFlags & { readonly tokenFile?: string; readonly withoutToken?: true },
 ): void {
-  if (isLoopback(address.host) || tokenFile !== undefined || withoutToken) return;
+  if (isLoopback(address.host) || tokenFile !== undefined || trustedCaFile !== undefined || withoutToken)
+    return;
   throw new UsageError(
-    `${flag} ${formatAddress(address)} would let other machines act with this key: give --token-file FILE, or --without-token if something else guards the port`,
+    `${flag} ${formatAddress(address)} would let other machines act with this key: give --trusted-ca-file FILE or --token-file FILE, or --without-token if something else guards the port`,
   );
 }

@@ -34,23 +34,24 @@ You trust this one replica: it answers reads from its own state. destiny gateway
 const STANDALONE_HELP =
   "This gateway verifies every answer of the cluster, and all its reads are linearizable.";
 
-type Traits = Pick<GatewayBackend, "isStandalone" | "token">;
+type Traits = Pick<GatewayBackend, "isStandalone" | "token" | "tls">;
 
 /** The response text of `GET /`. */
-export function helpText(service: ServiceFacts, { isStandalone, token }: Traits): string {
+export function helpText(service: ServiceFacts, { isStandalone, token, tls }: Traits): string {
   const what = service.kind === "store" ? "a replicated key-value store" : formatServiceName(service);
   const others = isStandalone ? STATUS_ROUTES_HELP : STATUS_ROUTES_HELP + RELAY_ROUTE_HELP;
   const routes =
     service.kind === "store"
       ? storeRoutesHelp(service, isStandalone ? others : PROOF_ROUTE_HELP + others)
       : serviceRoutesHelp(service, others);
+  const withoutToken = tls?.demandsCertificate
+    ? "Every client with a trusted certificate may do all that the gateway may."
+    : "The gateway asks nobody who they are: whoever reaches this port may do all that the gateway may.";
   const access =
-    token === undefined
-      ? "The gateway asks nobody who they are: whoever reaches this port may do all that the gateway may."
-      : "The routes for data need the header Authorization: Bearer TOKEN.";
+    token === undefined ? withoutToken : "The routes for data need the header Authorization: Bearer TOKEN.";
   return `Destiny: ${what}. This is ${isStandalone ? "destiny" : "one replica's"} gateway. GET /openapi.json describes its routes for data.
 
-${routes}
+${tls ? routes.replaceAll("http://ADDRESS", "https://ADDRESS") : routes}
 ${isStandalone ? STANDALONE_HELP : REPLICA_HELP}
 ${access}
 The caller of every command sent here is the gateway's ${isStandalone ? "key" : "own key, not yours"}: ${service.caller}

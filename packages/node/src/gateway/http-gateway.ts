@@ -119,7 +119,10 @@ export class HttpGateway {
   /** Stops listening, gives pending requests {@link CLOSING_MILLIS} to finish, and closes all connections. */
   async close(): Promise<void> {
     this.#closing = true;
-    const closed = Promise.all([this.#acceptor?.close(), new Promise((resolve) => this.#server.close(resolve))]);
+    const closed = Promise.all([
+      this.#acceptor?.close(),
+      new Promise((resolve) => this.#server.close(resolve)),
+    ]);
     for (const response of this.#streams) response.end();
     this.#server.closeIdleConnections();
     const late = setTimeout(() => this.#server.closeAllConnections(), CLOSING_MILLIS);

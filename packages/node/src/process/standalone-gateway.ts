@@ -26,7 +26,7 @@ const CONNECTIONS_PER_REQUEST = 4;
 
 /** What `destiny gateway` is told. */
 export interface StandaloneOptions
-  extends Pick<GatewayOptions, "listen" | "token" | "origins" | "hostNames"> {
+  extends Pick<GatewayOptions, "listen" | "token" | "tls" | "origins" | "hostNames"> {
   /** The cluster, the key, the coordinator, and what to do with a new `client.json`. */
   readonly client: ConnectOptions;
   /** Where to serve etcd's API. */
@@ -52,6 +52,7 @@ export class StandaloneGateway {
   readonly #watch: ClusterWatch;
   readonly #metrics: GatewayMetrics = createGatewayMetrics();
   readonly #unfollowToken: (() => void) | undefined;
+  readonly #unfollowTls: (() => void) | undefined;
   /** Whether all ports listen. */
   #listens = false;
   #http: HttpGateway | undefined;
@@ -60,6 +61,7 @@ export class StandaloneGateway {
   private constructor(client: Client, options: StandaloneOptions) {
     this.#client = client;
     this.#unfollowToken = options.token?.follow(options.logger);
+    this.#unfollowTls = options.tls?.follow();
     this.#watch = new ClusterWatch(client, options.program, options.logger);
     this.context = { backend: this.#createBackend(options), deadlineMillis: options.deadlineMillis };
   }
@@ -102,6 +104,7 @@ export class StandaloneGateway {
   async close(): Promise<void> {
     this.#listens = false;
     this.#unfollowToken?.();
+    this.#unfollowTls?.();
     await Promise.all([this.#http?.close(), this.#etcd?.close()]);
     this.#watch.close();
     await this.#client.close();
@@ -111,6 +114,7 @@ export class StandaloneGateway {
   async #start({
     listen,
     token,
+    tls,
     origins,
     hostNames = [],
     requestsMax,
@@ -120,7 +124,7 @@ export class StandaloneGateway {
     watch.enterEpoch();
     await Promise.all([watch.learning, context.backend.idempotency.open()]);
     this.#http = await HttpGateway.open({
-      ...{ listen, setting: "--listen", token, origins, hostNames },
+      ...{ listen, setting: "--listen", token, tls, origins, hostNames },
       answer: (request) =>
         watch.learning?.then(() => dataRoute(request, context)) ?? dataRoute(request, context),
       takesEntityTags: (request) => takesEntityTags(request, context),
@@ -134,11 +138,11 @@ export class StandaloneGateway {
     });
   }
 
-  async #startEtcd({ etcd: listen, token, requestsMax, logger }: StandaloneOptions): Promise<void> {
+  async #startEtcd({ etcd: listen, token, tls, requestsMax, logger }: StandaloneOptions): Promise<void> {
     if (listen === undefined) return;
     const { openEtcdServer } = await import("../gateway/etcd/etcd-server.ts");
     this.#etcd = await openEtcdServer({
-      ...{ ...this.context, listen, token, callsMax: requestsMax },
+      ...{ ...this.context, listen, token, tls, callsMax: requestsMax },
       learning: () => this.#watch.learning,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });
@@ -147,6 +151,7 @@ export class StandaloneGateway {
   #createBackend({
     client: { coordinator = "nearest" },
     token,
+    tls,
     idempotency,
     deadlineMillis,
     requestsMax,
@@ -161,6 +166,7 @@ export class StandaloneGateway {
     return {
       isStandalone: true,
       token,
+      tls,
       execute: (operation, millis, isUrgent = false, resultBytesMax = undefined) =>
         bundler
           .execute(operation, { deadlineMillis: millis, resultBytesMax, sequencing: { isUrgent } })

@@ -4,6 +4,7 @@ import type { ProvenEntry } from "@destiny/core/replica/proven-entry";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Outcome } from "@destiny/core/wire/reply";
 import type { BearerToken } from "../http/bearer-token.ts";
+import type { GatewayTls } from "../http/gateway-tls.ts";
 import type { IdempotencyKeys } from "../idempotency/idempotency-keys.ts";
 import type { KeyedCommands } from "../idempotency/keyed-commands.ts";
 import type { SlotReport } from "../live/live-report.ts";
@@ -75,6 +76,8 @@ export interface GatewayBackend extends StatusBackend {
   readonly idempotency: IdempotencyKeys;
   /** The token that callers must send, if the gateway demands one. */
   readonly token?: BearerToken | undefined;
+  /** Present if the gateway serves TLS. */
+  readonly tls?: GatewayTls | undefined;
   /** True for `destiny gateway`, which has no replica and verifies every answer. */
   readonly isStandalone?: boolean;
 }

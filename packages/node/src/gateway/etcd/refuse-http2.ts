@@ -3,11 +3,16 @@ import type { Socket } from "node:net";
 import { TLS_ADVICE } from "../http/refuse-connection.ts";
 import { Status } from "./errors.ts";
 
-const SMALL_SESSION = { settings: { maxConcurrentStreams: 16, maxHeaderListSize: 16_384 }, maxSessionMemory: 1 };
+const SMALL_SESSION = {
+  settings: { maxConcurrentStreams: 16, maxHeaderListSize: 16_384 },
+  maxSessionMemory: 1,
+};
 
 /** Whether a request of HTTP/2 is a call of gRPC. */
 export function isGrpc(headers: IncomingHttpHeaders): boolean {
-  return headers[":method"] === "POST" && /^application\/grpc(\+proto|;|$)/i.test(headers["content-type"] ?? "");
+  return (
+    headers[":method"] === "POST" && /^application\/grpc(\+proto|;|$)/i.test(headers["content-type"] ?? "")
+  );
 }
 
 /** Ends a connection that is above a limit, and names the limit. */
@@ -27,7 +32,9 @@ export function refusePlainSession(socket: Socket): void {
     stream.on("error", () => undefined);
     if (stream.destroyed || stream.closed) return;
     const status = { "grpc-status": `${Status.FailedPrecondition}`, "grpc-message": TLS_ADVICE };
-    const head = isGrpc(headers) ? { ":status": 200, "content-type": "application/grpc" } : { ":status": 400 };
+    const head = isGrpc(headers)
+      ? { ":status": 200, "content-type": "application/grpc" }
+      : { ":status": 400 };
     stream.respond({ ...head, ...status }, { endStream: true });
   });
   server.emit("connection", socket);

@@ -108,7 +108,8 @@ export class Acceptor {
     });
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket: TLSSocket) => {
       const code = String(socket.authorizationError ?? error.code);
-      const reason = REASONS_BY_CODE.find(([codes]) => codes.test(code))?.[1] ?? "the TLS handshake has failed";
+      const reason =
+        REASONS_BY_CODE.find(([codes]) => codes.test(code))?.[1] ?? "the TLS handshake has failed";
       tls.logRefusal(tcpOf(socket).remoteAddress, `${reason} (${code})`);
       socket.destroy();
     });

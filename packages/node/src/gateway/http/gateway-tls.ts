@@ -51,7 +51,9 @@ export class GatewayTls {
     this.#options ??= {
       cert: this.#identity.cert,
       key: this.#identity.key,
-      ca: this.#authorities.map(({ raw }) => toPem("TRUSTED CERTIFICATE", Buffer.concat([raw, TRUSTED_FOR_CLIENTS]))),
+      ca: this.#authorities.map(({ raw }) =>
+        toPem("TRUSTED CERTIFICATE", Buffer.concat([raw, TRUSTED_FOR_CLIENTS])),
+      ),
       requestCert: this.demandsCertificate,
       rejectUnauthorized: true,
       minVersion: "TLSv1.2",
@@ -158,7 +160,9 @@ function readIdentity({ certFile, keyFile }: TlsFiles): Identity {
   try {
     createSecureContext({ cert, key });
   } catch (error) {
-    throw new ConfigurationError(`TLS cannot use --cert-file ${certFile} (${(error as Error).message}): issue another`);
+    throw new ConfigurationError(
+      `TLS cannot use --cert-file ${certFile} (${(error as Error).message}): issue another`,
+    );
   }
   return { own, cert, key };
 }

@@ -44,7 +44,9 @@ function readBlocks(flag: string, path: string, kind: string): [Block, ...Block[
   const blocks = parts.map((part) => {
     const [, label, body = ""] = /^([A-Z\d ]{1,40})-----(.*?)-----END \1-----/s.exec(part) ?? [];
     if (label !== undefined) return { label, body };
-    throw new ConfigurationError(`${flag} ${path} has a BEGIN line without its END line: copy the whole file`);
+    throw new ConfigurationError(
+      `${flag} ${path} has a BEGIN line without its END line: copy the whole file`,
+    );
   });
   const [first, ...others] = blocks.filter(({ label }) => label.endsWith(kind));
   if (first !== undefined) return [first, ...others];
@@ -62,7 +64,9 @@ function readPemText(flag: string, path: string): string {
   if (bytes === null)
     throw new ConfigurationError(`${flag} ${path} is larger than 1 MiB: check that it is the right file`);
   // PEM is ASCII, and the text around its blocks may have any encoding.
-  const text = Buffer.from(bytes).toString("latin1").replaceAll(/[^ -~\r\n]/g, "");
+  const text = Buffer.from(bytes)
+    .toString("latin1")
+    .replaceAll(/[^ -~\r\n]/g, "");
   const pem = text.includes(BEGIN) ? text : Buffer.from(text, "base64").toString("latin1");
   return pem.replaceAll(/\\[rn]/g, "\n").replaceAll(/^ *#.*/gm, "");
 }

@@ -22,15 +22,23 @@ const TOKEN_RESPONSES = { 401: errorResponse("The bearer token is missing or wro
 /** The routes by which a gateway offers its service, as OpenAPI 3.1. */
 export function openApiDocument(
   service: ServiceFacts,
-  { isStandalone, token }: Pick<GatewayBackend, "isStandalone" | "token">,
+  { isStandalone, token, tls }: Pick<GatewayBackend, "isStandalone" | "token" | "tls">,
 ): Part {
   const own = service.kind === "store" ? storePaths(service) : servicePaths(service);
   const { paths, schemas } = service.hasApplications ? withReceiptPaths(own) : own;
+  const securitySchemes = {
+    ...(token !== undefined && { bearer: { type: "http", scheme: "bearer" } }),
+    ...(tls?.demandsCertificate && { certificate: { type: "mutualTLS" } }),
+  };
+  const schemes = Object.keys(securitySchemes);
+  const demands = schemes.map((name) => (name === "bearer" ? "a bearer token" : "a client certificate"));
   const description = [
     isStandalone
       ? "A Destiny gateway that verifies every answer of the cluster. All its reads are linearizable."
       : "The HTTP gateway of one Destiny replica.",
-    token === undefined ? "The gateway asks nobody who they are." : "The gateway demands a bearer token.",
+    schemes.length === 0
+      ? "The gateway asks nobody who they are."
+      : `The gateway demands ${demands.join(" and ")}.`,
     `The caller of every command sent here is the gateway's own key, ${service.caller}.`,
   ].join(" ");
   const items = Object.entries(paths).map(([path, item]) => [
@@ -44,10 +52,10 @@ export function openApiDocument(
     info: { title: service.name, version: service.version, description },
     // The server's URL is relative to the document, because a proxy may serve the gateway under a prefix.
     servers: [{ url: "." }],
-    security: token === undefined ? [] : [{ bearer: [] }],
+    security: schemes.length === 0 ? [] : [Object.fromEntries(schemes.map((name) => [name, []]))],
     paths: Object.fromEntries(items),
     components: {
-      ...(token !== undefined && { securitySchemes: { bearer: { type: "http", scheme: "bearer" } } }),
+      ...(schemes.length > 0 && { securitySchemes }),
       schemas: {
         ...schemas,
         Error: objectOf({ error: objectOf({ code: STRING_SCHEMA, message: STRING_SCHEMA }) }),

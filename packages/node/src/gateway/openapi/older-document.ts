@@ -13,12 +13,18 @@ const BYTES_TYPE = "application/octet-stream";
  * so a schema may allow more than the service does.
  */
 export function toOlderDocument(document: Part): Part {
-  const { schemas, ...components } = document["components"] as { readonly schemas: Part };
+  const { schemas, securitySchemes } = document["components"] as { schemas: Part; securitySchemes?: Part };
+  // 3.0 has no scheme for client certificates.
+  const bearer = securitySchemes?.["bearer"];
   return {
     ...document,
     openapi: "3.0.3",
+    ...(securitySchemes !== undefined && { security: bearer === undefined ? [] : [{ bearer: [] }] }),
     paths: withOlderSchemas(document["paths"]),
-    components: { ...components, schemas: mapValues(schemas, olderSchema) },
+    components: {
+      ...(bearer !== undefined && { securitySchemes: { bearer } }),
+      schemas: mapValues(schemas, olderSchema),
+    },
   };
 }
 
