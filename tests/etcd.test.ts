@@ -156,6 +156,28 @@ test("etcdctl gets a range of several pages whole", async () => {
   expect((await etcdctl("get --prefix long/")).replaceAll(value, "V")).toBe("long/a\nV\nlong/b\nV\n");
 });
 
+test("a value of 1.5 MiB is put, compared, replaced, watched, and read by both APIs", async () => {
+  const [first, second] = [Buffer.alloc(1_572_800, "1"), Buffer.alloc(1_572_800, "2")];
+  const { header } = await client.put("large").value(first);
+  const watcher = await client.watch().key("large").withPreviousKV().create();
+  const changed = once(watcher, "put");
+  const swap = client
+    .if("large", "Value", "==", first)
+    .then(client.get("large"), client.put("beside").value(1));
+  const compared = (await swap.commit()).responses[0]?.response_range.kvs[0]?.value;
+  const previous = await client.put("large").value(second).getPrevious();
+  const old = await client.get("large").revision(header.revision).buffer();
+  const [kv, prevKv] = await changed;
+  await watcher.cancel();
+  for (const value of [compared, previous.value, old, prevKv.value]) expect(first.equals(value)).toBe(true);
+
+  const native = await connect(cluster.local.directory);
+  const reads = Promise.all([native.getBytes("large"), native.range({ prefix: "large", as: "bytes" })]);
+  const [got, { entries }] = await reads.finally(() => native.close());
+  for (const value of [kv.value, got, entries[0]?.value]) expect(second.equals(value)).toBe(true);
+  await client.delete().key("large");
+});
+
 test("etcdctl sees the gateway as the only member, and needs the token", async () => {
   const members = await etcdctl("member list");
   expect(members).toMatch(new RegExp(`^[\\da-f]+, started, destiny-gateway, , http://${endpoint}, false\n$`));

@@ -48,6 +48,7 @@ export async function openConnection(
     });
     const bundler = new Bundler(
       options.ordered === false && coordinator === undefined ? new SessionGroup(client) : client,
+      { isOrdered: options.ordered !== false },
     );
     return new Connection({
       id: toHex(client.id),

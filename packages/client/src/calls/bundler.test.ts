@@ -1,5 +1,7 @@
 import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
+import { ownRequestRefusal } from "@destiny/core/service/key-value/refusal";
 import { LIMITS } from "@destiny/core/wire/limits";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
@@ -355,3 +357,47 @@ test("the client's window limits bundles and bytes in flight, and a waiting call
   await expect(late).rejects.toThrow(OverloadedError);
   expect(client.calls.map(({ operations }) => operations.length)).toEqual([2, 2]);
 });
+
+test("a large operation is sent in a request of its own", async () => {
+  const client = fakeClient();
+  const bundler = await warmBundler(client);
+  for (const size of [1, LIMITS.operationBytesMax + 1, 1])
+    void bundler.execute(new Uint8Array(size), PATIENT);
+  await turn();
+  expect(sizesOf(client)).toEqual([1, 1, 1]);
+});
+
+test.each([
+  [false, [true, true, true, true], [4, 1, 1, 1]],
+  [true, [false, true, true, true], [4, 1, 1]],
+])(
+  "a query with a large result is repeated alone, unless the order forbids it (ordered: %s)",
+  async (isOrdered, expected, sizes) => {
+    const refused: Outcome = {
+      ok: false,
+      code: OutcomeCode.ServiceFailed,
+      text: ownRequestRefusal().message,
+    };
+    const sent: number[] = [];
+    const submit = (operations: Uint8Array | readonly Uint8Array[]): Promise<VerifiedReply> => {
+      const list = operations as readonly Uint8Array[];
+      const outcomes = list.map(
+        (result): Outcome => (list.length > 1 && result === QUERY ? refused : { ok: true, result }),
+      );
+      return Promise.resolve({
+        client: "",
+        timestamp: 0,
+        seq: sent.push(list.length),
+        entry: 0,
+        outcomes,
+        proof: null,
+      });
+    };
+    const bundler = new Bundler({ submit }, { isOrdered });
+    const executed = await Promise.all(
+      [QUERY, COMMAND, QUERY, QUERY].map((each) => bundler.execute(each, PATIENT)),
+    );
+    expect(executed.map(({ reply, position }) => reply.outcomes[position]?.ok)).toEqual(expected);
+    expect(sent).toEqual(sizes);
+  },
+);

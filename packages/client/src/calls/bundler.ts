@@ -1,22 +1,22 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
 import { FAILURE_TEXT_BYTES_MAX } from "@destiny/core/service/failure-text";
+import { needsOwnRequest } from "@destiny/core/service/key-value/refusal";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
-import type { Executed } from "../proofs/verified-reply.ts";
+import type { Executed, VerifiedReply } from "../proofs/verified-reply.ts";
 import { Backlog } from "../session/backlog.ts";
 import { BundlePacer } from "./bundle-pacer.ts";
 import type { Client } from "./client.ts";
 import { Deadlines } from "./deadlines.ts";
+import { type BundledOperation, nextBundle } from "./next-bundle.ts";
 import type { ReceiptOption } from "./receipt-option.ts";
-import { exceedsKeptBytes, isQuery, ResultWindow, type SizedOperation } from "./result-window.ts";
+import { exceedsKeptBytes, isQuery, ResultWindow } from "./result-window.ts";
 import type { Sequencing } from "./sequencing.ts";
 
-/** Upper bounds on the encoding overhead of a request, of each operation and of each result. */
-const REQUEST_OVERHEAD_BYTES = 256;
-const OPERATION_OVERHEAD_BYTES = 8;
+/** An upper bound on the encoding overhead of a result. */
 const RESULT_OVERHEAD_BYTES = 64;
 /** Maximum number of bundles in flight, equal to a client's default pipeline depth. */
 const BUNDLES_MAX = 8;
@@ -57,6 +57,8 @@ export interface BundlerOptions {
    * with {@link OverloadedError}. If absent, operations wait until their deadline.
    */
   readonly waitMillisMax?: number;
+  /** Whether a query must never see the effect of a command that was submitted after it; false by default. */
+  readonly isOrdered?: boolean;
   readonly timing?: Timing;
 }
 
@@ -67,9 +69,7 @@ interface SentTotals {
 }
 
 /** An operation that has not settled. `since` is the time at which the operation was queued. */
-interface PendingOperation extends SizedOperation {
-  readonly receipt: ReceiptOption | undefined;
-  readonly sequencing: Sequencing | undefined;
+interface PendingOperation extends BundledOperation {
   readonly bytes: number;
   readonly since: number;
   readonly deadline: number;
@@ -88,6 +88,7 @@ interface PendingOperation extends SizedOperation {
 export class Bundler {
   readonly #client: Submitter;
   readonly #waitMillisMax: number;
+  readonly #isOrdered: boolean;
   #queue = new Set<PendingOperation>();
   /** The queued operations that are sent before all others. They are also in `#queue`. */
   readonly #urgent = new Set<PendingOperation>();
@@ -107,10 +108,15 @@ export class Bundler {
 
   constructor(
     client: Submitter,
-    { waitMillisMax = Number.POSITIVE_INFINITY, timing = REAL_TIMING }: BundlerOptions = {},
+    {
+      waitMillisMax = Number.POSITIVE_INFINITY,
+      isOrdered = false,
+      timing = REAL_TIMING,
+    }: BundlerOptions = {},
   ) {
     this.#client = client;
     this.#timing = timing;
+    this.#isOrdered = isOrdered;
     this.#pacer = new BundlePacer(timing, () => {
       this.#sendBundles();
       if (this.#isBacklogged && this.#queue.size === 0) this.#backlog.restart();
@@ -204,7 +210,7 @@ export class Bundler {
     pending.release?.();
   }
 
-  /** The queued operations from which the next bundle is taken. */
+  /** The queued operations from which the next bundle is taken. Urgent operations have bundles of their own. */
   get #sendable(): ReadonlySet<PendingOperation> {
     return this.#urgent.size > 0 || this.#barrier !== undefined ? this.#urgent : this.#queue;
   }
@@ -239,7 +245,7 @@ export class Bundler {
 
   #sendBundles(): void {
     while (this.#queue.size > 0 && this.#hasRoom()) {
-      const bundle = this.#nextBundle();
+      const bundle = nextBundle(this.#sendable, (this.#client.window ?? NO_LIMITS).bundleBytes);
       const [first] = bundle;
       if (first === undefined) return;
       if (first.receipt?.refusal !== undefined) {
@@ -252,32 +258,6 @@ export class Bundler {
       this.#bundlesInFlight.add(bundle);
       void this.#submit(bundle);
     }
-  }
-
-  /**
-   * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum
-   * size, fit in one reply. A call for a receipt is a bundle of its own, and a barrier ends its bundle,
-   * as does the operation with which the bundle reaches the window's size for bundles.
-   * Urgent operations have bundles of their own, which go first.
-   */
-  #nextBundle(): readonly PendingOperation[] {
-    const { bundleBytes } = this.#client.window ?? NO_LIMITS;
-    let bytes = REQUEST_OVERHEAD_BYTES;
-    let resultBytes = 0;
-    const bundle: PendingOperation[] = [];
-    for (const each of this.#sendable) {
-      const isAlone = each.receipt?.isWanted === true;
-      bytes += each.operation.length + OPERATION_OVERHEAD_BYTES;
-      resultBytes += each.resultBytes;
-      const full =
-        bundle.length >= LIMITS.requestCommandsMax ||
-        bytes > LIMITS.requestBytesMax ||
-        resultBytes > LIMITS.requestResultsBytesMax;
-      if ((full || isAlone) && bundle.length > 0) break;
-      bundle.push(each);
-      if (isAlone || bytes >= bundleBytes || each.sequencing?.barrier?.isNeeded() === true) break;
-    }
-    return bundle;
   }
 
   /** Submits a bundle with the latest deadline of its operations, and settles the operations. */
@@ -301,7 +281,7 @@ export class Bundler {
         reply.outcomes.map((outcome) => (outcome.ok ? outcome.result.length : 0)),
       );
       present(reply.outcomes[bundle.length - 1], "one outcome per operation");
-      for (const [position, each] of bundle.entries()) this.#resolve(each, { reply, position });
+      this.#onReply(bundle, reply, after);
       if (this.#queue.size > 0) this.#refuseOverdue(bytes, bundle.length);
     } catch (error) {
       this.#onFailure(bundle, error, before, after);
@@ -310,6 +290,24 @@ export class Bundler {
       this.#bundlesInFlight.delete(bundle);
       if (bundle.length > 1 || this.#queue.size > 0) this.#pacer.gather();
     }
+  }
+
+  /** Resolves a bundle's operations, and repeats those that the store has refused because of their large results. */
+  #onReply(bundle: readonly PendingOperation[], reply: VerifiedReply, after: SentTotals): void {
+    const large: PendingOperation[] = [];
+    for (const [position, each] of bundle.entries()) {
+      const outcome = reply.outcomes[position];
+      const isLarge = outcome?.ok === false && bundle.length > 1 && needsOwnRequest(outcome.text);
+      if (isLarge && this.#mayRepeat(bundle.slice(position), after)) large.push(each);
+      else this.#resolve(each, { reply, position });
+    }
+    for (const each of large) each.resultBytes = LIMITS.largeBytesMax;
+    if (large.length > 0) this.#repeat(large);
+  }
+
+  /** Whether the first of a bundle's last operations may execute after all that have been sent. */
+  #mayRepeat(rest: readonly PendingOperation[], after: SentTotals): boolean {
+    return !this.#isOrdered || (this.#sentTotals.commands === after.commands && rest.every(isQuery));
   }
 
   /** Repeats or rejects a bundle's operations. `before` and `after` are the totals without and with the bundle. */

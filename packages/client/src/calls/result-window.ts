@@ -4,7 +4,7 @@ import { OperationKind } from "@destiny/core/service/operation";
 /** An operation, and the maximum size of its result in bytes. */
 export interface SizedOperation {
   readonly operation: Uint8Array;
-  readonly resultBytes: number;
+  resultBytes: number;
 }
 
 export function isQuery({ operation }: SizedOperation): boolean {
@@ -37,6 +37,8 @@ export class ResultWindow {
     let bytes = 0;
     for (const bundle of bundles) {
       for (const each of bundle) {
+        // Only an operation whose result is known to be large has such a maximum.
+        if (each.resultBytes > CLIENT_BYTES_MAX) return false;
         bytes += Math.min(each.resultBytes, this.#largestResultBytes.get(isQuery(each)) ?? each.resultBytes);
       }
     }

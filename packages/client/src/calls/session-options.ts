@@ -26,6 +26,7 @@ export function sessionOptionsOf(
     faults,
     plainReplies: replyScheme.kind === "plain",
     namesPredecessors: rulesOf(cluster).predecessors,
+    allowsLarge: rulesOf(cluster).largeValues,
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,
     followsAdvice: options.followsAdvice,

@@ -55,6 +55,8 @@ export interface SessionOptions {
   readonly plainReplies: boolean;
   /** Whether each request names the previous one that is in flight, which needs feature level 4; false by default. */
   readonly namesPredecessors?: boolean;
+  /** Whether a request may consist of one large operation of etcd's API, which needs feature level 5; false by default. */
+  readonly allowsLarge?: boolean;
   /** Whether the session signs no further request, because the client will continue under another id; false by default. */
   readonly isDraining?: boolean;
   /** The replica that is asked first for this client's coordinator. */

@@ -1,7 +1,8 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { isEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { REQUEST_BYTES_MAX, REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
+import { BUNDLE_BYTES_MAX, REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/request";
 import { DeadlineError, describeRefusal, OverloadedError, RefusedError } from "../client-errors.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { Backlog, lateError } from "./backlog.ts";
@@ -20,7 +21,7 @@ interface Permit {
   check(submission: Submission, now: Micros): boolean | "refused";
 }
 
-type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors">;
+type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPredecessors" | "allowsLarge">;
 
 /**
  * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
@@ -118,7 +119,7 @@ export class Submissions {
 
   /** Queues a submission. Rejects the submission at once if it is malformed, the queue is full, or it would be late. */
   enqueue(submission: Submission, now: Micros): void {
-    const flaw = flawOf(submission.operations);
+    const flaw = flawOf(submission.operations, this.#options);
     if (flaw !== null) return this.refuse(submission, new RefusedError(RefusalCode.Malformed, [], flaw));
     const mayWait = this.#queued.size > 0 || submission.bytes > SHORT_BYTES_MAX;
     const overload = mayWait ? this.#overloadOf(submission, now) : null;
@@ -322,16 +323,23 @@ function deadlineError(
 }
 
 /** Returns the reason why these operations cannot form a request, or null if they can. */
-function flawOf(operations: readonly Uint8Array[]): string | null {
+function flawOf(operations: readonly Uint8Array[], { allowsLarge }: Options): string | null {
   if (operations.length === 0) return "a request without operations";
   const { requestCommandsMax, operationBytesMax, requestBytesMax } = LIMITS;
   if (operations.length > requestCommandsMax)
     return `a request holds at most ${requestCommandsMax} operations`;
   let size = REQUEST_OVERHEAD_BYTES;
   for (const operation of operations) {
-    if (operation.length > operationBytesMax) return `an operation has at most ${operationBytesMax} bytes`;
+    if (operation.length > operationBytesMax)
+      return flawOfLarge(operation, allowsLarge === true && operations.length === 1);
     size += 4 + operation.length;
   }
   // Both sizes include a session, so the operations have the same room at every level.
-  return size > REQUEST_BYTES_MAX ? `a request has at most ${requestBytesMax} bytes` : null;
+  return size > BUNDLE_BYTES_MAX ? `a request has at most ${requestBytesMax} bytes` : null;
+}
+
+function flawOfLarge(operation: Uint8Array, mayBeLarge: boolean): string | null {
+  const limit =
+    mayBeLarge && isEtcdRequest(operation.subarray(1)) ? LIMITS.largeBytesMax : LIMITS.operationBytesMax;
+  return operation.length > limit ? `an operation has at most ${limit} bytes` : null;
 }

@@ -4,8 +4,7 @@ import type { Digest } from "../kernel/ids.ts";
 import { rulesOf } from "../kernel/rules.ts";
 import type { Parameters } from "../parameters.ts";
 import type { BackgroundWork } from "../service/background-work.ts";
-import { KEY_VALUE } from "../service/key-value.ts";
-import type { Service } from "../service/service.ts";
+import { isKeyValue } from "../service/key-value.ts";
 import type { PendingCommands } from "../service/versions/scheduled-commands.ts";
 import type { Change } from "../wire/change.ts";
 import { ClientTable } from "./client-table.ts";
@@ -129,11 +128,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     service: service.state,
     direct: [events, time, keys, turns],
     quota,
+    rules: rulesOf(parameters),
   };
   return { ...parts, roster: members, time, events, keys, executor, sources, enterEpoch, background };
-}
-
-/** Whether a service is the store. The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */
-export function isKeyValue({ id }: Service): boolean {
-  return id?.name === KEY_VALUE.name && id.version === KEY_VALUE.version;
 }

@@ -3,7 +3,7 @@ import { Misbehaviour } from "../kernel/misbehaviour.ts";
 import { type Rules, rulesOf } from "../kernel/rules.ts";
 import { Forward } from "../wire/forward.ts";
 import { RefusalCode } from "../wire/reply.ts";
-import { isSupported, type Request } from "../wire/request.ts";
+import { BUNDLE_BYTES_MAX, isSupported, REQUEST_BYTES_MAX, type Request } from "../wire/request.ts";
 import type { Answered } from "./executor.ts";
 import { HostRequests } from "./host-requests.ts";
 import { Predecessors } from "./predecessors.ts";
@@ -11,7 +11,7 @@ import { type RequestParts, RequestPolicy } from "./request-policy.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { Responder } from "./responder.ts";
 
-/** In one status period, a peer may forward at most `intakeBytesMax` divided by this number. */
+/** In one status period, a peer may forward at most `intakeBytesMax` divided by this number, and one large request. */
 const FORWARDED_SHARE = 4;
 /**
  * Maximum bytes of requests forwarded to a new primary at once: 8 MiB. The remaining requests are forwarded
@@ -113,7 +113,8 @@ export class RequestHandler {
     if (request.valid !== true || !isSupported(request, this.#rules))
       return this.#options.port.report(from, Misbehaviour.BadValue);
     const spent = (this.#forwardedBytes.get(from) ?? 0) + request.bytes.length;
-    if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE) return;
+    const roomForLarge = request.bytes.length > BUNDLE_BYTES_MAX ? REQUEST_BYTES_MAX : 0;
+    if (spent > this.#options.parameters.intakeBytesMax / FORWARDED_SHARE + roomForLarge) return;
     this.#forwardedBytes.set(from, spent);
     if (this.#policy.isReading(request)) return this.hosts.onReading(request);
     if (this.#policy.isReady(request)) return this.hosts.onReady(request);

@@ -1,15 +1,13 @@
 import { isWithinShare } from "../kernel/fair-share.ts";
 import type { Digest } from "../kernel/ids.ts";
 import { LIMITS } from "../wire/limits.ts";
-import { REQUEST_BYTES_MAX, type Request } from "../wire/request.ts";
+import { BUNDLE_BYTES_MAX, REQUEST_BYTES_MAX, type Request } from "../wire/request.ts";
 import { inTurns, RequestSizes } from "./work/fair-batches.ts";
 
 /** An identity's further requests stay in the queue while 4 MiB of its requests are proposed, so that others need not wait behind more. */
 const PROPOSED_BYTES_MAX = 4_194_304;
 /** Shorter requests do not count against that limit. Verifying their signatures limits their rate. */
 const COUNTED_BYTES_MIN = 4_096;
-/** An encoded batch has its count and a length for each request. Up to this size, the largest request still fits. */
-const OPEN_BATCH_BYTES_MAX = LIMITS.batchBytesMax - REQUEST_BYTES_MAX - 8;
 const NONE = { count: 0, bytes: 0 } as const;
 
 export interface IntakeLimits {
@@ -90,12 +88,13 @@ export class RequestQueue {
     let bytes = 0;
     let fullBytes = batchBytes;
     for (const request of this.#queuedBytes > batchBytes ? inTurns(this.#queue) : this.#queue) {
+      // The batch ends before a request that would overflow it. Its encoding has a count, and a length for each request.
+      fullBytes = Math.min(fullBytes, LIMITS.batchBytesMax - request.bytes.length - 4 * (batch.length + 2));
       if (bytes >= fullBytes || this.#proposed?.hasAtLeast(request.identity, PROPOSED_BYTES_MAX))
         later.push(request);
       else if (may(request)) {
         batch.push(request);
         bytes += request.bytes.length;
-        fullBytes = Math.min(batchBytes, OPEN_BATCH_BYTES_MAX - 4 * batch.length);
         if (request.bytes.length >= COUNTED_BYTES_MIN) this.#countProposed(request);
       } else this.#park(request);
     }
@@ -249,7 +248,11 @@ export class RequestQueue {
 
   /** An identity's first request may take any free room. Further requests must keep the identity within its share. */
   #hasRoomFor({ identity, bytes }: Request): boolean {
-    const { bytesMax } = this.#limits;
+    // The configured limit may be below the size of one large request.
+    const bytesMax = Math.max(
+      this.#limits.bytesMax,
+      bytes.length > BUNDLE_BYTES_MAX ? 2 * REQUEST_BYTES_MAX : 0,
+    );
     const total = this.#heldBytes - this.#parkedBytes + bytes.length;
     const own = 2 * total <= bytesMax ? undefined : this.#heldBytesOf.get(identity);
     return own === undefined ? total <= bytesMax : isWithinShare(own + bytes.length, total, bytesMax);

@@ -1,4 +1,5 @@
 import { invariant } from "../kernel/invariant.ts";
+import type { Rules } from "../kernel/rules.ts";
 import type { PagedState } from "../service/service.ts";
 import type { HotNodes } from "../state-tree/hot-nodes.ts";
 import { Branch, childrenOf, type Node } from "../state-tree/node.ts";
@@ -48,6 +49,8 @@ const SEALED_PER_CHANGED = 2;
 const ENTRIES_PER_SLICE = 256;
 
 const REUSED_KEY_BYTES_MAX = 64;
+/** The maximum size of a service's key and value below feature level 5. A larger entry fails its command, so the limit decides results. */
+const EARLIER_ENTRY_BYTES_MAX = 524_278;
 
 /** The parts of the replicated state other than the orderer's part. */
 export interface StateParts {
@@ -56,6 +59,8 @@ export interface StateParts {
   readonly service: PagedState;
   readonly direct?: readonly DirectPart[] | undefined;
   readonly quota?: StateQuota | undefined;
+  /** Level 1 if absent. */
+  readonly rules?: Rules | undefined;
 }
 
 /**
@@ -84,14 +89,15 @@ export class TreeForm implements StateForm {
   /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
   constructor(
     nodes: HotNodes,
-    { clients, members, service, direct = [], quota }: StateParts,
+    { clients, members, service, direct = [], quota, rules }: StateParts,
     isNext = false,
   ) {
     this.#nodes = nodes;
     this.#tree = new StateTree(nodes);
     this.#directParts = quota === undefined ? direct : [...direct, quota];
     this.#service = service;
-    this.#serviceEntries = new PartEntries(this.#tree, Part.Map);
+    const entryBytesMax = rules?.largeValues ? undefined : EARLIER_ENTRY_BYTES_MAX;
+    this.#serviceEntries = new PartEntries(this.#tree, Part.Map, entryBytesMax);
     quota?.attach(this.#tree, this.#serviceEntries);
     const parts: CopiedPart[] = [
       new ClientPart(clients, this.#tree),
@@ -301,11 +307,13 @@ export class PartEntries implements Entries {
   onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null = null;
   readonly #tree: StateTree;
   readonly #part: Part;
+  readonly #entryBytesMax: number;
   /** One array for each length of a short key, because making an array takes longer than filling it. */
   readonly #reusedKeys = new Array<Uint8Array | undefined>(REUSED_KEY_BYTES_MAX + 1);
 
-  constructor(tree: StateTree, part: Part) {
+  constructor(tree: StateTree, part: Part, entryBytesMax: number = Number.POSITIVE_INFINITY) {
     this.#tree = tree;
+    this.#entryBytesMax = entryBytesMax;
     this.#part = part;
     this.tree = tree.viewOf(part);
   }
@@ -315,6 +323,7 @@ export class PartEntries implements Entries {
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
+    if (key.length + value.length > this.#entryBytesMax) invariant(false, "an entry must fit into a page");
     this.onWrite?.(key, value);
     return this.#tree.put(this.#keyOf(key), value);
   }

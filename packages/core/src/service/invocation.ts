@@ -49,6 +49,8 @@ export interface Invocation {
   readonly restoreMark?: number | undefined;
   /** The cluster's feature level. */
   readonly featureLevel?: number | undefined;
+  /** Whether the operation shares its request, and so the room in the reply, with other operations. */
+  readonly isBundled?: boolean | undefined;
   /** Counts work, by which replicas serve identities in turn. The store and collections add to the count, and a service with a state of its own may do so. */
   readonly work?: WorkMeter | undefined;
   /**

@@ -2,13 +2,14 @@ import type { Digest } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
 import { rulesOf } from "../kernel/rules.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
+import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import { type AccessRule, AccessRules, ALL_RIGHTS, type Rights } from "./key-value/access.ts";
 import { decodeEtcdRequest, isEtcdRequest } from "./key-value/etcd/requests.ts";
 import { runEtcdRequest } from "./key-value/etcd/run-request.ts";
 import { decodePlain, encodeExisted, encodeValue, PlainTag } from "./key-value/plain-operations.ts";
-import { StoreRefusal } from "./key-value/refusal.ts";
+import { ownRequestRefusal, StoreRefusal } from "./key-value/refusal.ts";
 import { decodeRequest, isStoreRequest } from "./key-value/requests.ts";
 import { atomically, runRequest } from "./key-value/run-request.ts";
 import { HEADER_KEY } from "./key-value/store-draft.ts";
@@ -30,6 +31,11 @@ const DECODED_BYTES_MAX = 16_384;
 
 /** Name and version of the built-in service. */
 export const KEY_VALUE: ServiceId = { name: "key-value", version: "1" };
+
+/** Whether a service is the store. The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */
+export function isKeyValue({ id }: Service): boolean {
+  return id?.name === KEY_VALUE.name && id.version === KEY_VALUE.version;
+}
 
 /**
  * The built-in service: values under keys. A key is any well-formed text, a value any bytes. Ranges, transactions and leases need an
@@ -100,7 +106,11 @@ export class KeyValue implements Service {
     const { tag, key } = decoded(decodePlain, question);
     if (tag !== PlainTag.Get) throw new MalformedOperation("a question that would change the state");
     this.#access?.of(callerOf(invocation)).checkKey("read", key);
-    return encodeValue(this.state.get(key));
+    const value = this.state.get(key);
+    if (value === undefined || value.length < LIMITS.resultBytesMax || invocation?.isBundled !== true)
+      return encodeValue(value);
+    if (invocation.work !== undefined) invocation.work.units += value.length / WORK.readBytesPerUnit;
+    throw ownRequestRefusal();
   }
 
   #request(operation: Uint8Array, invocation: Invocation | undefined, isQuery: boolean): Uint8Array {
@@ -112,7 +122,7 @@ export class KeyValue implements Service {
       invocation.work.units += Math.min(operation.length, DECODED_BYTES_MAX) / WORK.decodedBytesPerUnit;
     const isOfEtcd = isEtcdRequest(operation) && rulesOf(invocation).etcdRequests;
     const request = isOfEtcd
-      ? { etcd: decoded(decodeEtcdRequest, operation) }
+      ? { etcd: decoded((bytes) => decodeEtcdRequest(bytes, rulesOf(invocation)), operation) }
       : decoded(decodeRequest, operation);
     if ("etcd" in request && request.etcd.type === "size" && !rulesOf(invocation).stateQuota)
       throw new MalformedOperation("an operation of feature level 5");

@@ -1,5 +1,6 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant, present } from "../kernel/invariant.ts";
+import { LIMITS } from "../wire/limits.ts";
 import { Leaf } from "../wire/merkle.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
@@ -11,7 +12,7 @@ export const CELLS: number = 2 ** BRANCH_BITS;
 /** Length of a path in bits, which is the length of a digest. */
 const PATH_BITS = 256;
 /** Hard limit on the size of a page. A page with a single entry may exceed the usual page size. */
-export const PAGE_BYTES_LIMIT = 524_288;
+export const PAGE_BYTES_LIMIT: number = LIMITS.pageBytesMax;
 
 const IS_BRANCH = 8;
 const CHILD_BYTES = 43;

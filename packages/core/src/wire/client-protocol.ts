@@ -113,7 +113,7 @@ function readInquiry(input: Reader): Inquiry {
   if (requests.some(({ timestamp }, i) => timestamp <= (requests[i - 1]?.timestamp ?? -1)))
     throw new DecodeError("an inquiry whose timestamps do not ascend");
   const inquiry = { client, isOverdue: flag === 1, requests };
-  return length > 0 ? inquiry : { ...inquiry, uploadBytes: Math.min(input.u32(), LIMITS.requestBytesMax) };
+  return length > 0 ? inquiry : { ...inquiry, uploadBytes: Math.min(input.u32(), LIMITS.largeBytesMax) };
 }
 
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {

@@ -178,7 +178,7 @@ const REPEATED = 3;
 const REPEATED_BYTES = 1 + 6 + 2;
 
 /** The size of the largest encoded outcome. */
-export const OUTCOME_BYTES_MAX: number = STAMP_BYTES + REPEATED_BYTES + 1 + LIMITS.resultBytesMax;
+export const OUTCOME_BYTES_MAX: number = STAMP_BYTES + REPEATED_BYTES + 1 + LIMITS.largeBytesMax;
 
 /** Whether an encoded outcome is that of a call for a receipt. */
 export function isStamped(bytes: Uint8Array): boolean {

@@ -1,6 +1,6 @@
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
-import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../kernel/rules.ts";
+import type { Rules } from "../kernel/rules.ts";
 import type { Authenticity } from "./check.ts";
 import { type ClientId, clientIdOf, SESSION_BYTES, sessionOf } from "./client-id.ts";
 import { mayBeControl } from "./control-operations.ts";
@@ -25,15 +25,10 @@ const SESSION_HEADER_BYTES = HEADER_BYTES + 2 + SESSION_BYTES;
 /** The most bytes that a request has beside its operations and their lengths. */
 export const REQUEST_OVERHEAD_BYTES: number = SESSION_HEADER_BYTES + SIGNATURE_BYTES;
 
-/** The maximum size of a signed request at a feature level. The session takes no room from the operations. */
-function requestBytesMaxOf(rules: Rules): number {
-  return LIMITS.requestBytesMax + (rules.clientSessions ? SESSION_HEADER_BYTES - HEADER_BYTES : 0);
-}
-
-/** The maximum size of a request at any level. */
-export const REQUEST_BYTES_MAX: number = requestBytesMaxOf(rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL }));
-/** Replicas of every version must agree on whether a request without a session is well-formed. */
-const SESSIONLESS_BYTES_MAX = requestBytesMaxOf(rulesOf());
+/** The maximum size of a request of several commands. The session takes no room from the operations. */
+export const BUNDLE_BYTES_MAX: number = LIMITS.requestBytesMax + SESSION_HEADER_BYTES - HEADER_BYTES;
+/** The maximum size of any request. Only a request with a session, which needs feature level 5, can have one large operation. */
+export const REQUEST_BYTES_MAX: number = REQUEST_OVERHEAD_BYTES + 4 + LIMITS.largeBytesMax;
 /**
  * The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's
  * clock.
@@ -191,13 +186,13 @@ export class Request implements Authenticity {
     const count = word % 2 ** COUNT_BITS || body.u16();
     if (count === 0) throw new DecodeError("a request without commands");
     const client = word % 2 ** COUNT_BITS === 0 ? clientIdOf(identity, body.raw(SESSION_BYTES)) : identity;
-    if (bytes.length > SESSIONLESS_BYTES_MAX) checkHasSession(client);
+    if (bytes.length > LIMITS.operationBytesMax) checkSize(bytes.length, client, count);
     const distance = word >>> COUNT_BITS;
     if (count > LIMITS.requestCommandsMax) throw new DecodeError("more items than allowed");
     if (distance > 0 && distance >= timestamp)
       throw new DecodeError("a predecessor below the first timestamp");
     const predecessor = distance === 0 ? 0 : timestamp - distance;
-    const soleOperation = count === 1 ? body.bytes(LIMITS.operationBytesMax) : undefined;
+    const soleOperation = count === 1 ? body.bytes(LIMITS.largeBytesMax) : undefined;
     if (count > 1) for (let i = 0; i < count; i += 1) body.skipBytes(LIMITS.operationBytesMax);
     const digest = hash(bytes.subarray(0, bytes.length - body.remaining));
     const signature = body.raw(SIGNATURE_BYTES);
@@ -216,9 +211,14 @@ export class Request implements Authenticity {
   }
 }
 
-function checkHasSession(client: ClientId): void {
-  if (client.length === DIGEST_BYTES)
-    throw new DecodeError(`a request above its limit of ${SESSIONLESS_BYTES_MAX}`);
+/** Replicas of every version must agree on whether a request without a session is well-formed, so its limits never change. */
+function checkSize(bytes: number, client: ClientId, count: number): void {
+  const [sole, bundle] =
+    client.length === DIGEST_BYTES
+      ? [HEADER_BYTES + 4 + LIMITS.operationBytesMax + SIGNATURE_BYTES, LIMITS.requestBytesMax]
+      : [REQUEST_BYTES_MAX, BUNDLE_BYTES_MAX];
+  const limit = count === 1 ? sole : bundle;
+  if (bytes > limit) throw new DecodeError(`a request above its limit of ${limit}`);
 }
 
 /**

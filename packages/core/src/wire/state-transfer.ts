@@ -1,5 +1,6 @@
 import { DIGEST_BYTES, type Digest, type SequenceNumber } from "../kernel/ids.ts";
 import { bytes, checked, digest, type Field, list, record, u32, u48 } from "./fields.ts";
+import { LIMITS } from "./limits.ts";
 import { PATH_MAX } from "./merkle.ts";
 import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageTable } from "./message-table.ts";
@@ -90,7 +91,7 @@ const CONTENTS: Field<readonly Uint8Array[]> = {
     out.reserve(pieces.reduce((sum, piece) => sum + 4 + piece.length, 4)).u32(pieces.length);
     for (const piece of pieces) out.bytes(piece);
   },
-  read: (input) => Array.from({ length: input.count(PIECES_MAX, 4) }, () => input.bytes(CHUNK_BYTES_MAX)),
+  read: (input) => Array.from({ length: input.count(PIECES_MAX, 4) }, () => input.bytes(LIMITS.pageBytesMax)),
 };
 
 /**

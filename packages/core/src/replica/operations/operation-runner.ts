@@ -2,6 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { withDetails } from "../../service/failure-details.ts";
 import { failureText } from "../../service/failure-text.ts";
+import { isKeyValue } from "../../service/key-value.ts";
 import { OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
 import { WORK, type WorkMeter } from "../../service/work.ts";
@@ -50,12 +51,17 @@ export class OperationRunner {
   readonly #options: OperationRunnerOptions;
   /** The invocation that the service gets with each operation; undefined below feature level 3. */
   readonly #invocation: RunningInvocation | undefined;
+  readonly #operationBytesMax: number;
+  readonly #resultBytesMax: number;
   #lastEncoded: Uint8Array = new Uint8Array(0);
 
   constructor(options: OperationRunnerOptions) {
     this.#options = options;
-    const hasInvocations = rulesOf(options.parameters).applications;
-    this.#invocation = hasInvocations ? new RunningInvocation(options) : undefined;
+    const rules = rulesOf(options.parameters);
+    const large = rules.largeValues && isKeyValue(options.service) ? LIMITS.largeBytesMax : undefined;
+    this.#operationBytesMax = large ?? LIMITS.operationBytesMax;
+    this.#resultBytesMax = large ?? LIMITS.resultBytesMax;
+    this.#invocation = rules.applications ? new RunningInvocation(options, large) : undefined;
     this.work = this.#invocation?.work ?? { units: 0 };
   }
 
@@ -77,7 +83,7 @@ export class OperationRunner {
     for (const result of results) room -= result.length;
     for (let index = results.length; index < operations.length; index += 1) {
       if (work.units >= workMax) return "turn";
-      const outcome = this.runOne(operations[index] as Uint8Array, occasion, index);
+      const outcome = this.runOne(operations[index] as Uint8Array, occasion, index, operations.length > 1);
       if (outcome === null) return "time";
       work.units += outcome.ok
         ? WORK.operation + outcome.result.length / WORK.scannedBytesPerUnit
@@ -99,21 +105,22 @@ export class OperationRunner {
   }
 
   /** Runs one operation. Returns null if the operation must wait for the agreed time; nothing has changed then. */
-  runOne(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
+  runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
+    if (operation.length > this.#operationBytesMax) return MALFORMED;
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
-      return this.#runKeyed(operation, occasion, index);
-    this.#invocation?.begin(occasion, index);
+      return this.#runKeyed(operation, occasion, index, isBundled);
+    this.#invocation?.begin(occasion, index, isBundled);
     const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
     return isForReceipt
       ? this.#callForReceipt(operation.subarray(1), occasion)
       : this.#call(operation, occasion);
   }
 
-  #runKeyed(operation: Uint8Array, occasion: Occasion, index: number): Outcome | null {
+  #runKeyed(operation: Uint8Array, occasion: Occasion, index: number, isBundled: boolean): Outcome | null {
     const { keyed, quota } = this.#options;
     if (keyed === undefined) return MALFORMED;
     return keyed.run(operation, occasion, quota?.areDisksFull === true, (plain) =>
-      this.runOne(plain, occasion, index),
+      this.runOne(plain, occasion, index, isBundled),
     );
   }
 
@@ -162,7 +169,7 @@ export class OperationRunner {
     // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
     const outcome: Outcome =
       invocation?.endCommand(true) ??
-      (result.length > LIMITS.resultBytesMax ? TOO_LARGE : { ok: true, result });
+      (result.length > this.#resultBytesMax ? TOO_LARGE : { ok: true, result });
     onCall?.({ operation, occasion, outcome, error: undefined });
     return outcome;
   }

@@ -66,7 +66,9 @@ const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
  */
 export class RunningInvocation implements Invocation {
   readonly work: WorkMeter = { units: 0 };
+  isBundled = false;
   readonly #options: InvocationOptions;
+  readonly #eventsBytesMax: number;
   #occasion: Occasion = NO_OCCASION;
   #operationIndex = 0;
   #isInCommand = false;
@@ -75,7 +77,8 @@ export class RunningInvocation implements Invocation {
   #eventBytes = 0;
   #scheduleChanges: ScheduleChanges | null = null;
 
-  constructor(options: InvocationOptions) {
+  constructor(options: InvocationOptions, eventsBytesMax: number = INVOCATION_LIMITS.eventsBytesMax) {
+    this.#eventsBytesMax = eventsBytesMax;
     this.#options = options;
   }
 
@@ -107,8 +110,9 @@ export class RunningInvocation implements Invocation {
   }
 
   /** Begins the operation with this index in its request. */
-  begin(occasion: Occasion, index: number): void {
+  begin(occasion: Occasion, index: number, isBundled = false): void {
     this.#occasion = occasion;
+    this.isBundled = isBundled;
     this.#operationIndex = index;
     this.#needsTime = false;
   }
@@ -174,7 +178,7 @@ export class RunningInvocation implements Invocation {
   }
 
   emit({ type, key, data }: ServiceEvent): void {
-    const { eventsMax, eventsBytesMax, eventTypeLengthMax } = INVOCATION_LIMITS;
+    const { eventsMax, eventTypeLengthMax } = INVOCATION_LIMITS;
     if (!this.#isInCommand) throw new Error("only a command can emit events, and a query cannot");
     if (typeof type !== "string" || type.length > eventTypeLengthMax || /\p{Surrogate}/u.test(type))
       throw new Error(`the type of an event must be a text of at most ${eventTypeLengthMax} characters`);
@@ -182,8 +186,8 @@ export class RunningInvocation implements Invocation {
       throw new Error("the key and the data of an event must be Uint8Arrays");
     if (this.#events.length >= eventsMax) throw new Error(`a command can emit at most ${eventsMax} events`);
     const bytes = this.#eventBytes + type.length + key.length + data.length;
-    if (bytes > eventsBytesMax)
-      throw new Error(`the events of a command can have at most ${eventsBytesMax} bytes together`);
+    if (bytes > this.#eventsBytesMax)
+      throw new Error(`the events of a command can have at most ${this.#eventsBytesMax} bytes together`);
 
     this.work.units += WORK.event + (bytes - this.#eventBytes) / WORK.storedBytesPerUnit;
     this.#eventBytes = bytes;

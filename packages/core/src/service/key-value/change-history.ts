@@ -4,7 +4,7 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { WORK } from "../work.ts";
 import { contains, type Interval, NO_BYTES } from "./bytes.ts";
-import { ETCD_LIMITS, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "./limits.ts";
+import { ETCD_LIMITS, KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX } from "./limits.ts";
 import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { readRevisions, type Stored, writeRevisions } from "./results.ts";
 
@@ -245,7 +245,9 @@ export function writeReplaced(out: Writer, { number, revision, before, lacksValu
 export function readReplaced(input: Reader): Replaced {
   const [number, revision, kind] = [input.u48(), input.u48(), input.u8()];
   const before =
-    kind === Before.Absent ? null : { revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
+    kind === Before.Absent
+      ? null
+      : { revisions: readRevisions(input), value: input.bytes(LARGE_VALUE_BYTES_MAX) };
   return { number, revision, before, lacksValue: kind === Before.WithoutValue };
 }
 

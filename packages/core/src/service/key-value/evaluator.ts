@@ -1,3 +1,4 @@
+import type { Rules } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { fromDigest } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
@@ -28,6 +29,9 @@ export interface Branch<Step> {
 /** How many keys a step has visited or deleted, those for its result, and the key before which the step has ended early. */
 type Keys = { readonly count: number; readonly entries: Listed[]; readonly next: Uint8Array | null };
 
+/** What a result may have beyond its usual size from feature level 5: nothing, one large value alone, or any values. */
+type Excess = "none" | "one value" | "any";
+
 /** Checks the caller's rights for all branches, so that a refusal does not depend on the data. */
 export function checkTransaction(request: TransactionRequest | EtcdTransaction, rights: Rights): void {
   for (const part of [...request.compare, ...request.success, ...request.failure]) {
@@ -48,9 +52,15 @@ export class Evaluator<Step extends { readonly type: string }> {
   readonly #draft: StoreDraft;
   readonly #stepBytes: number;
   #bytesLeft: number;
+  #excess: Excess;
 
   /** `headBytes` and `stepBytes` bound the overhead of the API's result: for the transaction, and for each step. */
-  constructor(draft: StoreDraft, bounds: { headBytes: number; stepBytes: number; visitsMax: number }) {
+  constructor(
+    draft: StoreDraft,
+    bounds: { headBytes: number; stepBytes: number; visitsMax: number },
+    excess: Excess,
+  ) {
+    this.#excess = excess;
     this.reader = new KeyReader(draft, bounds.visitsMax);
     this.#draft = draft;
     this.#stepBytes = bounds.stepBytes;
@@ -95,7 +105,7 @@ export class Evaluator<Step extends { readonly type: string }> {
     for (const each of deleted) {
       if (withPrevious) {
         const entry = { key: each.key, revisions: each.etcdRevisions, value: this.reader.valueOf(each) };
-        if (!this.takeRoomFor(entry)) throw tooMuch();
+        if (!this.takeRoomFor(entry)) throw tooMuch(this.#draft.rules);
         entries.push(entry);
       }
       this.#draft.delete(each.key.slice());
@@ -106,9 +116,19 @@ export class Evaluator<Step extends { readonly type: string }> {
   /** Reserves room in the result for a value, and for its key if that is listed. Returns false if there is too little. */
   takeRoomFor({ key, value }: { readonly key?: Uint8Array; readonly value: Uint8Array }): boolean {
     const bytes = (key === undefined ? 0 : LISTED_BYTES + key.length) + value.length;
+    if (bytes > this.#bytesLeft) this.#enlargeFor(bytes);
     if (bytes > this.#bytesLeft) return false;
     this.#bytesLeft -= bytes;
+    if (this.#excess === "one value") this.#excess = "none";
     return true;
+  }
+
+  #enlargeFor(bytes: number): void {
+    if (this.#excess === "none" || !this.#draft.rules.largeValues) return;
+    this.#draft.checkIsAlone();
+    const room = this.#bytesLeft + LIMITS.largeBytesMax - LIMITS.resultBytesMax;
+    this.#bytesLeft = this.#excess === "any" ? room : Math.min(room, bytes);
+    this.#excess = "none";
   }
 
   /** As in etcd, an absent key or an empty interval fails every comparison of values, and has 0 for all its numbers. */
@@ -118,7 +138,7 @@ export class Evaluator<Step extends { readonly type: string }> {
     const keys = "key" in comparison ? this.#find(comparison.key) : this.reader.keysAt(comparison.keys);
     let isEmpty = true;
     for (const visited of keys) {
-      if (!this.reader.mayVisit()) throw tooMuch();
+      if (!this.reader.mayVisit()) throw tooMuch(this.#draft.rules);
       if (!satisfies(operator, this.#orderOf(visited, comparison))) return false;
       isEmpty = false;
     }
@@ -151,8 +171,9 @@ function satisfies(operator: Operator, order: number): boolean {
 }
 
 /** The refusal of a transaction of etcd's API that visits or returns too much. */
-export function tooMuch(): StoreRefusal {
-  const limit = `${ETCD_LIMITS.visitedKeysMax} keys and return ${ETCD_LIMITS.entryBytesMax} bytes`;
+export function tooMuch(rules: Rules): StoreRefusal {
+  const bytes = rules.largeValues ? LIMITS.largeBytesMax : ETCD_LIMITS.entryBytesMax;
+  const limit = `${ETCD_LIMITS.visitedKeysMax} keys and return ${bytes} bytes`;
   return new StoreRefusal(
     "LIMIT_EXCEEDED",
     `one operation may visit ${limit}: read large ranges in calls of their own`,

@@ -2,8 +2,10 @@ import { LIMITS } from "../../wire/limits.ts";
 
 /** Longest key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 1024;
-/** Longest value, in bytes. The margin leaves room for a reply's overhead within the limit of a result. */
+/** Longest value that the store's own API writes, in bytes. The margin leaves room for a reply's overhead within the limit of a result. */
 export const VALUE_BYTES_MAX: number = LIMITS.resultBytesMax - 64;
+/** Longest value that etcd's API writes from feature level 5: 1.5 MiB. */
+export const LARGE_VALUE_BYTES_MAX = 1_572_864;
 
 /** Limits of ranges, transactions, leases and access rules. They decide results, so a change needs a feature level. */
 export const STORE_LIMITS = {
@@ -38,7 +40,7 @@ export const STORE_LIMITS = {
 
 /** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */
 export const ETCD_LIMITS = {
-  /** The maximum size of a put's key and value together, so that both fit into a page of a range. */
+  /** At feature level 4, the maximum size of a put's key and value together, so that both fit into a page of a range. */
   entryBytesMax: 260_000,
   /** The maximum number of comparisons and steps in a transaction, with all nested transactions. */
   partsMax: 1024,

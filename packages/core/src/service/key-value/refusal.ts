@@ -23,6 +23,18 @@ export function readRefusal(
   return code === undefined ? null : { code, reason: text.slice(headOf(code).length) };
 }
 
+const OWN_REQUEST_REASON = "a large value needs a request of its own: await this call before the next write";
+
+/** The refusal of an operation whose large result would take the room of the other results in its reply. */
+export function ownRequestRefusal(): StoreRefusal {
+  return new StoreRefusal("LIMIT_EXCEEDED", OWN_REQUEST_REASON);
+}
+
+/** Whether the text of a failed outcome is that of {@link ownRequestRefusal}. */
+export function needsOwnRequest(text = ""): boolean {
+  return readRefusal(text)?.reason === OWN_REQUEST_REASON;
+}
+
 /** A key in quotes for a message: shortened, and with control characters escaped. */
 export function quoted(key: string): string {
   const characters = [...key];

@@ -1,7 +1,7 @@
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readChoice, readList } from "./bytes.ts";
-import { KEY_BYTES_MAX, STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
+import { KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX, STORE_LIMITS } from "./limits.ts";
 
 /** The metadata of a key: the revisions of its creation and its last change, its version and its lease. */
 export interface Revisions {
@@ -156,7 +156,7 @@ function readStepResult(input: Reader): StepResult {
 }
 
 function readStored(input: Reader): Stored {
-  return { revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
+  return { revisions: readRevisions(input), value: input.bytes(LARGE_VALUE_BYTES_MAX) };
 }
 
 /** Writes the keys of a range with their count, for either API. */
@@ -170,5 +170,5 @@ export function writeListed(out: Writer, entries: readonly Listed[]): Writer {
 /** Reads one key of a range. */
 export function readListed(input: Reader): Listed {
   const key = input.bytes(KEY_BYTES_MAX);
-  return { key, revisions: readRevisions(input), value: input.bytes(VALUE_BYTES_MAX) };
+  return { key, revisions: readRevisions(input), value: input.bytes(LARGE_VALUE_BYTES_MAX) };
 }

@@ -1,5 +1,5 @@
 import { present } from "../../kernel/invariant.ts";
-import { rulesOf } from "../../kernel/rules.ts";
+import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { Entry } from "../../state-tree/page-bytes.ts";
 import type { Entries, TreeView } from "../../state-tree/state-tree.ts";
 import { Reader } from "../../wire/reader.ts";
@@ -13,7 +13,7 @@ import { Leases } from "./leases.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
 import { PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
-import { StoreRefusal } from "./refusal.ts";
+import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
 import { EventType, encodeChange, type Revisions, type Stored } from "./results.ts";
 
 /**
@@ -31,7 +31,7 @@ const FIRST_REVISION_KEY = recordKey(RecordKind.FirstRevision);
 /** The revisions that are reported for every key while the store keeps no revisions. */
 const NO_REVISIONS: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 
-type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel">;
+type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel" | "isBundled">;
 
 /** A value with the store's revisions, and with the revisions that etcd's API shows. */
 interface Found extends Stored {
@@ -54,6 +54,8 @@ interface Indexed extends Omit<Found, "value"> {
 export class StoreDraft {
   readonly leases: Leases;
   readonly tree: TreeView;
+  /** The maximum size of the operation's events. */
+  changeBytesMax: number = STORE_LIMITS.changeBytesMax;
   readonly #writes: PendingWrites;
   readonly #index: OrderedKeys;
   readonly #events: ServiceEvent[] = [];
@@ -116,6 +118,15 @@ export class StoreDraft {
     return this.#history;
   }
 
+  get rules(): Rules {
+    return rulesOf(this.#invocation);
+  }
+
+  /** Called when the result exceeds the usual limit. Throws if the reply has other results too. */
+  checkIsAlone(): void {
+    if (this.#invocation.isBundled === true) throw ownRequestRefusal();
+  }
+
   /** Counts bytes that the operation hashes or compares. */
   countScanned(bytes: number): void {
     this.#writes.work.units += bytes / WORK.scannedBytesPerUnit;
@@ -125,7 +136,7 @@ export class StoreDraft {
   checkWork(): void {
     const { transactionWorkMax } = STORE_LIMITS;
     if (this.#writes.work.units - this.#workBefore <= transactionWorkMax) return;
-    if (!rulesOf(this.#invocation).workLimits) return;
+    if (!this.rules.workLimits) return;
     const limit = `one transaction may do ${transactionWorkMax} units of work`;
     throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: divide the transaction`);
   }
@@ -234,8 +245,8 @@ export class StoreDraft {
       (sum, { type, key, data }) => sum + type.length + key.length + data.length,
       0,
     );
-    if (bytes > STORE_LIMITS.changeBytesMax) {
-      const limit = `the keys and values that one operation changes may have ${STORE_LIMITS.changeBytesMax} bytes`;
+    if (bytes > this.changeBytesMax) {
+      const limit = `the keys and values that one operation changes may have ${this.changeBytesMax} bytes`;
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, not ${bytes}: divide the transaction`);
     }
     for (const event of this.#events) invocation.emit(event);

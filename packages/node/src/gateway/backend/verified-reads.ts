@@ -4,6 +4,7 @@ import { SupersededError } from "@destiny/client/client-errors";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { LIMITS } from "@destiny/core/wire/limits";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import type { GatewayReply, Reads } from "./backend.ts";
 import { WriteTokens } from "./write-tokens.ts";
@@ -44,7 +45,8 @@ export class VerifiedReads implements Reads {
         const { outcome } = reply;
         if (!outcome.ok) return outcome.code === OutcomeCode.ResultTooLarge ? repeat() : reply;
         const decayed = Math.floor(this.#estimate * ESTIMATE_DECAY);
-        this.#estimate = Math.max(ESTIMATE_BYTES_MIN, outcome.result.length, decayed);
+        const bundledBytes = Math.min(outcome.result.length, LIMITS.resultBytesMax);
+        this.#estimate = Math.max(ESTIMATE_BYTES_MIN, bundledBytes, decayed);
         return reply;
       },
       // Replicas discard a client's reply when later results are large.

@@ -1,3 +1,4 @@
+import { RefusedError } from "@destiny/client/client-errors";
 import { httpErrorOf } from "../http/http-error.ts";
 
 /** The status codes of gRPC that the gateway uses. */
@@ -66,7 +67,8 @@ export function grpcErrorOf(error: unknown): GrpcError | undefined {
   if (known === undefined) return undefined;
   const { status, code, message } = known;
   if (status === 403) return etcdError("denied");
-  if (status === 413 || status === 422) return etcdError("too large", message);
+  if (error instanceof RefusedError && status === 413) return etcdError("too large");
+  if ([413, 422].includes(status)) return etcdError("too large", message);
   if (status === 501) return etcdError("not capable", message);
   if (status === 504) return etcdError("timed out");
   if (status === 507) return etcdError("no space");

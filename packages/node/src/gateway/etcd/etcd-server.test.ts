@@ -206,6 +206,7 @@ test("damaged requests never cause an internal error", async () => {
 
 test("what the store cannot do is refused with a reason", async () => {
   await open();
+  store.featureLevel = 4;
   expect(await ask("KV/Put", { key: Buffer.of(0xff, 0) })).toBe(
     "12 etcdserver: not capable: a key must be text in UTF-8",
   );

@@ -20,6 +20,7 @@ import type { GatewayEvents } from "../backend/gateway-events.ts";
 import { httpErrorOfOutcome } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
 import { etcdError } from "./errors.ts";
+import { levelErrorOf } from "./level-error.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import type { Header } from "./messages.ts";
 import { Notifier } from "./notifier.ts";
@@ -101,12 +102,13 @@ export class EtcdStore {
     if (backend.service().kind !== "store")
       throw etcdError("not capable", "the cluster does not run the key-value store");
     const body = encodeEtcdRequest(request);
-    if (body.length >= LIMITS.operationBytesMax) throw etcdError("too large");
+    if (body.length >= LIMITS.largeBytesMax) throw etcdError("too large");
     for (let isQuery = isEtcdQuery(request); ; isQuery = false) {
       const millis = Math.floor(deadline - performance.now());
       if (millis <= 0) throw etcdError("timed out");
       const operation = encodeOperation(isQuery ? OperationKind.Query : OperationKind.Command, body);
       const result = this.#resultOf(
+        request,
         await (isQuery
           ? backend.reads.read(operation, millis, null)
           : this.#submit(request, operation, millis)),
@@ -123,11 +125,11 @@ export class EtcdStore {
     return Promise.race([this.#delaysEnded.wait(), pause(millis, undefined, { ref: false })]);
   }
 
-  #resultOf({ outcome }: GatewayReply): EtcdResult {
+  #resultOf(request: EtcdRequest, { outcome }: GatewayReply): EtcdResult {
     this.replies += 1;
     if (outcome.ok) return decodeEtcdResult(outcome.result);
     if (outcome.code !== OutcomeCode.Malformed) throw httpErrorOfOutcome(outcome);
-    throw etcdError("not capable", "the cluster needs feature level 4, to which destiny upgrade raises it");
+    throw levelErrorOf(request);
   }
 
   #submit(request: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {

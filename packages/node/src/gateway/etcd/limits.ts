@@ -1,7 +1,7 @@
 /** Limits of the gateway's port for etcd's API. The limits of calls and connections come from `--requests-max`. */
 export const GRPC_LIMITS = {
-  /** The maximum size of a request: 500,000 bytes. */
-  messageBytesMax: 500_000,
+  /** The maximum size of a request: 1.5 MiB, as in etcd. */
+  messageBytesMax: 1_572_864,
   /** The maximum size of the ranges in one response. Protocol Buffers allow no message of 2 GiB. */
   responseBytesMax: 2_146_435_072,
   /** The maximum size of the keys and values that one call sorts in memory: 64 MiB. */

@@ -19,8 +19,8 @@ import {
 import {
   ETCD_LIMITS,
   KEY_BYTES_MAX,
+  LARGE_VALUE_BYTES_MAX,
   STORE_LIMITS,
-  VALUE_BYTES_MAX,
 } from "@destiny/core/service/key-value/limits";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import {
@@ -111,7 +111,7 @@ export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: P
   const hasLease = numberOf(lease) !== 0;
   if (ignoreValue && value.length > 0) throw etcdError("value provided");
   if (ignoreLease && hasLease) throw etcdError("lease provided");
-  if (key.length + value.length > ETCD_LIMITS.entryBytesMax) throw etcdError("too large");
+  if (value.length > LARGE_VALUE_BYTES_MAX) throw etcdError("too large");
   const id = hasLease ? leaseIdOf(lease) : 0;
   return {
     type: "put",
@@ -138,7 +138,7 @@ function comparisonOf(compare: Compare): EtcdComparison {
     throw new GrpcError(Status.InvalidArgument, "a comparison has an unknown result or target");
   }
   if (target !== "value") return { keys, operator, target, operand: numberOf(compare[target]) };
-  if (compare.value.length > VALUE_BYTES_MAX) throw etcdError("too large");
+  if (compare.value.length > LARGE_VALUE_BYTES_MAX) throw etcdError("too large");
   return { keys, operator, target, operand: bytesOf(compare.value) };
 }
 

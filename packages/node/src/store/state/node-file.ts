@@ -1,6 +1,7 @@
 import { closeSync, existsSync, fdatasync, fstatSync, openSync, readSync, write } from "node:fs";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
+import { invariant } from "@destiny/core/kernel/invariant";
 import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { writeAll } from "@destiny/system/files/writing";
 import { type DiskWatch, UNWATCHED } from "../file/disk-health.ts";
@@ -22,6 +23,12 @@ const SMALL_BYTES: number = BLOCK_BYTES / 2;
  */
 const PLACE_STEP = 256;
 const MULTI_BLOCK = 16;
+/**
+ * Beyond this many blocks, a kind counts groups of blocks, so that a page of 2 MiB has a kind. Version 0.4.0 wrote at most 129
+ * blocks for a node.
+ */
+const SINGLE_BLOCKS_MAX = 140;
+const GROUP_BLOCKS = 4;
 /** Reference count of a block at which it is no longer used as the base of further differences. */
 const REFERENCES_MAX = 128;
 
@@ -227,7 +234,7 @@ export class NodeFile {
         continue;
       }
       const blocks = spaceBoundOf(bytes.length) / BLOCK_BYTES;
-      put(index, this.#take(blocks, draft), blocks === 1 ? 0 : MULTI_BLOCK + blocks);
+      put(index, this.#take(blocks, draft), blocks === 1 ? 0 : kindOf(blocks));
     }
     const lengthOf = (index: number): number => (nodes[index] as NewNode).bytes.length;
     for (const index of short.sort((a, b) => lengthOf(b) - lengthOf(a))) {
@@ -274,7 +281,8 @@ function newDraft(): Draft {
  * which it does not fit is about half full or more.
  */
 function spaceBoundOf(length: number): number {
-  const unit = length > SMALL_BYTES ? BLOCK_BYTES : SLOT_BYTES;
+  const blocks = HEAD_BYTES + length > SINGLE_BLOCKS_MAX * BLOCK_BYTES ? GROUP_BLOCKS : 1;
+  const unit = length > SMALL_BYTES ? blocks * BLOCK_BYTES : SLOT_BYTES;
   const bytes = Math.ceil((HEAD_BYTES + length) / unit) * unit;
   return length > SMALL_BYTES ? bytes : 2 * bytes;
 }
@@ -285,7 +293,16 @@ function checksumOf(id: number, bytes: Uint8Array): number {
 
 /** Number of blocks that a place spans. */
 function blocksOf(place: number): number {
-  return Math.max(1, (place % PLACE_STEP) - MULTI_BLOCK);
+  const count = Math.max(1, (place % PLACE_STEP) - MULTI_BLOCK);
+  return count <= SINGLE_BLOCKS_MAX ? count : SINGLE_BLOCKS_MAX + (count - SINGLE_BLOCKS_MAX) * GROUP_BLOCKS;
+}
+
+/** The kind of a place that spans several blocks. */
+function kindOf(blocks: number): number {
+  const single = Math.min(blocks, SINGLE_BLOCKS_MAX);
+  const kind = MULTI_BLOCK + single + (blocks - single) / GROUP_BLOCKS;
+  invariant(kind < PLACE_STEP, "a node must fit into a place");
+  return kind;
 }
 
 function damagedNodeError(id: number): DamagedRecordError {

@@ -1,8 +1,9 @@
+import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../../../kernel/rules.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { checkUtf8 } from "../../../wire/utf8.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { type Interval, readChoice } from "../bytes.ts";
-import { ETCD_LIMITS, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../limits.ts";
+import { ETCD_LIMITS, KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX } from "../limits.ts";
 import {
   decodeRequest,
   encodeRequest,
@@ -131,9 +132,12 @@ export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
 }
 
 /** Decodes a request. Keys and values are views of `bytes`. Throws {@link DecodeError}. */
-export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest {
+export function decodeEtcdRequest(
+  bytes: Uint8Array,
+  rules: Rules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL }),
+): EtcdRequest {
   const input = new Reader(bytes.subarray(1));
-  const request = readRequest(input);
+  const request = readRequest(input, rules);
   input.end();
   return request;
 }
@@ -177,14 +181,14 @@ function writeInterval(out: Writer, { start, end }: Interval): Writer {
   return out.bytes(start).bytes(end);
 }
 
-function readRequest(input: Reader): EtcdRequest {
+function readRequest(input: Reader, rules: Rules): EtcdRequest {
   const type = readChoice(input, REQUESTS);
   switch (type) {
     case "transaction":
-      return readTransaction(input, { parts: ETCD_LIMITS.partsMax }, 0);
+      return readTransaction(input, rules, { parts: ETCD_LIMITS.partsMax }, 0);
     case "puts": {
       const length = input.count(ETCD_LIMITS.putsMax, BLIND_PUT_BYTES);
-      return { type, puts: Array.from({ length }, () => readBlindPut(input)) };
+      return { type, puts: Array.from({ length }, () => readBlindPut(input, rules)) };
     }
     case "lease": {
       const request = decodeRequest(input.raw(input.remaining));
@@ -204,7 +208,12 @@ function readRequest(input: Reader): EtcdRequest {
   }
 }
 
-function readTransaction(input: Reader, left: { parts: number }, depth: number): EtcdTransaction {
+function readTransaction(
+  input: Reader,
+  rules: Rules,
+  left: { parts: number },
+  depth: number,
+): EtcdTransaction {
   if (depth > ETCD_LIMITS.depthMax) throw new DecodeError("transactions that are nested too deeply");
   const list = <T>(read: () => T): T[] => {
     const count = input.count(left.parts, 1);
@@ -215,39 +224,51 @@ function readTransaction(input: Reader, left: { parts: number }, depth: number):
   };
   const readStep = (): EtcdStep => {
     const type = readChoice(input, STEPS);
-    if (type === "transaction") return readTransaction(input, left, depth + 1);
-    if (type === "put") return readPut(input);
+    if (type === "transaction") return readTransaction(input, rules, left, depth + 1);
+    if (type === "put") return readPut(input, rules);
     const keys = readInterval(input);
     if (type === "delete") return { type, keys, withPrevious: input.flag() };
     return { type, keys, revision: input.u48(), take: input.u48(), withValues: input.flag() };
   };
-  const compare = list(() => readComparison(input));
+  const compare = list(() => readComparison(input, rules));
   return { type: "transaction", compare, success: list(readStep), failure: list(readStep) };
 }
 
-function readComparison(input: Reader): EtcdComparison {
+function readComparison(input: Reader, rules: Rules): EtcdComparison {
   const [keys, operator, target] = [
     readInterval(input),
     readChoice(input, OPERATORS),
     readChoice(input, TARGETS),
   ];
-  if (target === "value") return { keys, operator, target, operand: input.bytes(VALUE_BYTES_MAX) };
+  if (target === "value")
+    return {
+      keys,
+      operator,
+      target,
+      operand: input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : VALUE_BYTES_MAX),
+    };
   return { keys, operator, target, operand: input.u48() - 1 };
 }
 
-function readPut(input: Reader): EtcdPut {
+function readPut(input: Reader, rules: Rules): EtcdPut {
   const key = input.bytes(KEY_BYTES_MAX);
   checkUtf8(key);
   const withPrevious = input.flag();
   const lease = input.flag() ? input.u48() : null;
-  const value = input.flag() ? input.bytes(ETCD_LIMITS.entryBytesMax - key.length) : null;
+  const value = input.flag()
+    ? input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : ETCD_LIMITS.entryBytesMax - key.length)
+    : null;
   return { type: "put", key, value, lease, withPrevious };
 }
 
-function readBlindPut(input: Reader): BlindPut {
+function readBlindPut(input: Reader, rules: Rules): BlindPut {
   const key = input.bytes(KEY_BYTES_MAX);
   checkUtf8(key);
-  return { key, value: input.bytes(ETCD_LIMITS.entryBytesMax - key.length), lease: input.u48() };
+  return {
+    key,
+    value: input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : ETCD_LIMITS.entryBytesMax - key.length),
+    lease: input.u48(),
+  };
 }
 
 function readInterval(input: Reader): Interval {

@@ -7,7 +7,7 @@ import { encodePut, VALUE_BYTES_MAX } from "../../key-value.ts";
 import { MalformedOperation } from "../../service.ts";
 import { type Interval, intervalOfPrefix } from "../bytes.ts";
 import { describeOperation, describeResult } from "../describe.ts";
-import { ETCD_LIMITS } from "../limits.ts";
+import { ETCD_LIMITS, LARGE_VALUE_BYTES_MAX } from "../limits.ts";
 import { encodeRequest } from "../requests.ts";
 import { type EtcdRequest, type EtcdStep, type EtcdTransaction, encodeEtcdRequest } from "./requests.ts";
 import { decodeEtcdResult, type EtcdResult } from "./results.ts";
@@ -115,7 +115,7 @@ test("a request that is cut short or above a limit, a write as a query and an ex
   const requests: EtcdRequest[] = [
     deep,
     steps(...Array.from({ length: ETCD_LIMITS.partsMax + 1 }, () => steps())),
-    steps(put("a", new Uint8Array(ETCD_LIMITS.entryBytesMax))),
+    steps(put("a", new Uint8Array(LARGE_VALUE_BYTES_MAX + 1))),
     steps({ type: "put", key: Uint8Array.of(0xff, 0), value: VALUE, lease: 0, withPrevious: false }),
     { type: "lease", request: { type: "expire", lease: 1 } },
     { type: "lease", request: { type: "expireNow", lease: 1 } },
@@ -141,6 +141,7 @@ test("a long range ends early if it can be continued, and is refused between wri
     ],
   });
   const before = store.dump();
+  store.featureLevel = 4;
   expect(() => ask(store, steps(put("c"), range("")))).toThrow(/LIMIT_EXCEEDED/);
   expect(store.dump()).toEqual(before);
 });
@@ -150,6 +151,8 @@ test("puts that keep a large value are refused before a small request has copied
   ask(store, steps(put("a", LARGE)));
   const keep = (count: number) => ask(store, steps(...Array.from({ length: count }, () => put("a", null))));
   expect(keep(4).answer).toMatchObject({ succeeded: true });
+  expect(() => keep(100)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1835008 bytes/);
+  store.featureLevel = 4;
   expect(() => keep(100)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1048576 bytes/);
 });
 
@@ -235,7 +238,7 @@ test("a batch with one put that is refused or malformed changes nothing", () => 
   expect(batchWith({ lease: 1 })).toThrow(/ACCESS_DENIED/);
   expect(batchWith({ lease: 2 })).toThrow(/LEASE_NOT_FOUND/);
   expect(batchWith({ key: Uint8Array.of(0xff, 0) })).toThrow(MalformedOperation);
-  expect(batchWith({ value: new Uint8Array(ETCD_LIMITS.entryBytesMax) })).toThrow(MalformedOperation);
+  expect(batchWith({ value: new Uint8Array(LARGE_VALUE_BYTES_MAX + 1) })).toThrow(MalformedOperation);
   expect(batchWith({}, ETCD_LIMITS.putsMax)).toThrow(MalformedOperation);
   expect(() => store.query(encodeEtcdRequest({ type: "puts", puts: [good] }), ANN)).toThrow(
     MalformedOperation,
@@ -250,4 +253,27 @@ test("a receipt shows a request and its result as plain data", () => {
     args: { success: [{ key: "a", value: "value" }] },
   });
   expect(describeResult(operation, new StoreInMemory().apply(operation))).toMatchObject({ revision: 2 });
+});
+
+test("at feature level 4, a key and a value above 260,000 bytes are malformed", () => {
+  const store = new StoreInMemory();
+  store.featureLevel = 4;
+  const value = new Uint8Array(ETCD_LIMITS.entryBytesMax);
+  ask(store, steps(put("a", value.subarray(1))));
+  expect(() => ask(store, steps(put("a", value)))).toThrow(MalformedOperation);
+  expect(() => ask(store, { type: "puts", puts: [{ key: VALUE, value, lease: 0 }] })).toThrow(
+    MalformedOperation,
+  );
+});
+
+test("a value of 1.5 MiB has a page of its own, in ranges at any revision and in a list of changes", () => {
+  const store = new StoreInMemory();
+  ask(store, steps(put("a"), put("b", new Uint8Array(LARGE_VALUE_BYTES_MAX)), put("bb")));
+  const pageOf = (step: EtcdStep): unknown => ask(store, steps(step)).answer;
+  expect(pageOf(range(""))).toMatchObject({ results: [{ count: 1, next: encodeUtf8("b") }] });
+  expect(() => ask(store, steps(put("c"), range("b"), range("b")))).toThrow(/return 1835008 bytes/);
+  expect(ask(store, steps(range(""), put("b"), put("a"), put("bb"))).revision).toBe(3);
+  expect(pageOf(range("b", 2))).toMatchObject({ results: [{ count: 1, next: encodeUtf8("bb") }] });
+  const listing = { type: "changes", keys: prefix("b"), after: 4, withValues: true } as const;
+  expect(ask(store, listing).answer).toMatchObject({ changes: [{ number: 5 }], last: 6, through: 2 });
 });

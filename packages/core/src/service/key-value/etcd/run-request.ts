@@ -21,6 +21,7 @@ export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: 
     throw new MalformedOperation("a question that would change the state");
   checkAccess(request, context.rights);
   return atomically(entries, context.invocation, expectedChanges(request), (draft) => {
+    if (draft.rules.largeValues) draft.changeBytesMax = LIMITS.largeBytesMax;
     if (draft.history === null && !context.isQuery) prepare(draft);
     const { history } = draft;
     if (history === null) return encodeEtcdResult({ revision: 0, answer: { type: "indexing" } });
@@ -81,9 +82,7 @@ function run(
     case "locate":
       return locate(history, request.revision, draft.revision);
     case "changes":
-      return history.firstNumber > request.after + 1
-        ? "compacted"
-        : listChanges(history, request, draft.revision);
+      return history.firstNumber > request.after + 1 ? "compacted" : listChanges(history, request, draft);
   }
 }
 
@@ -114,12 +113,12 @@ function locate(history: ChangeHistory, revision: number, newest: number): EtcdA
 
 /**
  * Lists changes until the result is full or enough changes are visited. A list ends within a revision only directly before a selected
- * change, so a watch that holds a part of a revision always gets another event.
+ * change, so a watch that holds a part of a revision always gets another event. The first change is listed whatever its size.
  */
 function listChanges(
   history: ChangeHistory,
   { keys, after, withValues }: EtcdRequest & { readonly type: "changes" },
-  newest: number,
+  draft: StoreDraft,
 ): EtcdAnswer {
   const changes: Replaced[] = [];
   let bytesLeft = LIMITS.resultBytesMax - CHANGES_HEAD_BYTES;
@@ -127,14 +126,20 @@ function listChanges(
   const show = withValues ? (change: Replaced): Replaced => change : withoutValue;
   for (const change of history.changesFrom(({ number }) => number > after)) {
     const selected = contains(keys, change.key) ? [show(change)] : [];
-    for (const { before } of selected) bytesLeft -= REPLACED_BYTES + (before?.value.length ?? 0);
-    if (bytesLeft < 0 || (visited >= ETCD_LIMITS.visitedKeysMax && change.revision > lastRevision)) {
+    bytesLeft -= selected.reduce(addSize, 0);
+    const isFull = bytesLeft < 0 && selected.length > 0 && changes.length > 0;
+    if (isFull || (visited >= ETCD_LIMITS.visitedKeysMax && change.revision > lastRevision)) {
       return { type: "changes", changes, last: change.number - 1, through: change.revision - 1 };
     }
+    if (bytesLeft < 0) draft.checkIsAlone();
     changes.push(...selected);
     [visited, lastRevision] = [visited + 1, change.revision];
   }
-  return { type: "changes", changes, last: newest, through: history.revision };
+  return { type: "changes", changes, last: draft.revision, through: history.revision };
+}
+
+function addSize(sum: number, { before }: Replaced): number {
+  return sum + REPLACED_BYTES + (before?.value.length ?? 0);
 }
 
 function withoutValue({ number, revision, before }: Replaced): Replaced {

@@ -3,7 +3,7 @@ import { present } from "../../../kernel/invariant.ts";
 import { NO_BYTES } from "../bytes.ts";
 import type { ChangeHistory } from "../change-history.ts";
 import { type Branch, Evaluator, tooMuch } from "../evaluator.ts";
-import { ETCD_LIMITS, KEY_BYTES_MAX, STORE_LIMITS } from "../limits.ts";
+import { ETCD_LIMITS, KEY_BYTES_MAX } from "../limits.ts";
 import { StoreRefusal } from "../refusal.ts";
 import type { StoreDraft } from "../store-draft.ts";
 import {
@@ -31,7 +31,7 @@ export class EtcdTransactionRun {
   constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction) {
     this.#draft = draft;
     this.#history = history;
-    this.#evaluator = new Evaluator(draft, BOUNDS);
+    this.#evaluator = new Evaluator(draft, BOUNDS, isEtcdQuery(request) ? "one value" : "any");
     this.#request = request;
   }
 
@@ -83,7 +83,7 @@ export class EtcdTransactionRun {
     }
     const entries =
       withPrevious && before !== null ? [{ key, revisions: before.etcdRevisions, value: before.value }] : [];
-    if (!entries.every((entry) => this.#evaluator.takeRoomFor(entry))) throw tooMuch();
+    if (!entries.every((entry) => this.#evaluator.takeRoomFor(entry))) throw tooMuch(this.#draft.rules);
     this.#draft.put(
       key,
       value ?? this.#copyOfKept(present(before, "a kept value").value),
@@ -95,8 +95,8 @@ export class EtcdTransactionRun {
   /** The draft checks its limit on bytes only at the end, and the size of a request does not bound the values that its puts keep. */
   #copyOfKept(value: Uint8Array): Uint8Array {
     this.#keptBytes += value.length;
-    if (this.#keptBytes <= STORE_LIMITS.changeBytesMax) return new Uint8Array(value);
-    const limit = `the puts of one transaction may keep ${STORE_LIMITS.changeBytesMax} bytes of values`;
+    if (this.#keptBytes <= this.#draft.changeBytesMax) return new Uint8Array(value);
+    const limit = `the puts of one transaction may keep ${this.#draft.changeBytesMax} bytes of values`;
     throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: divide the transaction`);
   }
 
@@ -110,7 +110,7 @@ export class EtcdTransactionRun {
     const { revision } = this.#history;
     if (next === null) return { type: "range", revision, count, entries, next };
     const isAlone = this.#evaluator.steps.length === 1 && this.#request.compare.length === 0;
-    if (!isEtcdQuery(this.#request) || (isAlone && count === 0)) throw tooMuch();
+    if (!isEtcdQuery(this.#request) || (isAlone && count === 0)) throw tooMuch(this.#draft.rules);
     if (isAlone) return { type: "range", revision, count, entries, next };
     return { type: "range", revision, count: 0, entries: [], next: NO_BYTES };
   }

@@ -1,0 +1,24 @@
+import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
+import { ETCD_LIMITS, VALUE_BYTES_MAX } from "@destiny/core/service/key-value/limits";
+import { etcdError, type GrpcError } from "./errors.ts";
+
+/** The error for a request that the store finds malformed. The gateway has checked the request, so the cluster's feature level is too low. */
+export function levelErrorOf(request: EtcdRequest): GrpcError {
+  const [error] = errorsAtLevel4(request);
+  return (
+    error ?? etcdError("not capable", "the cluster needs feature level 4, to which destiny upgrade raises it")
+  );
+}
+
+function errorsAtLevel4(part: EtcdRequest | EtcdStep): GrpcError[] {
+  if (part.type === "put") return errorsOfPut(part);
+  if (part.type === "puts") return part.puts.flatMap(errorsOfPut);
+  if (part.type !== "transaction") return [];
+  if (part.compare.some((each) => each.target === "value" && each.operand.length > VALUE_BYTES_MAX))
+    return [etcdError("too large")];
+  return [...part.success, ...part.failure].flatMap(errorsAtLevel4);
+}
+
+function errorsOfPut({ key, value }: { key: Uint8Array; value: Uint8Array | null }): GrpcError[] {
+  return key.length + (value?.length ?? 0) > ETCD_LIMITS.entryBytesMax ? [etcdError("too large")] : [];
+}

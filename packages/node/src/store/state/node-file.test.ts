@@ -1,0 +1,21 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PAGE_BYTES_LIMIT } from "@destiny/core/state-tree/node";
+import { expect, onTestFinished, test } from "vitest";
+import { NodeFile } from "./node-file.ts";
+
+test("nodes up to the largest page are read back, and a page of 512 KiB has the place that it had in version 0.4.0", () => {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-nodes-"));
+  const [file, reopened] = [new NodeFile(join(folder, "nodes")), new NodeFile(join(folder, "nodes"), true)];
+  onTestFinished(() => {
+    for (const each of [file, reopened]) each.close();
+    rmSync(folder, { recursive: true });
+  });
+  const lengths = [524_288, 573_432, 573_433, 1_000_000, PAGE_BYTES_LIMIT];
+  const nodes = lengths.map((length, id) => ({ id, bytes: Buffer.alloc(length, id + 1) }));
+  const places = file.writeNow(nodes);
+  for (const place of places) reopened.occupy(place);
+  expect([places[0], reopened.bytes, reopened.isWhole]).toEqual([16 + 129, file.bytes, true]);
+  for (const { id, bytes } of nodes) expect(bytes.equals(reopened.read(places[id] as number, id))).toBe(true);
+});
