@@ -10,7 +10,7 @@ import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { EtcdCluster } from "../benchmarks/peers/etcd-cluster.ts";
 import { EtcdComparison } from "./support/etcd-comparison.ts";
 import { jsonTranscript } from "./support/etcd-json.ts";
@@ -176,6 +176,32 @@ test("a value of 1.5 MiB is put, compared, replaced, watched, and read by both A
   const [got, { entries }] = await reads.finally(() => native.close());
   for (const value of [kv.value, got, entries[0]?.value]) expect(second.equals(value)).toBe(true);
   await client.delete().key("large");
+});
+
+test("binary keys come back in their order from ranges, leases and watches, and a native watch passes them", async () => {
+  const keys = ["\x80", "\xfe", "\xfe\x01", "\xff", "\xff\xff"].map((end) =>
+    Buffer.from(`bin/${end}`, "latin1"),
+  );
+  const keysOf = (kvs: readonly { key: Buffer }[]): Buffer[] => kvs.map(({ key }) => key);
+  const native = await connect(cluster.local.directory);
+  onTestFinished(() => native.close());
+  const { revision: after } = await native.range({ prefix: "bin/" });
+  const seen: Buffer[] = [];
+  const watcher = await client.watch().prefix("bin/").create();
+  watcher.on("data", ({ events }) => seen.push(...events.map(({ kv }) => kv.key)));
+  const { ID } = await client.leaseClient.leaseGrant({ TTL: 600 });
+  for (const key of keys) await client.kv.put({ key, lease: ID });
+  const { header, kvs } = await client.kv.range({ key: keys[1] as Buffer, range_end: keys[4] as Buffer });
+  expect(keysOf(kvs)).toEqual(keys.slice(1, 4));
+  expect((await client.leaseClient.leaseTimeToLive({ ID, keys: true })).keys).toEqual(keys);
+  await client.leaseClient.leaseRevoke({ ID });
+  expect(keysOf((await client.getAll().prefix("bin/").revision(header.revision).exec()).kvs)).toEqual(keys);
+  await until("the watch has all events", () => seen.length >= 2 * keys.length);
+  await watcher.cancel();
+  expect(seen).toEqual([...keys, ...keys]);
+
+  await native.put("bin/text", "1");
+  expect((await native.watch({ prefix: "bin/", after }).next()).value).toMatchObject({ key: "bin/text" });
 });
 
 test("etcdctl sees the gateway as the only member, and needs the token", async () => {

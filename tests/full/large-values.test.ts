@@ -74,7 +74,7 @@ test("concurrent calls that write and return values of 1.5 MiB all execute once"
 
 test("a replica that was away fetches large values with the state, and has them after a restart", async () => {
   const { local } = cluster;
-  for (let i = 0; i < 100; i += 1) await client.put("small").value(Buffer.alloc(2_000));
+  for (let i = 0; i < 100; i += 1) await client.put(Buffer.of(0xff, 0x80)).value(Buffer.alloc(2_000));
   await local.startReplica(2);
   await cluster.converged();
   expect((await local.status(2)).commands).toBeLessThan((await local.status(0)).commands);

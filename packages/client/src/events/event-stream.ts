@@ -209,6 +209,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     if (events === null) return;
     this.#maySkipExpired = false;
     this.#events = after === position ? events : events.filter(({ number }) => number > position);
+    if (this.#options.selects !== undefined) this.#events = this.#events.filter(this.#options.selects);
     this.#nextEventIndex = 0;
     if (this.#events.length === 0) this.#options.onProgress?.(last);
   }

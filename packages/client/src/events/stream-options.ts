@@ -13,6 +13,8 @@ export interface EventStreamOptions<T> {
   readonly after?: number | undefined;
   /** Selects events by key or prefix. If absent, the stream has all events. */
   readonly filter?: EventFilter | undefined;
+  /** Narrows the filter: the stream leaves out the events for which this function returns false. */
+  readonly selects?: ((event: NumberedEvent) => boolean) | undefined;
   /** Ends the stream without an error. */
   readonly signal?: AbortSignal | undefined;
   /** The stream fails with `OtherServiceError` unless the cluster runs the service of this name. */

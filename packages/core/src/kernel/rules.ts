@@ -94,6 +94,8 @@ const FIRST_LEVEL = {
   idempotencyKeys: 5,
   /** The store takes values of 1.5 MiB through etcd's API. Operations, results, events and entries of the state have room for them. */
   largeValues: 5,
+  /** A key of etcd's API may have any bytes. */
+  binaryKeys: 5,
 } as const;
 
 /** The behaviours on which all replicas of an epoch must agree. There is one such record for each feature level. */

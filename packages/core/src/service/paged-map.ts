@@ -1,7 +1,7 @@
 import { invariant } from "../kernel/invariant.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { DecodeError, Reader } from "../wire/reader.ts";
-import { decodeUtf8, encodeUtf8, isWellFormed } from "../wire/utf8.ts";
+import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../wire/utf8.ts";
 import { Writer } from "../wire/writer.ts";
 import { RESERVED } from "./key-value/bytes.ts";
 import { MalformedOperation, type PagedState } from "./service.ts";
@@ -184,7 +184,7 @@ export class PagedMap implements PagedState {
   #rebuildPage(entries: Entries, index: number): Map<string, Uint8Array> {
     const page = new Map<string, Uint8Array>();
     for (const entry of entries.entries()) {
-      if (!isOfUser(entry)) continue;
+      if (!(isOfUser(entry) && isUtf8(entry.key))) continue;
       const key = decodeUtf8(entry.key);
       if (pageIndex(key, this.pageCount) === index) page.set(key, entry.value);
     }

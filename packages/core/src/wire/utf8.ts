@@ -58,6 +58,17 @@ export function checkUtf8(bytes: Uint8Array): void {
   for (let i = 0; i < bytes.length; i += 1) if ((bytes[i] as number) > 0x7f) return void decodeLong(bytes);
 }
 
+/** Whether the bytes are valid UTF-8. */
+export function isUtf8(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; ) {
+    const first = bytes[at] as number;
+    const length = first < 0x80 ? 1 : lengthOf(first);
+    if (length > 1 && typeof readCodePoint(bytes, at, length) === "string") return false;
+    at += length;
+  }
+  return true;
+}
+
 /** Decodes UTF-8. Throws {@link DecodeError} on invalid input, including overlong encodings. */
 export function decodeUtf8(bytes: Uint8Array): string {
   if (bytes.length > SHORT) return decodeLong(bytes);
@@ -86,27 +97,34 @@ function decodeLong(bytes: Uint8Array): string {
       at += 1;
       continue;
     }
-    const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    const length = lengthOf(first);
     const point = readCodePoint(bytes, at, length);
+    if (typeof point === "string") throw new DecodeError(point);
     at += length;
     used += writeUnits(point, units, used);
   }
   return text + fromUnits(units, used);
 }
 
-function readCodePoint(bytes: Uint8Array, at: number, length: number): number {
+/** The length of the character that begins with this byte, which is not ASCII. */
+function lengthOf(first: number): number {
+  return first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+}
+
+/** Returns the code point, or the reason why the bytes are none. */
+function readCodePoint(bytes: Uint8Array, at: number, length: number): number | string {
   let point = (bytes[at] as number) & (0x7f >> length);
-  if (at + length > bytes.length) throw new DecodeError("text that ends within a character");
+  if (at + length > bytes.length) return "text that ends within a character";
   for (let i = 1; i < length; i += 1) {
     const next = bytes[at + i] as number;
-    if ((next & 0xc0) !== 0x80) throw new DecodeError("text that is not UTF-8");
+    if ((next & 0xc0) !== 0x80) return "text that is not UTF-8";
     point = (point << 6) | (next & 0x3f);
   }
   const least = length === 2 ? 0x80 : length === 3 ? 0x800 : 0x1_0000;
   const surrogate = point >= 0xd800 && point <= 0xdfff;
   const lead = bytes[at] as number;
   if (point < least || point > 0x10_ffff || surrogate || lead < 0xc2 || lead > 0xf4) {
-    throw new DecodeError("text that is not UTF-8");
+    return "text that is not UTF-8";
   }
   return point;
 }

@@ -1,4 +1,5 @@
 import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
+import { encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { StoreTransport } from "@destiny/testkit/state/store-transport";
@@ -190,4 +191,19 @@ test("a page after a key outside its range, in the order of bytes, is refused", 
 
 test("a descending page after the empty text is refused", async () => {
   await expect(open().db.range({ reverse: true, after: "" })).rejects.toThrow('an empty "after"');
+});
+
+test("ranges and the keys of a lease leave out the binary keys of etcd's API, and deleteRange deletes them", async () => {
+  const { store, db } = open();
+  const { id: lease } = await db.grantLease(60_000);
+  for (const key of ["a", "c"]) await db.put(key, "v", { lease });
+  for (let i = 0; i < 300; i += 1) {
+    const puts = [{ key: Uint8Array.of(98, 0x80, i >> 7, i & 127), value: new Uint8Array(0), lease }];
+    store.apply(encodeEtcdRequest({ type: "puts", puts }), "a".repeat(32));
+  }
+  expect(await keysOf(db.entries({ limit: 1 }))).toEqual(["a", "c"]);
+  expect(await keysOf(db.entries({ limit: 1, reverse: true }))).toEqual(["c", "a"]);
+  expect(await db.range({ prefix: "b" })).toMatchObject({ entries: [], more: false });
+  expect((await db.timeToLive(lease)).keys).toEqual(["a", "c"]);
+  expect(await db.deleteRange({ prefix: "b" })).toMatchObject({ deleted: 300 });
 });

@@ -2,7 +2,7 @@ import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange } from "@destiny/core/service/key-value/results";
-import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
 import { DestinyError, hasCode } from "../errors.ts";
 import { badArgument, callOptionsOf, checkNames } from "./arguments.ts";
 import { WATCH_NAMES } from "./option-names.ts";
@@ -77,6 +77,7 @@ async function begin<V>(
     filter: { key: encodeKey(name), isPrefix: key === undefined },
     signal,
     onProgress,
+    selects: (event) => isUtf8(event.key),
     present: (event) => watchEventOf<V>(event, options),
   });
 }

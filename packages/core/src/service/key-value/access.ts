@@ -1,6 +1,6 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
-import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
+import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
 import { compareBytes, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
 import { quoted, StoreRefusal } from "./refusal.ts";
 
@@ -44,7 +44,9 @@ export class Rights {
   }
 
   checkKey(right: Right, key: Uint8Array): void {
-    if (!this.allows(right, key)) throw this.#refusal(right, `${right} the key ${quoted(decodeUtf8(key))}`);
+    if (this.allows(right, key)) return;
+    const named = isUtf8(key) ? `the key ${quoted(decodeUtf8(key))}` : "this binary key";
+    throw this.#refusal(right, `${right} ${named}`);
   }
 
   checkSelection(right: Right, selection: Selection): void {

@@ -1,7 +1,7 @@
 import { DecodeError, type Reader } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 
-/** The first byte of the store's own entries. No text in UTF-8 contains this byte, so no user's key collides with them. */
+/** The first byte of the store's own entries. No stored key contains this byte, so no user's key collides with them. */
 export const RESERVED = 0xff;
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
@@ -52,7 +52,7 @@ export interface Selection {
   readonly to: string | null;
 }
 
-/** All keys in UTF-8 that begin with these bytes. */
+/** All keys that begin with these bytes. */
 export function intervalOfPrefix(prefix: Uint8Array): Interval {
   return { start: prefix, end: joinBytes(prefix, [RESERVED]) };
 }

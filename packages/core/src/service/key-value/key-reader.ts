@@ -1,8 +1,8 @@
 import { present } from "../../kernel/invariant.ts";
-import { decodeUtf8 } from "../../wire/utf8.ts";
 import { compareBytes, type Interval, remainderOf } from "./bytes.ts";
 import type { PastChange } from "./change-history.ts";
 import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
+import { nameOf } from "./pending-writes.ts";
 import { StoreRefusal } from "./refusal.ts";
 import type { Revisions } from "./results.ts";
 import type { StoreDraft } from "./store-draft.ts";
@@ -79,7 +79,7 @@ export class KeyReader {
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: read old revisions in separate calls`);
     }
     for (const change of changes) {
-      const name = decodeUtf8(change.key);
+      const name = nameOf(change.key);
       if (!first.has(name)) first.set(name, change);
     }
     return [...first.values()].sort((a, b) => compareBytes(b.key, a.key));

@@ -74,6 +74,7 @@ export class PendingWrites {
   }
 }
 
-function nameOf(key: Uint8Array): string {
+/** A key as text with one character for each byte. */
+export function nameOf(key: Uint8Array): string {
   return String.fromCharCode.apply(null, key as unknown as number[]);
 }

@@ -1,4 +1,5 @@
 import type { Entries } from "../../state-tree/state-tree.ts";
+import { isUtf8 } from "../../wire/utf8.ts";
 import type { Invocation } from "../invocation.ts";
 import { MalformedOperation } from "../service.ts";
 import { type Lease, leaseNotFound } from "./leases.ts";
@@ -22,9 +23,11 @@ export function runRequest(entries: Entries, request: StoreRequest, context: Req
   if (isLeaseCheck(request) !== invocation.isScheduled) {
     throw new MalformedOperation("an operation that only the store may schedule");
   }
-  return atomically(entries, invocation, expectedChanges(request), (draft) =>
-    encodeResult(runOnDraft(draft, request, context)),
-  );
+  return atomically(entries, invocation, expectedChanges(request), (draft) => {
+    const result = runOnDraft(draft, request, context);
+    // The keys of this API are text, and a lease may also have binary keys of etcd's API.
+    return encodeResult(result.type === "lease" ? { ...result, keys: result.keys.filter(isUtf8) } : result);
+  });
 }
 
 /**

@@ -1,9 +1,10 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { LIMITS } from "../../wire/limits.ts";
-import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
+import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
 import type { Rights } from "./access.ts";
-import { intervalOf, remainderOf } from "./bytes.ts";
+import { type Interval, intervalOf, remainderOf } from "./bytes.ts";
 import { checkTransaction, Evaluator } from "./evaluator.ts";
+import type { VisitedKey } from "./key-reader.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { quoted, StoreRefusal } from "./refusal.ts";
 import {
@@ -27,6 +28,9 @@ export interface RequestCaller {
 
 /** The limits on steps and on listed keys already bound the visits. */
 const BOUNDS = { headBytes: 16, stepBytes: 32, visitsMax: Number.POSITIVE_INFINITY };
+
+/** After a binary key, the index is read in batches of this many keys. */
+const BATCH_KEYS = 256;
 
 /** Runs a transaction of the store's own API on a draft. Throws a {@link StoreRefusal}. */
 export function runTransaction(
@@ -91,11 +95,27 @@ function listPage(step: RangeStep, run: Run): StepResult {
   const { after, reverse, keysOnly } = step;
   const keys = after === null ? intervalOf(step) : remainderOf(intervalOf(step), encodeUtf8(after), reverse);
   const limit = Math.min(step.limit, run.keysLeft);
-  const found = run.draft.list(keys, limit + 1, reverse);
+  const found = listTextKeys(run.draft, keys, limit + 1, reverse);
   const { entries } = run.evaluator.list(found, limit, !keysOnly);
   if (entries.length === 0 && found[0] !== undefined) throw tooLarge(decodeUtf8(found[0].key));
   run.keysLeft -= entries.length;
   return { type: "range", entries, more: found.length > entries.length };
+}
+
+/** Up to `count` keys of an interval. The keys of this API are text, so the binary keys of etcd's API are left out. */
+function listTextKeys(draft: StoreDraft, keys: Interval, count: number, reverse: boolean): VisitedKey[] {
+  const found: VisitedKey[] = [];
+  for (let [rest, wanted] = [keys, count]; ; wanted = BATCH_KEYS) {
+    const batch = draft.list(rest, wanted, reverse);
+    for (const each of batch) {
+      if (isUtf8(each.key)) found.push(each);
+      else draft.countScanned(each.key.length);
+    }
+    const last = batch[wanted - 1];
+    if (last === undefined || found.length >= count) return found.slice(0, count);
+    draft.checkWork("the range passes too many binary keys, so choose a narrower range");
+    rest = remainderOf(rest, last.key, reverse);
+  }
 }
 
 function tooLarge(key: string): StoreRefusal {

@@ -133,12 +133,12 @@ export class StoreDraft {
   }
 
   /** Called before each comparison and step of a transaction. Throws if the earlier ones have done too much work. */
-  checkWork(): void {
+  checkWork(advice = "divide the transaction"): void {
     const { transactionWorkMax } = STORE_LIMITS;
     if (this.#writes.work.units - this.#workBefore <= transactionWorkMax) return;
     if (!this.rules.workLimits) return;
     const limit = `one transaction may do ${transactionWorkMax} units of work`;
-    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: divide the transaction`);
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: ${advice}`);
   }
 
   /** Turns on the history before the operation's first change. The index must be complete. */

@@ -1,4 +1,5 @@
 import type { LeaseRequest as StoreLeaseRequest } from "@destiny/core/service/key-value/etcd/requests";
+import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import type { LeaseResult } from "@destiny/core/service/key-value/results";
 import { ofType } from "../store/ask-store.ts";
@@ -39,7 +40,7 @@ export class LeaseService {
     const { header, lease } = await this.#askUnlessEnded("timeToLive", id);
     if (lease === null) return { header, id, ttl: -1 };
     const [ttl, grantedTtl] = [seconds(lease.remainingMillis), seconds(lease.ttlMillis)];
-    return { header, id, ttl, grantedTtl, keys: keys ? lease.keys : [] };
+    return { header, id, ttl, grantedTtl, keys: keys ? lease.keys.map(fromStoredKey) : [] };
   }
 
   async leases(): Promise<object> {

@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
 import { ETCD_LIMITS, VALUE_BYTES_MAX } from "@destiny/core/service/key-value/limits";
 import { etcdError, type GrpcError } from "./errors.ts";
@@ -20,5 +21,6 @@ function errorsAtLevel4(part: EtcdRequest | EtcdStep): GrpcError[] {
 }
 
 function errorsOfPut({ key, value }: { key: Uint8Array; value: Uint8Array | null }): GrpcError[] {
+  if (!isUtf8(key)) return [etcdError("not capable", "a key must be text in UTF-8")];
   return key.length + (value?.length ?? 0) > ETCD_LIMITS.entryBytesMax ? [etcdError("too large")] : [];
 }

@@ -1,5 +1,6 @@
 // The types of the messages in schema.ts. In a decoded request, a field that was not sent has its default.
 import { NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
+import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
 import type { Listed, Revisions } from "@destiny/core/service/key-value/results";
 
 /** A decoded integer of 64 bits. A response may contain the object, which keeps all bits. */
@@ -111,6 +112,7 @@ export function leaseIdOf(id: Int64): number {
   return numberOf(id) > 0 ? numberOf(id) : NUMBER_MAX;
 }
 
+/** An entry of the store, with the client's form of its key. */
 export function keyValueOf({ key, value, revisions }: Listed): KeyValue {
-  return { key, value, ...revisions };
+  return { key: fromStoredKey(key), value, ...revisions };
 }

@@ -20,7 +20,7 @@ beforeEach(async () => {
 afterEach(() => bed.close());
 
 /** Resolves with the revision, or with the message of the error. */
-function put(key: string, bytes = 1, lease = 0): Promise<unknown> {
+function put(key: string | Uint8Array, bytes = 1, lease = 0): Promise<unknown> {
   return batcher
     .put({ key: Buffer.from(key), value: Buffer.alloc(bytes), lease })
     .catch((error) => grpcErrorOf(error)?.message);
@@ -54,4 +54,10 @@ test("a batch that the cluster does not answer holds back no later put", async (
   void put("a");
   await expect.poll(() => bed.beforeExecution).toHaveBeenCalled();
   expect(await put("b")).toBe(3);
+});
+
+test("at feature level 4, a binary key fails only its own put of a batch", async () => {
+  store.featureLevel = 4;
+  const refusal = "etcdserver: not capable: a key must be text in UTF-8";
+  expect(await Promise.all([put("a"), put(Uint8Array.of(0x80)), put("b")])).toEqual([2, refusal, 3]);
 });

@@ -3,6 +3,7 @@ import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
 import { atEndOfTurn } from "@destiny/system/time/running-time";
 import { HttpError } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
+import { GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 
 /** The keys and values of a batch of several puts have at most this size. A request holds many batches, but one batch has one coordinator. */
@@ -54,10 +55,16 @@ export class PutBatcher {
 
   /** Sends each put of a refused batch alone. After any other error the batch may have executed, so all its puts fail. */
   #onFailure(puts: readonly WaitingPut[], deadline: number, error: unknown): void {
-    const mayRepeat = puts.length > 1 && error instanceof HttpError && REFUSALS.includes(error.code);
+    const mayRepeat = puts.length > 1 && isRefusal(error);
     for (const put of puts) {
       if (mayRepeat) void this.#send([put], deadline);
       else put.reject(error);
     }
   }
+}
+
+/** At feature level 4, the store is "not capable" of a batch with a binary key. */
+function isRefusal(error: unknown): boolean {
+  if (error instanceof GrpcError) return error.status === Status.Unimplemented;
+  return error instanceof HttpError && REFUSALS.includes(error.code);
 }

@@ -1,7 +1,5 @@
 // Checks etcd's requests as etcd does, and translates them into steps of the store. Every function throws a `GrpcError`.
-import { isUtf8 } from "node:buffer";
 import {
-  compareBytes,
   contains,
   type Interval,
   joinBytes,
@@ -16,6 +14,7 @@ import {
   type EtcdTransaction,
   NUMBER_MAX,
 } from "@destiny/core/service/key-value/etcd/requests";
+import { toStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
 import {
   ETCD_LIMITS,
   KEY_BYTES_MAX,
@@ -49,12 +48,14 @@ interface Writes {
   readonly deletes: Interval[];
 }
 
+/** The stored keys of a client's range. */
 export function intervalOfRange(range: KeyRange): Interval {
-  checkKey(range.key);
-  const { start, end } = literalIntervalOf(range);
+  const start = storedKeyOf(range.key);
+  const { end } = literalIntervalOf(range);
   if (end.length > KEY_BYTES_MAX + 1) throw longKeyError();
-  const isOpen = (end.length === 1 && end[0] === 0) || compareBytes(end, END) > 0;
-  return { start, end: isOpen ? END : end };
+  if (end.length === 1 && end[0] === 0) return { start, end: END };
+  // No key is long enough for further bytes of the end to matter.
+  return { start, end: toStoredKey(end).subarray(0, KEY_BYTES_MAX + 1) };
 }
 
 /**
@@ -107,7 +108,7 @@ export function rangeOf(request: RangeRequest): EtcdRange {
 }
 
 export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): EtcdPut {
-  checkedKeyToPut(key);
+  const storedKey = storedKeyOf(key);
   const hasLease = numberOf(lease) !== 0;
   if (ignoreValue && value.length > 0) throw etcdError("value provided");
   if (ignoreLease && hasLease) throw etcdError("lease provided");
@@ -115,7 +116,7 @@ export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: P
   const id = hasLease ? leaseIdOf(lease) : 0;
   return {
     type: "put",
-    key,
+    key: storedKey,
     value: ignoreValue ? null : bytesOf(value),
     lease: ignoreLease ? null : id,
     withPrevious: prevKv,
@@ -179,18 +180,20 @@ function literalIntervalOf({ key, rangeEnd }: KeyRange): Interval {
 }
 
 export function checkedKeyToPut<Key extends Uint8Array>(key: Key): Key {
-  checkKey(key);
-  if (!isUtf8(key)) throw etcdError("not capable", "a key must be text in UTF-8");
+  storedKeyOf(key);
   return key;
 }
 
-function checkKey(key: Uint8Array): void {
+function storedKeyOf(key: Uint8Array): Uint8Array {
   if (key.length === 0) throw etcdError("empty key");
   if (key.length > KEY_BYTES_MAX) throw longKeyError();
+  const stored = toStoredKey(key);
+  if (stored.length > KEY_BYTES_MAX) throw longKeyError(", of which 0xfe and 0xff count twice");
+  return stored;
 }
 
-function longKeyError(): GrpcError {
-  return etcdError("too large", `a key may have ${KEY_BYTES_MAX} bytes`);
+function longKeyError(detail = ""): GrpcError {
+  return etcdError("too large", `a key may have ${KEY_BYTES_MAX} bytes${detail}`);
 }
 
 /** The decoder gives an empty array for bytes that were not sent. */

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { encodeKey } from "@destiny/core/service/key-value/requests";
 import { decodeChange, EventType } from "@destiny/core/service/key-value/results";
-import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
 import { lastEventIdOf, type StreamedEvent } from "../backend/event-streams.ts";
 import { type Answer, methodNotAllowedError } from "../http/answer.ts";
@@ -33,7 +33,10 @@ export async function watchRoute(request: IncomingMessage, context: RouteContext
     after: String(after),
     read: (signal, offer) => {
       const onProgress = (position: number): void => offer(String(position));
-      return changesOf(events.read({ after, filter, signal, onProgress, present: (event) => event }));
+      const selects = (event: NumberedEvent): boolean => isUtf8(event.key);
+      return changesOf(
+        events.read({ after, filter, signal, onProgress, selects, present: (event) => event }),
+      );
     },
   });
 }

@@ -12,6 +12,7 @@ import {
   type Operator,
   type StoreRequest,
 } from "../requests.ts";
+import { checkStoredKey } from "./stored-key.ts";
 
 /** The first byte of every request of etcd's API. The tags below it are for the store's own requests. */
 const ETCD_TAG = 32;
@@ -252,7 +253,8 @@ function readComparison(input: Reader, rules: Rules): EtcdComparison {
 
 function readPut(input: Reader, rules: Rules): EtcdPut {
   const key = input.bytes(KEY_BYTES_MAX);
-  checkUtf8(key);
+  if (rules.binaryKeys) checkStoredKey(key);
+  else checkUtf8(key);
   const withPrevious = input.flag();
   const lease = input.flag() ? input.u48() : null;
   const value = input.flag()
@@ -263,7 +265,8 @@ function readPut(input: Reader, rules: Rules): EtcdPut {
 
 function readBlindPut(input: Reader, rules: Rules): BlindPut {
   const key = input.bytes(KEY_BYTES_MAX);
-  checkUtf8(key);
+  if (rules.binaryKeys) checkStoredKey(key);
+  else checkUtf8(key);
   return {
     key,
     value: input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : ETCD_LIMITS.entryBytesMax - key.length),

@@ -89,6 +89,7 @@ test("access rules cover every branch, comparisons, watches, compaction and the 
   const before = store.dump();
   const forbidden: EtcdRequest[] = [
     steps(put("public/1")),
+    { type: "puts", puts: [{ key: Uint8Array.of(0x80), value: VALUE, lease: 0 }] },
     steps(range("ann")),
     steps({ type: "delete", keys: prefix("public/"), withPrevious: false }),
     { ...steps(), failure: [steps(range("bob/"))] },
