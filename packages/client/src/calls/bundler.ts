@@ -13,7 +13,7 @@ import type { Client } from "./client.ts";
 import { Deadlines } from "./deadlines.ts";
 import { type BundledOperation, nextBundle } from "./next-bundle.ts";
 import type { ReceiptOption } from "./receipt-option.ts";
-import { exceedsKeptBytes, isQuery, ResultWindow } from "./result-window.ts";
+import { exceedsKeptBytes, isQuery, isStoreRead, ResultWindow } from "./result-window.ts";
 import type { Sequencing } from "./sequencing.ts";
 
 /** An upper bound on the encoding overhead of a result. */
@@ -307,7 +307,7 @@ export class Bundler {
 
   /** Whether the first of a bundle's last operations may execute after all that have been sent. */
   #mayRepeat(rest: readonly PendingOperation[], after: SentTotals): boolean {
-    return !this.#isOrdered || (this.#sentTotals.commands === after.commands && rest.every(isQuery));
+    return !this.#isOrdered || (this.#sentTotals.commands === after.commands && rest.every(isStoreRead));
   }
 
   /** Repeats or rejects a bundle's operations. `before` and `after` are the totals without and with the bundle. */

@@ -1,5 +1,7 @@
 import { CLIENT_BYTES_MAX } from "@destiny/core/replica/kept-replies";
+import { decodeRequest, onlyReads } from "@destiny/core/service/key-value/requests";
 import { OperationKind } from "@destiny/core/service/operation";
+import { unlessMalformed } from "@destiny/core/wire/reader";
 
 /** An operation, and the maximum size of its result in bytes. */
 export interface SizedOperation {
@@ -9,6 +11,12 @@ export interface SizedOperation {
 
 export function isQuery({ operation }: SizedOperation): boolean {
   return operation[0] === OperationKind.Query;
+}
+
+/** Whether an operation of the store changes no key. A connection's first reads are commands, because they may build the index. */
+export function isStoreRead(each: SizedOperation): boolean {
+  if (isQuery(each)) return true;
+  return unlessMalformed(() => onlyReads(decodeRequest(each.operation.subarray(1)))) === true;
 }
 
 /**

@@ -10,6 +10,7 @@ import { quoted, StoreRefusal } from "./refusal.ts";
 import {
   type Comparison,
   needsIndex,
+  onlyReads,
   type RangeStep,
   type Step,
   type TransactionRequest,
@@ -47,8 +48,8 @@ export function runTransaction(
   if (lacksIndex) draft.extendIndex();
   if (lacksIndex && !draft.isIndexed) return { type: "indexing" };
 
-  // A command that is repeated in a request of its own would lose its place in its connection's order.
-  const evaluator = new Evaluator<Step>(draft, BOUNDS, requester.isQuery ? "one value" : "none");
+  // A write that is repeated in a request of its own would lose its place in its connection's order.
+  const evaluator = new Evaluator<Step>(draft, BOUNDS, onlyReads(request) ? "one value" : "none");
   const { succeeded } = evaluator.choose(request);
   const run = { draft, evaluator, caller: requester.caller, keysLeft: STORE_LIMITS.rangeKeysMax };
   const results = evaluator.steps.map((step) => runStep(step, run));
