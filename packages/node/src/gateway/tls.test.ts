@@ -10,7 +10,7 @@ import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { GrpcError, Status } from "./etcd/errors.ts";
-import { GrpcServer } from "./etcd/grpc-server.ts";
+import { GrpcServer } from "./etcd/grpc/grpc-server.ts";
 import { HANDSHAKE_MILLIS } from "./http/acceptor.ts";
 import { GatewayTls } from "./http/gateway-tls.ts";
 import { HttpGateway } from "./http-gateway.ts";

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterEach, expect, test, vi } from "vitest";
 import { loadReplicaConfiguration } from "../configuration/replica-configuration.ts";
-import { GrpcServer } from "../gateway/etcd/grpc-server.ts";
+import { GrpcServer } from "../gateway/etcd/grpc/grpc-server.ts";
 import { HttpGateway } from "../gateway/http-gateway.ts";
 import { ownerOf } from "../gateway/idempotency/identities.ts";
 import { describeEpochs } from "../genesis/describe-cluster.ts";

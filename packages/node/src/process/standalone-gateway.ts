@@ -12,7 +12,7 @@ import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
 import { receiptIssuer } from "../gateway/backend/receipts.ts";
 import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { dataRoute } from "../gateway/data-routes.ts";
-import type { GrpcServer } from "../gateway/etcd/grpc-server.ts";
+import type { GrpcServer } from "../gateway/etcd/grpc/grpc-server.ts";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "../gateway/http-gateway.ts";
 import { IdempotencyKeys, type IdempotencyOptions } from "../gateway/idempotency/idempotency-keys.ts";
 import { takesEntityTags } from "../gateway/store/store-routes.ts";

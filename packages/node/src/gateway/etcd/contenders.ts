@@ -8,7 +8,7 @@ import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { type Int64, type KeyValue, keyValueOf, leaseIdOf, numberOf } from "./messages.ts";
 import { checkedKeyToPut, intervalOfRange } from "./store-steps.ts";
-import type { WatchSettings } from "./watch-stream.ts";
+import type { WatchSettings } from "./watch/watch-stream.ts";
 
 /** A contender without a lease gets one of this length, as in etcd. Nobody renews that lease. */
 const OWN_LEASE_MILLIS = 60_000;

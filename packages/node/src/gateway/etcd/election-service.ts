@@ -4,7 +4,7 @@ import { Contenders, intervalOfKey } from "./contenders.ts";
 import { GrpcError, Status } from "./errors.ts";
 import { type Header, type Int64, numberOf } from "./messages.ts";
 import { putOf } from "./store-steps.ts";
-import type { WatchSettings } from "./watch-stream.ts";
+import type { WatchSettings } from "./watch/watch-stream.ts";
 
 interface LeaderRequest {
   readonly name: Uint8Array;

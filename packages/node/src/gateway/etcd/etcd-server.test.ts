@@ -12,7 +12,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { AddressShares } from "../http/address-shares.ts";
 import { BearerToken } from "../http/bearer-token.ts";
 import { type EtcdServerOptions, openEtcdServer } from "./etcd-server.ts";
-import type { GrpcServer } from "./grpc-server.ts";
+import type { GrpcServer } from "./grpc/grpc-server.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { messageType } from "./schema.ts";
 

@@ -5,9 +5,9 @@ import type { Call } from "./call.ts";
 import { ElectionService } from "./election-service.ts";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import { type EtcdContext, EtcdStore } from "./etcd-store.ts";
-import { type CallStream, type GrpcMethod, GrpcServer, type GrpcServerOptions } from "./grpc-server.ts";
+import { type CallStream, type GrpcMethod, GrpcServer, type GrpcServerOptions } from "./grpc/grpc-server.ts";
 import { HealthService } from "./health-service.ts";
-import { JsonApi } from "./json-api.ts";
+import { JsonApi } from "./json/json-api.ts";
 import { KvService } from "./kv-service.ts";
 import { LeaseService } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
@@ -17,8 +17,8 @@ import type { WatchRequest } from "./messages.ts";
 import { grpcPathOf, refusalOf } from "./method-names.ts";
 import { QuorumProbe } from "./quorum-probe.ts";
 import { messageType } from "./schema.ts";
-import { WatchFeeds } from "./watch-feeds.ts";
-import { type WatchSettings, WatchStream } from "./watch-stream.ts";
+import { WatchFeeds } from "./watch/watch-feeds.ts";
+import { type WatchSettings, WatchStream } from "./watch/watch-stream.ts";
 
 /** etcd's default interval of progress notifications: ten minutes. */
 const PROGRESS_MILLIS = 600_000;

@@ -5,7 +5,7 @@ import type { LeaseResult } from "@destiny/core/service/key-value/results";
 import { ofType } from "../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import type { CallStream } from "./grpc-server.ts";
+import type { CallStream } from "./grpc/grpc-server.ts";
 import { type Header, type Int64, type LeaseRequest, leaseIdOf, numberOf } from "./messages.ts";
 
 /** With its default settings, etcd raises a shorter time to live to this one. */

@@ -2,7 +2,7 @@ import type { Call } from "./call.ts";
 import { Contenders, intervalOfKey } from "./contenders.ts";
 import { GrpcError, Status } from "./errors.ts";
 import type { Int64 } from "./messages.ts";
-import type { WatchSettings } from "./watch-stream.ts";
+import type { WatchSettings } from "./watch/watch-stream.ts";
 
 /** The methods of etcd's service `Lock`, which clients use that have no lock of their own. */
 export class LockService {

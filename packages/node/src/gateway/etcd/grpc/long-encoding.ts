@@ -1,7 +1,7 @@
 import protobuf from "protobufjs";
-import { LongList } from "./long-response.ts";
-import type { KeyValue } from "./messages.ts";
-import { messageType } from "./schema.ts";
+import { LongList } from "../long-response.ts";
+import type { KeyValue } from "../messages.ts";
+import { messageType } from "../schema.ts";
 
 /** The fields that lead from a transaction's response to its ranges. */
 const NESTING_FIELDS = ["responses", "txn", "range"];

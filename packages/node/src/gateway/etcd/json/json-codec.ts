@@ -1,8 +1,8 @@
 import protobuf from "protobufjs";
 import protojson from "protobufjs/ext/protojson.js";
-import { etcdError, GrpcError, Status } from "./errors.ts";
-import { GRPC_LIMITS } from "./limits.ts";
-import { LongList } from "./long-response.ts";
+import { etcdError, GrpcError, Status } from "../errors.ts";
+import { GRPC_LIMITS } from "../limits.ts";
+import { LongList } from "../long-response.ts";
 
 /** An error about a request may quote a long value. */
 const REASON_LENGTH_MAX = 200;

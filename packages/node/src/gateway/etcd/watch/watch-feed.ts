@@ -2,6 +2,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import type { Interval } from "@destiny/core/service/key-value/bytes";
 import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import type { EtcdStore } from "../etcd-store.ts";
+import { Notifier } from "../notifier.ts";
 import {
   ChangeReader,
   type ChangeSink,
@@ -11,8 +13,6 @@ import {
   RETRY_MILLIS,
   sizeOf,
 } from "./change-reader.ts";
-import type { EtcdStore } from "./etcd-store.ts";
-import { Notifier } from "./notifier.ts";
 import { WatchIndex } from "./watch-index.ts";
 import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
 

@@ -1,5 +1,5 @@
+import type { EtcdStore } from "../etcd-store.ts";
 import { isDenied, isTransient } from "./change-reader.ts";
-import type { EtcdStore } from "./etcd-store.ts";
 import { WatchFeed } from "./watch-feed.ts";
 import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
 

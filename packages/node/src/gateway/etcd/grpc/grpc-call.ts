@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import protobuf from "protobufjs";
-import type { AddressShares } from "../http/address-shares.ts";
-import { etcdError, GrpcError, Status } from "./errors.ts";
-import { GRPC_LIMITS } from "./limits.ts";
+import type { AddressShares } from "../../http/address-shares.ts";
+import { etcdError, GrpcError, Status } from "../errors.ts";
+import { GRPC_LIMITS } from "../limits.ts";
+import { LongResponse } from "../long-response.ts";
 import { encodeLong } from "./long-encoding.ts";
-import { LongResponse } from "./long-response.ts";
 
 /** A message follows a byte that says whether it is compressed, and its length in four bytes. */
 const PREFIX_BYTES = 5;

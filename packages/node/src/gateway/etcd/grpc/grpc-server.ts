@@ -11,17 +11,17 @@ import {
 import type { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { HostPort } from "../../genesis/genesis.ts";
-import { listen } from "../../network/listen.ts";
-import { Acceptor } from "../http/acceptor.ts";
-import { AddressShares } from "../http/address-shares.ts";
-import type { GatewayTls } from "../http/gateway-tls.ts";
-import { createHttpServer } from "../http/http-server.ts";
-import { refuseSurplus } from "../http/refuse-connection.ts";
-import type { Call } from "./call.ts";
-import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
+import type { HostPort } from "../../../genesis/genesis.ts";
+import { listen } from "../../../network/listen.ts";
+import { Acceptor } from "../../http/acceptor.ts";
+import { AddressShares } from "../../http/address-shares.ts";
+import type { GatewayTls } from "../../http/gateway-tls.ts";
+import { createHttpServer } from "../../http/http-server.ts";
+import { refuseSurplus } from "../../http/refuse-connection.ts";
+import type { Call } from "../call.ts";
+import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
+import { GRPC_LIMITS } from "../limits.ts";
 import { GrpcCall, type MessageTypes } from "./grpc-call.ts";
-import { GRPC_LIMITS } from "./limits.ts";
 import { isGrpc, refusePlainSession, refuseSession } from "./refuse-http2.ts";
 
 const SWEEP_MILLIS = 1_000;

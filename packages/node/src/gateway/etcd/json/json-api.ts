@@ -1,17 +1,17 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { AddressShares } from "../http/address-shares.ts";
-import { mayBeBrowser } from "../http/browser-headers.ts";
-import { withoutQuery } from "../http/target.ts";
-import type { Call } from "./call.ts";
-import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
-import type { GrpcMethod, GrpcServerOptions } from "./grpc-server.ts";
-import type { HealthService } from "./health-service.ts";
+import { AddressShares } from "../../http/address-shares.ts";
+import { mayBeBrowser } from "../../http/browser-headers.ts";
+import { withoutQuery } from "../../http/target.ts";
+import type { Call } from "../call.ts";
+import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
+import type { GrpcMethod, GrpcServerOptions } from "../grpc/grpc-server.ts";
+import type { HealthService } from "../health-service.ts";
+import { GRPC_LIMITS, JSON_LIMITS } from "../limits.ts";
+import { ETCD_VERSION } from "../maintenance-service.ts";
+import { grpcPathOfJson, refusalOf } from "../method-names.ts";
 import { JsonCall } from "./json-call.ts";
 import { errorBodyOf, requestsOf } from "./json-codec.ts";
-import { GRPC_LIMITS, JSON_LIMITS } from "./limits.ts";
-import { ETCD_VERSION } from "./maintenance-service.ts";
-import { grpcPathOfJson, refusalOf } from "./method-names.ts";
 
 const STATUS_PATHS = ["/version", "/health", "/livez", "/readyz"];
 const VERSIONS = JSON.stringify({ etcdserver: ETCD_VERSION, etcdcluster: ETCD_VERSION.replace(/\d+$/, "0") });

@@ -1,7 +1,7 @@
 import { constants, createServer, type IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
-import { TLS_ADVICE } from "../http/refuse-connection.ts";
-import { Status } from "./errors.ts";
+import { TLS_ADVICE } from "../../http/refuse-connection.ts";
+import { Status } from "../errors.ts";
 
 const SMALL_SESSION = {
   settings: { maxConcurrentStreams: 16, maxHeaderListSize: 16_384 },

@@ -7,10 +7,10 @@ import type { Replaced } from "@destiny/core/service/key-value/change-history";
 import type { EtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
 import type { EtcdResult } from "@destiny/core/service/key-value/etcd/results";
 import { decodeChange } from "@destiny/core/service/key-value/results";
-import { ofType } from "../store/ask-store.ts";
-import { etcdError, grpcErrorOf, Status } from "./errors.ts";
-import type { EtcdStore } from "./etcd-store.ts";
-import { keyValueOf, type WatchEvent } from "./messages.ts";
+import { ofType } from "../../store/ask-store.ts";
+import { etcdError, grpcErrorOf, Status } from "../errors.ts";
+import type { EtcdStore } from "../etcd-store.ts";
+import { keyValueOf, type WatchEvent } from "../messages.ts";
 import { WatchedEvents } from "./watched-events.ts";
 
 export const RETRY_MILLIS = 250;

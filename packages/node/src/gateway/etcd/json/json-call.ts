@@ -1,14 +1,14 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import { Http2ServerResponse, type IncomingHttpHeaders } from "node:http2";
 import type protobuf from "protobufjs";
-import type { AddressShares } from "../http/address-shares.ts";
-import { HttpError } from "../http/http-error.ts";
-import { readBody } from "../http/read-body.ts";
-import type { Call } from "./call.ts";
-import { etcdError, GrpcError, Status } from "./errors.ts";
+import type { AddressShares } from "../../http/address-shares.ts";
+import { HttpError } from "../../http/http-error.ts";
+import { readBody } from "../../http/read-body.ts";
+import type { Call } from "../call.ts";
+import { etcdError, GrpcError, Status } from "../errors.ts";
+import { GRPC_LIMITS } from "../limits.ts";
+import { LongResponse } from "../long-response.ts";
 import { errorBodyOf, jsonOf, jsonPiecesOf } from "./json-codec.ts";
-import { GRPC_LIMITS } from "./limits.ts";
-import { LongResponse } from "./long-response.ts";
 
 /** Base64 makes the largest request a third longer, and the names of fields add to that. */
 const BODY_BYTES_MAX = 2 * GRPC_LIMITS.messageBytesMax;

@@ -1,7 +1,7 @@
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
-import type { GatewayEvents } from "../backend/gateway-events.ts";
-import { etcdError } from "./errors.ts";
+import type { GatewayEvents } from "../../backend/gateway-events.ts";
+import { etcdError } from "../errors.ts";
 import { filterOf } from "./watch-scope.ts";
 
 interface Options {

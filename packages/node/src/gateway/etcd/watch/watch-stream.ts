@@ -1,14 +1,14 @@
 import { compareBytes } from "@destiny/core/service/key-value/bytes";
-import type { AddressShares } from "../http/address-shares.ts";
+import type { AddressShares } from "../../http/address-shares.ts";
+import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
+import type { EtcdStore } from "../etcd-store.ts";
+import type { CallStream } from "../grpc/grpc-server.ts";
+import { GRPC_LIMITS } from "../limits.ts";
+import { type Int64, numberOf, type WatchCreate, type WatchEvent, type WatchRequest } from "../messages.ts";
+import { Notifier } from "../notifier.ts";
+import type { QuorumProbe } from "../quorum-probe.ts";
+import { intervalOfRange } from "../store-steps.ts";
 import { CompactedError, sizeOf } from "./change-reader.ts";
-import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
-import type { EtcdStore } from "./etcd-store.ts";
-import type { CallStream } from "./grpc-server.ts";
-import { GRPC_LIMITS } from "./limits.ts";
-import { type Int64, numberOf, type WatchCreate, type WatchEvent, type WatchRequest } from "./messages.ts";
-import { Notifier } from "./notifier.ts";
-import type { QuorumProbe } from "./quorum-probe.ts";
-import { intervalOfRange } from "./store-steps.ts";
 import { Watch, type WatchPlan } from "./watch.ts";
 import type { WatchFeeds } from "./watch-feeds.ts";
 

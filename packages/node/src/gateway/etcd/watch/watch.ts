@@ -1,9 +1,9 @@
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import { contains, type Interval } from "@destiny/core/service/key-value/bytes";
+import type { EtcdStore } from "../etcd-store.ts";
+import type { WatchEvent } from "../messages.ts";
+import { Notifier } from "../notifier.ts";
 import { ChangeReader, CompactedError, type KeyChange } from "./change-reader.ts";
-import type { EtcdStore } from "./etcd-store.ts";
-import type { WatchEvent } from "./messages.ts";
-import { Notifier } from "./notifier.ts";
 import type { Follower, WatchFeed } from "./watch-feed.ts";
 import type { WatchFeeds } from "./watch-feeds.ts";
 import { filterOf, type Scope } from "./watch-scope.ts";

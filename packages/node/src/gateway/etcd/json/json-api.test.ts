@@ -7,13 +7,13 @@ import { buffer, text } from "node:stream/consumers";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, expect, test, vi } from "vitest";
-import { BearerToken } from "../http/bearer-token.ts";
-import { etcdError } from "./errors.ts";
-import { type EtcdServerOptions, openEtcdServer } from "./etcd-server.ts";
-import type { GrpcServer } from "./grpc-server.ts";
-import { KvService } from "./kv-service.ts";
-import { GRPC_LIMITS, JSON_LIMITS } from "./limits.ts";
-import { LongList, LongResponse } from "./long-response.ts";
+import { BearerToken } from "../../http/bearer-token.ts";
+import { etcdError } from "../errors.ts";
+import { type EtcdServerOptions, openEtcdServer } from "../etcd-server.ts";
+import type { GrpcServer } from "../grpc/grpc-server.ts";
+import { KvService } from "../kv-service.ts";
+import { GRPC_LIMITS, JSON_LIMITS } from "../limits.ts";
+import { LongList, LongResponse } from "../long-response.ts";
 
 // tests/etcd.test.ts compares answers in JSON with etcd's.
 
