@@ -15,6 +15,8 @@ export const STORE_LIMITS = {
   stepsMax: 128,
   /** The maximum number of keys that one transaction writes or deletes. */
   changesMax: 1000,
+  /** The values above `VALUE_BYTES_MAX` that one operation may delete, since it reads each. A lease with more keys takes no such value. */
+  largeDeletionsMax: 128,
   /**
    * The maximum size of one operation's events (1 MiB): the changed keys, their new values, and up to 38
    * bytes each.

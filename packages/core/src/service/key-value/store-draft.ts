@@ -10,7 +10,7 @@ import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
 import { Leases } from "./leases.ts";
-import { STORE_LIMITS } from "./limits.ts";
+import { STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
 import { PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
@@ -65,6 +65,7 @@ export class StoreDraft {
   /** The operation's work before this draft. An operation may run on two drafts. */
   readonly #workBefore: number;
   #changes = 0;
+  #largeDeletions = 0;
   /** The revision before this operation's changes; 0 while the store keeps none. */
   #baseRevision = 0;
   /**
@@ -222,6 +223,9 @@ export class StoreDraft {
     const former = before?.revisions.lease ?? 0;
     if (former !== lease && former !== 0) this.leases.detach(former, key);
     if (former !== lease && lease !== 0) this.leases.attach(lease, key);
+    // The end of a lease must never be refused.
+    if (lease !== 0 && value.length > VALUE_BYTES_MAX)
+      this.#checkLarge(this.leases.get(lease).keys, "put this value under a lease with fewer keys");
     this.#recordChange(key, before, {
       value,
       revisions: revisionsAfter(before?.revisions, this.revision, lease),
@@ -233,6 +237,7 @@ export class StoreDraft {
   delete(key: Uint8Array): boolean {
     const before = this.get(key);
     if (before === null) return false;
+    if (before.value.length > VALUE_BYTES_MAX) this.#checkLarge(++this.#largeDeletions, "delete in parts");
     this.#writes.set(key, undefined);
     if (before.revisions.lease !== 0) this.leases.detach(before.revisions.lease, key);
     this.#recordChange(key, before, null);
@@ -256,6 +261,13 @@ export class StoreDraft {
       this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
     }
     this.#writes.commit();
+  }
+
+  #checkLarge(count: number, advice: string): void {
+    const { largeDeletionsMax } = STORE_LIMITS;
+    if (count <= largeDeletionsMax || !this.rules.largeValues) return;
+    const limit = `one operation may delete ${largeDeletionsMax} values above ${VALUE_BYTES_MAX} bytes`;
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: ${advice}`);
   }
 
   /** The revisions that are reported for a key that was last written before the store began to keep revisions. */

@@ -278,3 +278,19 @@ test("a value of 1.5 MiB has a page of its own, in ranges at any revision and in
   const listing = { type: "changes", keys: prefix("b"), after: 4, withValues: true } as const;
   expect(ask(store, listing).answer).toMatchObject({ changes: [{ number: 5 }], last: 6, through: 2 });
 });
+
+test("a deletion of 129 large values is refused, and a lease takes only the 128 that its end can delete", () => {
+  const store = new StoreInMemory();
+  const value = new Uint8Array(VALUE_BYTES_MAX + 1);
+  const putUnder = (lease: number, key: string) =>
+    ask(store, { type: "puts", puts: [{ key: encodeUtf8(key), value, lease }] });
+  ask(store, { type: "lease", request: { type: "grant", ttlMillis: 60_000 } });
+  for (let index = 0; index < 128; index += 1) putUnder(1, `k${index}`);
+  expect(() => putUnder(1, "last")).toThrow(/LIMIT_EXCEEDED.*a lease with fewer keys/);
+  putUnder(0, "last");
+
+  const deleteAll = () => ask(store, steps({ type: "delete", keys: prefix(""), withPrevious: false }));
+  expect(deleteAll).toThrow(/LIMIT_EXCEEDED.*delete in parts/);
+  ask(store, { type: "lease", request: { type: "revoke", lease: 1 } });
+  expect(deleteAll().answer).toMatchObject({ results: [{ count: 1 }] });
+});
