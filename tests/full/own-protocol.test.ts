@@ -103,13 +103,13 @@ describe("the tutorial", { timeout: HANG_MILLIS }, () => {
 
   test("the viewer opens at the violation", async () => {
     const [replay = "", view = ""] = linesOf("Look at the bug");
-    await expect(type(replay)).rejects.toThrow("violates S8");
+    await expect(type(replay)).rejects.toThrow("seed 3 violates no crash");
     await whileRunning(view, async (printed) => {
       const browser = await openBrowser();
       try {
         const page = await browser.newPage();
         await page.goto(/^http:\S+/m.exec(printed)?.[0] ?? "no address");
-        await page.getByText("opens without slot 3").first().waitFor({ timeout: 120_000 });
+        await page.getByText("a new view must keep the decided value").first().waitFor({ timeout: 120_000 });
       } finally {
         await browser.close();
       }
