@@ -32,7 +32,7 @@ test("the sessions of one identity get half of the queue, and another identity i
 test("an identity with 4 MiB proposed waits for an execution or the next status period, and others do not wait", () => {
   const queue = new RequestQueue({ pipeline: 3, bytesMax: 1e8, batchBytes: 1e7 });
   for (let session = 0; session < 11; session += 1) queue.add(request("a", session, 524_288), true);
-  expect([take(queue), queue.queuedRequests]).toEqual(["aaaaaaaa", 0]);
+  expect([take(queue), take(queue), take(queue), queue.queuedRequests]).toEqual(["aaa", "aaa", "aa", 0]);
   queue.add(request("b", 0, 1), true);
   expect([queue.queuedRequests, take(queue)]).toEqual([1, "b"]);
   queue.settle(request("a", 0, 1).client, 1);
