@@ -36,6 +36,6 @@ describe.runIf(process.platform === "linux")("a cluster with the defaults of des
   });
 });
 
-test("the page on speed shows the recorded runs: npm run bench:page writes it anew", () => {
+test("the page on speed shows the recorded runs: npm run results:performance writes it anew", () => {
   expect(readFileSync(PAGE, "utf8")).toBe(renewedPage());
 });

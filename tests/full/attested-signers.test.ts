@@ -1,4 +1,4 @@
-// The commands for attested signers in docs/security.md, with real processes.
+// The commands for attested signers in packages/signer/README.md, with real processes.
 // A stand-in replaces the kernel and the processor.
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";

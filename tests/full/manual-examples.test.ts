@@ -16,7 +16,7 @@ import { Program, run } from "../support/shell.ts";
 import { until } from "../support/until.ts";
 
 // Checks the types of every block of TypeScript or JavaScript in the pages for users, and runs the blocks that need no more than
-// the key-value store. package.test.ts runs the ledger with its client, and tests/long/proxy.test.ts runs the block for nginx.
+// the key-value store. package.test.ts runs the ledger with its client.
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const PAGES = [

@@ -13,17 +13,19 @@ import { TestCluster } from "../support/test-cluster.ts";
 import { until } from "../support/until.ts";
 
 const MANUAL = readFileSync(new URL("../../docs/deployment.md", import.meta.url), "utf8");
+const SETTINGS = MANUAL.split("```json\n")[1]?.split("```")[0] ?? "";
+const NGINX = readFileSync(new URL("../../deploy/nginx/destiny.conf", import.meta.url), "utf8");
 const MODULE = new URL("../../packages/destiny/dist/browser.js", import.meta.url);
 /** Chromium resolves every name under localhost to this machine. */
 const NAME = "replica-0.localhost";
 let cluster: TestCluster;
 let nginx: Nginx;
 
-/** The manual's block of that language, with the values that a reader would change. */
-function fromManual(language: string, changes: Readonly<Record<string, string>> = {}): string {
-  let block = MANUAL.split(`\`\`\`${language}\n`)[1]?.split("```")[0] ?? "";
+/** An example of a configuration, with the values that a reader would change. */
+function adapted(text: string, changes: Readonly<Record<string, string>> = {}): string {
+  let block = text;
   for (const [example, value] of Object.entries({ "replica-0.example.org": NAME, ...changes })) {
-    if (!block.includes(example)) throw new Error(`the manual's ${language} has no ${example}`);
+    if (!block.includes(example)) throw new Error(`the configuration has no ${example}`);
     block = block.replaceAll(example, value);
   }
   return block;
@@ -31,7 +33,7 @@ function fromManual(language: string, changes: Readonly<Record<string, string>> 
 
 function startProxy(trustedNetwork: string): Promise<Nginx> {
   return startNginx(NAME, (port, folder) =>
-    fromManual("nginx", {
+    adapted(NGINX, {
       "127.0.0.1:7102": `127.0.0.1:${cluster.local.genesis.replicas[0]?.http?.port}`,
       "listen 443": `listen 127.0.0.1:${port}`,
       "/etc/nginx/destiny": folder,
@@ -52,7 +54,7 @@ async function ask(path: string, options: RequestOptions = {}, body = "", proxy 
 beforeAll(async () => {
   cluster = await TestCluster.make({ protocol: "destiny", replicas: 3 });
   const file = join(cluster.local.replicaDirectory(0), "replica.json");
-  const settings = { ...JSON.parse(readFileSync(file, "utf8")), ...JSON.parse(fromManual("json")) };
+  const settings = { ...JSON.parse(readFileSync(file, "utf8")), ...JSON.parse(adapted(SETTINGS)) };
   writeFileSync(file, JSON.stringify(settings));
   await cluster.local.start();
   nginx = await startProxy("127.0.0.1");
