@@ -8,7 +8,7 @@ import { until } from "./support/until.ts";
 
 const STAMP = "return (state.value = Date.now() + Math.random());";
 
-test("a follower keeps the history across a killed replica and its own kill, and the audit tells right from wrong", async () => {
+test("a follower keeps the history when a replica or the follower is killed, and the audit accepts only a right history", async () => {
   using service = new EditableService(STAMP);
   const cluster = await TestCluster.start({ ...service.plan, replicas: 3, checkpointPeriod: 4 });
   const { local } = cluster;

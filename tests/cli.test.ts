@@ -131,7 +131,7 @@ test.concurrent.each(sampleOf(WRONG_USAGES, 4))(
   },
 );
 
-test("a reader that stops reading ends a command quietly, and what it made is whole", async () => {
+test("a command whose reader closes the output ends quietly, and completes its files", async () => {
   const one = join(folder, "one");
   const command = new Command(["init", "--replicas", "3", "--dir", one]);
   command.child.stdout?.destroy();
@@ -151,7 +151,7 @@ test("a reader that stops reading ends a command quietly, and what it made is wh
 });
 
 test.runIf(isSampled(1))(
-  "up on a port that is taken says so, and cites no log that goes with its folder",
+  "up names a port that is taken, and cites no log in a deleted folder",
   async () => {
     const other = createServer().listen(0, "127.0.0.1");
     await once(other, "listening");

@@ -24,7 +24,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("a command that makes the service throw fails alike everywhere, changes nothing, and is over", async () => {
+test("a command that throws fails alike at all replicas, and changes nothing", async () => {
   await using db = await connect(cluster.local.description, { key: FOUNDER.key });
   const accounts = ledger(db);
   await accounts.issue({ to: db.id, amount: 10 });

@@ -41,7 +41,7 @@ function refusals(client: RawClient): RefusalCode[] {
   return client.received.flatMap((message) => (message.type === "refusal" ? [message.code] : []));
 }
 
-test("a key that the genesis does not list is told so", async () => {
+test("a key that the genesis does not list is refused with that reason", async () => {
   const attempt = connect({ cluster: cluster.local.description, connectMillis: 2_000 });
   await expect(attempt).rejects.toThrow(/its key is not in the genesis/);
   raw = await RawClient.open(cluster, 0);
@@ -116,7 +116,7 @@ test("bytes that are no TLS, no hello or no message end their connection and are
   expect(await cluster.refusals("-")).toMatchObject({ "client-hello": 1, "client-malformed": 1 });
 });
 
-test("an operation that is none fails the same at every replica, with proof", async () => {
+test("a malformed operation fails alike at every replica, with a proof", async () => {
   const client = await cluster.client({ seed });
   for (const operation of [
     randomBytes(100),

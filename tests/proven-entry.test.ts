@@ -91,7 +91,7 @@ test.each([
   },
 );
 
-test("verifyProof accepts a reply of the client library, and nothing that is no proof", async () => {
+test("verifyProof accepts a reply of the client library, and refuses other values", async () => {
   const { directory } = cluster.local;
   const reply = replyToJson((await new KeyValueClient(await cluster.client()).get("key 1")).reply);
   expect(await verifyProof(reply, directory)).toBe(true);

@@ -35,7 +35,7 @@ function saved(name: string, content: string | Uint8Array): string {
   return join(directory, name);
 }
 
-test("a receipt of dqpbft proves who asked what, when, and what came of it", async () => {
+test("a receipt of dqpbft proves the caller, the call, the time and the outcome", async () => {
   const proven = await verifyReceipt(receipt, directory);
   const outcome = { ok: true, value: false };
   expect(proven).toMatchObject({

@@ -107,7 +107,7 @@ test.each<[string, unknown]>([
   ["clients must be a list", { clients: "alice" }],
   ["name its file as program", { with: {} }],
   ["data.at: an instance of a class", { program: NOTES_FILE, with: { at: new Date(0) } }],
-])("a wrong option is named: %s", async (text, options) => {
+])("the error of startCluster names a wrong option: %s", async (text, options) => {
   await expect(startCluster(options as ClusterOptions)).rejects.toMatchObject({
     name: "DestinyError",
     message: expect.stringContaining(text),

@@ -109,7 +109,7 @@ test("up serves by every gateway and by the client, and the same folder again ke
 });
 
 test.runIf(isSampled(0))(
-  "a replica that dies is told of, and the others go on; a temporary folder goes at the end",
+  "up reports a replica that dies, goes on with the others, and deletes its temporary folder at the end",
   async () => {
     const { command, cluster } = await up("--replicas", "3");
     process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
@@ -150,7 +150,7 @@ test("no replica outlives an up that is killed", async () => {
   await until("no process is left", () => processesWith(cluster.directory).length === 0);
 });
 
-test.runIf(isSampled(2))("a port in use is said in one line, with nothing left behind", async () => {
+test.runIf(isSampled(2))("up reports a port in use in one line, and leaves nothing behind", async () => {
   const dir = join(folder, "cluster");
   expect((await destiny("init", "--replicas", "3", "--dir", dir)).code).toBe(0);
   const port = readGenesis(join(dir, "genesis.json")).replicas[1]?.client.port;

@@ -153,7 +153,7 @@ test("a running member rotates its keys, and another one moves to other ports", 
 });
 
 test.each(["destiny", "dqpbft"])(
-  "%s: a sleeper follows two epochs; its earlier folder is then refused, and it comes back without its data",
+  "%s: an absent replica follows two epochs, is refused with its earlier folder, and recovers without its data",
   async (protocol) => {
     await start(protocol);
     const [folder, backup] = [

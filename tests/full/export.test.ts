@@ -206,7 +206,7 @@ test("an export after a change of epoch is verified with the first client.json",
   expect(await Promise.all(["before", "after", "last"].map((key) => db.get(key)))).toEqual(["0", "1", "2"]);
 });
 
-test("a killed survivor without a checkpoint gives what it has executed, and its folder stays as it is", async () => {
+test("the export of a killed survivor without a checkpoint has its executed commands, and leaves its folder unchanged", async () => {
   await done("init", "-n", "3", "--dir", at("lost"));
   const old = await started(at("lost"));
   for (let i = 0; i < 10; i += 1) await old.db.put(`key${i}`, `${i}`);

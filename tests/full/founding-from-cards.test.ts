@@ -136,7 +136,7 @@ test(
   MINUTES,
 );
 
-test("a folder that has not accepted says so", async () => {
+test("the error for a folder that has accepted no genesis names that cause", async () => {
   await done("keys", "--dir", at("early"), "--host", "127.0.0.1", "--founding");
   expect(await destiny("start", "--config", at("early"))).toMatchObject({
     code: 2,

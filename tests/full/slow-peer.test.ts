@@ -24,7 +24,7 @@ afterEach(async () => {
   await cluster.close();
 });
 
-test("a peer that never reads holds up nobody, and is let go of after a while", async () => {
+test("a peer that never reads delays no other replica, and is disconnected", async () => {
   sockets = await Promise.all(HONEST.map((to) => greet(cluster, to, BYZANTINE)));
   for (const socket of sockets) socket.pause();
   await until("all links", async () =>

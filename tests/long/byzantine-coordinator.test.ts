@@ -75,7 +75,7 @@ test("a batch shown to the O-primary alone is fetched by all others, and the ord
 });
 
 test.runIf(IS_FULL_RUN)(
-  "a batch that is none is refused by all, is never ordered, and holds up nobody else",
+  "a malformed batch is refused by all, is never ordered, and delays no other coordinator",
   async () => {
     mesh.broadcast(await prepare(1, Value.of(randomBytes(500), digestOf)));
     await until("all have refused it", async () => {
@@ -88,7 +88,7 @@ test.runIf(IS_FULL_RUN)(
   },
 );
 
-test("a batch with a request that its client did not sign is refused by all, and holds up nobody else", async () => {
+test("a batch with a request that its client did not sign is refused by all, and delays no other coordinator", async () => {
   const { key } = keyOf(cluster.seedAt(0));
   const { name } = keyOf(cluster.seedAt(BYZANTINE));
   const forged = requestOf(cluster, key, { client: name, timestamp: 1, operations: [randomBytes(20)] });

@@ -76,7 +76,7 @@ test("with the file as it was, the replica starts and agrees", async () => {
   await cluster.converged();
 });
 
-test("a replica that has lost its data says nothing that contradicts what it said before", async () => {
+test("a replica that has lost its data contradicts none of its earlier messages", async () => {
   await cluster.local.stopReplica(2);
   rmSync(join(cluster.local.replicaDirectory(2), "data"), { recursive: true });
   const store = new KeyValueClient(await cluster.client());

@@ -71,7 +71,7 @@ async function counted(reason: string, times: number): Promise<void> {
   });
 }
 
-test("whoever shows a stranger's certificate, or another replica's, gets no link", async () => {
+test("a peer with a stranger's or another replica's certificate gets no link", async () => {
   const stranger = await createReplicaCertificate({
     replica: BYZANTINE,
     cluster: "destiny",

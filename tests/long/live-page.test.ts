@@ -110,7 +110,7 @@ test("a command is followed to its proof, and the cluster survives a kill that t
   expect(complaints).toEqual([]);
 });
 
-test("whoever has not the key may look, and changes nothing", async () => {
+test("a visitor without the key sees the page, and can change nothing", async () => {
   const { origin } = new URL(cluster.page);
   const { page } = await open(origin);
   await says(page, "All 3 replicas work.");

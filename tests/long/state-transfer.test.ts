@@ -70,7 +70,7 @@ test.runIf(IS_FULL_RUN)(
   },
 );
 
-test("one that was away for longer than histories reach back does too, and starts again from what it fetched", async () => {
+test("a replica that was away for longer than the histories reach fetches the state, and restarts from it", async () => {
   const load = await Load.start(cluster, { homes: OTHERS, valueBytes: 400 });
   await leaveBehind(load);
   await expectRejoined(load);

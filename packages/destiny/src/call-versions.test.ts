@@ -217,7 +217,7 @@ test("a new reader converts older events, whose version is no enumerable member"
   expect({ ...read[0] }).toStrictEqual({ type: "paid", data: { cents: 300 }, cursor: expect.any(String) });
 });
 
-test("a reader is told of an event that it cannot read, and can go on after that event", async () => {
+test("a reader gets an error for an event that it cannot read, and can resume after that event", async () => {
   const db = await mixedLog(4);
   const [first, second] = await all(db.events(null));
   await expect(all(db.events(v1))).rejects.toMatchObject({

@@ -90,7 +90,7 @@ describe("indexes and pages", () => {
     await expect((await withTasks()).due(range)).rejects.toThrow(message);
   });
 
-  test("an unknown index is named", async () => {
+  test("the error for an unknown index names that index", async () => {
     await expect((await withTasks()).typed()).rejects.toThrow(
       'tasks has no index "byTitle": it has byDue, byOwner',
     );
@@ -233,7 +233,7 @@ describe("convertEach", () => {
     expect(await tested.as("a").cheapest()).toEqual([]);
   });
 
-  test("a step also ends after a megabyte", async () => {
+  test("a background step also ends after a megabyte", async () => {
     const large = centsAfter(() => ({ cents: 1, text: "x".repeat(200_000) }));
     expect((await filled(20)).upgrade(large, { steps: 1 }).conversions).toMatchObject([{ remaining: 14 }]);
   });

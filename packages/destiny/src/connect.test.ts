@@ -41,7 +41,7 @@ test("a cluster is found by path, folder, URL, content and environment", async (
   expect(await describeCluster()).toEqual(description);
 });
 
-test("what is no cluster is told with its name and with what to do", async () => {
+test("connect refuses an invalid description of a cluster with its name and with advice", async () => {
   vi.stubEnv("DESTINY_CONNECT", "");
   vi.stubEnv("DESTINY_DIR", "");
   await expect(connect()).rejects.toMatchObject({ code: "NO_CLUSTER" });

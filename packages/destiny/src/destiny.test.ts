@@ -48,7 +48,7 @@ const ledger = defineService({
   queries: { balance: ({ balances }, { of }: { of: string }) => balances[of] },
 });
 
-test("the store speaks text and bytes", async () => {
+test("the store writes and reads both text and bytes", async () => {
   const db = new Connection(local(new KeyValue()));
   expect(await db.put("greeting", "hello 🌍")).toBe(false);
   expect(await db.get("greeting")).toBe("hello 🌍");
@@ -88,7 +88,7 @@ test("a call with an invalid argument returns a rejected promise instead of thro
   await expect(db.get("a").withProof()).rejects.toMatchObject({ code: "NO_PROOF" });
 });
 
-test("a call tells its slot, also if the reply has no proof", async () => {
+test("a call gives its slot, also if the reply has no proof", async () => {
   const db = new Connection(local(new KeyValue()));
   expect(await db.put("a", "1").withSlot()).toEqual({ value: false, seq: 7 });
 });

@@ -80,7 +80,7 @@ const till = defineService({
   queries: { total: ({ total }) => total },
 });
 
-test("a receipt says who asked what, when, and what came of it, and the call still gives its value", async () => {
+test("a receipt has the caller, the call, the time and the outcome, and the call still gives its value", async () => {
   const { db } = open(till.create());
   const call = till(db).add({ amount: 5 });
   const asked = { caller: db.id, kind: "command", name: "add", args: { amount: 5 }, time: NOW };

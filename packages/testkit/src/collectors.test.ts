@@ -12,7 +12,7 @@ const PROVEN: readonly (readonly [string, number])[] = [
 ];
 
 test.each(PROVEN)(
-  "%s, n = %i: a coordinator that collects no execution shares is passed over, and one proof answers the client",
+  "%s, n = %i: a coordinator that collects no execution shares is skipped, and one proof answers the client",
   (name, n) => {
     const cluster = Cluster.of(name, { n, seed: 1 });
     const { f } = cluster.faults;
@@ -37,7 +37,7 @@ test.each(PROVEN)("%s, n = %i: checkpoints become stable with f silent collector
   for (const replica of cluster.replicas) expect(cluster.replica(replica).status().stable).toBe(2 * n);
 });
 
-test("of three replicas whoever signs knows at once that a slot is decided, whatever the collectors do", () => {
+test("among three replicas, each signer decides a slot at once, without the collectors", () => {
   const cluster = Cluster.of("destiny", { n: 3, seed: 1 });
   cluster.drop(({ message }) => message.kind === MessageKind.CommitSig);
   cluster.submit(0, "alpha");
@@ -56,7 +56,7 @@ test("of three replicas the one whose share does not come is sent certificates",
   expect(commits.map(({ from, to }) => [from, to])).toEqual([[0, 2]]);
 });
 
-test("a client whose reply is lost asks again, and then everybody: one plain reply is not believed, f + 1 are", () => {
+test("a client whose reply is lost asks again and then asks all, and needs f + 1 plain replies", () => {
   const cluster = Cluster.of("destiny", { n: 5, seed: 1 });
   const { network } = cluster.world;
   const lost = network.drop(({ to }) => to >= 5);
@@ -80,7 +80,7 @@ test("a client whose reply is lost asks again, and then everybody: one plain rep
   expect(cluster.executed(0)).toEqual(["alpha"]);
 });
 
-test("a client that asks somebody else first is told who coordinates it", () => {
+test("a client that asks another replica first is redirected to its coordinator", () => {
   for (const name of ["destiny", "single-linear-hybster"]) {
     const cluster = Cluster.of(name, { n: 3, seed: 1, retryMicros: SECOND });
     const client = cluster.addClient(0, 2);

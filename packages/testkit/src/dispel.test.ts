@@ -10,7 +10,7 @@ function start(n: number): Cluster {
 }
 
 describe("dispel", () => {
-  test("10 (L3): without faults every batch is in after one round, and nobody estimates", () => {
+  test("10 (L3): without faults, every batch is included after one round, and no estimate is sent", () => {
     const cluster = start(4);
     for (const replica of cluster.replicas) cluster.submit(replica, `from ${replica}`);
     expect(cluster.settle()).toBe(true);

@@ -64,7 +64,7 @@ describe("chained-hotstuff", () => {
     expectClientMoves(start(4));
   });
 
-  test("8: who missed blocks fetches them", () => {
+  test("8: a replica that missed blocks fetches them", () => {
     const cluster = start(4);
     cluster.drop(({ to, message }) => to === 3 && message.kind === Block);
     serve(cluster, [0, 1, 2], "one");
@@ -74,7 +74,7 @@ describe("chained-hotstuff", () => {
     expect(cluster.executed(3)).toEqual(cluster.executed(0));
   });
 
-  test("what was answered outlives a crash of all replicas at once", () => {
+  test("answered commands survive a crash of all replicas at once", () => {
     const cluster = start(4);
     serve(cluster, cluster.replicas, "one");
     const before = cluster.executed(0);
@@ -84,7 +84,7 @@ describe("chained-hotstuff", () => {
     expect(cluster.executed(0).slice(0, before.length)).toEqual(before);
   });
 
-  test("4: so does what some replicas had to fetch, another one for each block", () => {
+  test("4: blocks that different replicas had to fetch survive a crash of all replicas", () => {
     const cluster = start(4);
     cluster.drop(({ to, message }) => isBlock(message) && to === (message.view + 2) % 4);
     serve(cluster, cluster.replicas, "one");

@@ -79,7 +79,7 @@ test("single-sbft: a primary leaves the last quarter of its window free until a 
   expect(cluster.replica(0).status().executed).toBe(12);
 });
 
-test("single-sbft far apart: collectors come to wait for the farthest, as the slow path takes longer than that", () => {
+test("single-sbft: distant collectors learn to wait for the farthest replica if the slow path takes longer", () => {
   // Its shares are 80 ms later than the others', more than anybody waits at first, and two further phases take 120.
   const rows = [0, 1, 2, 3].map((from) =>
     [0, 1, 2, 3].map((to) => (from === 3 || to === 3 ? 100_000 : 60_000)),

@@ -94,7 +94,7 @@ export class Applications {
     for (const reader of this.#readers) reader.stop();
   }
 
-  /** What can be checked only when the model has executed everything. */
+  /** Runs the checks that need the model to have executed everything. */
   check(): void {
     const { store, schedule, model } = this.#oracles;
     const { eventsKept } = this.#harness.parameters;

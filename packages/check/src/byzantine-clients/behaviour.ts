@@ -6,7 +6,7 @@ import type { KeyedOperation } from "../plan/decisions.ts";
 import { encodeKeyed } from "../plan/operations.ts";
 import type { ByzantineClient } from "./byzantine-client.ts";
 
-/** What a Byzantine client has to work with. */
+/** The means of a Byzantine client. */
 export interface ClientPowers {
   readonly attacker: ByzantineClient;
   readonly n: number;

@@ -12,7 +12,7 @@ import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
 import type { Party, World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
 
-/** A client that sends what it likes to whom it likes, and heeds no answer. It has its own key and nobody else's. */
+/** A client that sends any message to any replica, and ignores all answers. It has only its own key. */
 export class ByzantineClient implements Party {
   readonly key: Digest;
   readonly #world: World;
@@ -28,7 +28,7 @@ export class ByzantineClient implements Party {
   }
 
   onReply(): void {
-    // It does not matter to it.
+    // A Byzantine client ignores answers.
   }
 
   /** Sends nothing more. */

@@ -122,7 +122,10 @@ function shareIn(
   return Uint8Array.of(self & 0xff, self >> 8, ...certificate);
 }
 
-/** By its own subsystem, or the former where the claim is about what was before; or by a copy, where they refuse. */
+/**
+ * Certifies a claim with the replica's subsystem, or with its former one for an earlier configuration. If
+ * that subsystem refuses, a copy is asked.
+ */
 function certify(harness: Harness, self: ReplicaId, claim: Claim): JobResult {
   const { world, clones, formers } = harness;
   const former = isOfBefore(harness, self, claim) ? formers.get(self) : undefined;

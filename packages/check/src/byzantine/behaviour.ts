@@ -5,7 +5,7 @@ import type { MessageRole } from "@destiny/core/wire/message-table";
 import type { Message, MessageKind } from "@destiny/core/wire/messages";
 import type { Parcel } from "@destiny/simulator/network/network";
 
-/** What a Byzantine replica can do: all that its machine, its keys and its trusted subsystem let it. */
+/** The means of a Byzantine replica: its machine, its keys and its trusted subsystem. */
 export interface Powers {
   readonly self: ReplicaId;
   readonly n: number;
@@ -26,7 +26,7 @@ export type Sending = Effect & { readonly type: "send" | "broadcast" };
 
 /** How a replica deviates: the rest it does as the real code does. */
 export interface Behaviour {
-  /** What it does in place of sending something; null to send it. */
+  /** The effects that replace an outgoing message; null to send the message unchanged. */
   sends?(sending: Sending): readonly Effect[] | null;
   /** The same for every other effect. */
   does?(effect: Effect): readonly Effect[] | null;
@@ -54,7 +54,7 @@ export function toEach(
   });
 }
 
-/** So many of the other replicas, chosen at random. */
+/** Chooses `count` of the other replicas at random. */
 export function someOthers(count: number, { self, n, random }: Powers): ReadonlySet<ReplicaId> {
   const others = Array.from({ length: n }, (_, replica) => replica).filter((replica) => replica !== self);
   const chosen = new Set<ReplicaId>();

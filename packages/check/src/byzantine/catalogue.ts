@@ -17,8 +17,8 @@ import { changed, mutated } from "./mutation.ts";
 import { slotThief } from "./slot-thief.ts";
 
 /**
- * Disseminates to hardly anybody: headers to the primary of the ordering instance, or to whoever it takes for that, and
- * bodies to few or none (DQBFT 3.2.4, Example 3.1). With an accomplice there, slots are ordered that nobody can execute.
+ * Sends headers to the presumed O-primary, and bodies to few replicas or none (DQBFT 3.2.4, Example 3.1). If
+ * the O-primary is faulty too, slots are ordered that no replica can execute.
  */
 function colluder(powers: Powers): Behaviour {
   const { n, random } = powers;
@@ -65,7 +65,7 @@ function silent({ n, random }: Powers): Behaviour {
   };
 }
 
-/** Takes no part in changing views: tells nobody that it has left one, or opens none as the next primary. */
+/** Obstructs view changes: withholds its ViewChange, or its NewView as the next primary. */
 function staleView({ random, kinds }: Powers): Behaviour {
   const hidden = kinds("view-change", "new-view").filter(() => random.chance(0.7));
   return { sends: ({ message }) => (hidden.includes(message.kind) ? [] : null) };

@@ -32,7 +32,7 @@ export function equivocator(powers: Powers): Behaviour {
   };
 }
 
-/** What a replica tells the one half. It remembers its other values, to vote for them. */
+/** The conflicting messages for one half of the peers. Keeps the conflicting values, to vote for them. */
 class OtherWords {
   /** The other value's digest, by the true one's. */
   readonly #digests = new Map<string, string>();

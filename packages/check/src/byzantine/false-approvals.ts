@@ -2,7 +2,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { AdmissionApprovals, Replacement } from "@destiny/core/wire/admission";
 import type { ModelAdministrators } from "@destiny/simulator/trust/administrators";
 
-/** What an intruder on one replica has for making up approvals. */
+/** The material from which an intruder on one replica forges approvals. */
 export interface Loot {
   readonly administrators: ModelAdministrators;
   /** The replacement that the intruder wants, and that the administrators have not approved. */

@@ -21,8 +21,8 @@ export function copied(instance: InstanceId, message: Message): Message | null {
 const NUMBERS = [0, 1, 2, 255, 65_535, 2 ** 32, 2 ** 48 - 1];
 
 /**
- * A small change to one field of a message, at any depth (ByzzFuzz's small scope: views and slots next to the right ones,
- * other digests, lists without an element). It went over the wire: null if no bytes say it.
+ * Changes one field of a message slightly, at any depth (ByzzFuzz's small scope: neighbouring views and
+ * slots, other digests, lists without an element). The result is encoded and decoded; null if that fails.
  */
 export function mutated(instance: InstanceId, message: Message, random: Random): Message | null {
   return copied(instance, mutate(message, random) as Message); // Else who gets the bytes refuses the frame.

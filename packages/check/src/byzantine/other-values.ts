@@ -12,10 +12,12 @@ const REFERENCE_BYTES = 9;
 const ASSIGN_TAG = 2;
 const ASSIGN_SESSION_TAG = 3;
 const SIGNATURE_BYTES = 64;
-/** Of RCC: a mark, the number of rounds, the number of moves (rcc.md 2). */
+/** The size of RCC's filler: a mark, the number of rounds, and the number of moves (rcc.md 2). */
 const FILLER_BYTES = 12;
 
-/** What a primary that proposes something else has to choose from: what it has in hand, and what it has heard of clients. */
+/**
+ * Makes other values for a faulty primary, from the value at hand and the clients' requests that it has seen.
+ */
 export class OtherValues {
   readonly #n: number;
   readonly #random: Random;
@@ -40,7 +42,7 @@ export class OtherValues {
   /** Entries of references are 9 bytes each, after their count. */
   #otherList(value: Value): Value {
     const { buffer, byteOffset, length } = value.bytes;
-    // What fills a gap after a view change is empty.
+    // The value that fills a gap after a view change is empty.
     const count = length < COUNT_BYTES ? 0 : new DataView(buffer, byteOffset).getUint32(0, true);
     if (length !== COUNT_BYTES + count * REFERENCE_BYTES)
       return Value.of(new Uint8Array(COUNT_BYTES), valueHash);
@@ -64,11 +66,11 @@ export class OtherValues {
     const heard = this.#heard[this.#random.below(this.#heard.length)];
     if (heard !== undefined) requests.splice(this.#random.below(requests.length + 1), 0, heard);
     this.#shuffle(requests, spoilt);
-    // Of the bytes alone: what is noted in requests is about the true ones.
+    // Only the bytes are used, because the verdicts noted in the requests concern the original ones.
     return Value.of(encodeBatch(requests, valueHash).bytes, valueHash);
   }
 
-  /** Of RCC: none, other, or far too many rounds, where the count of them follows the mark. */
+  /** Alters the number of rounds in RCC's filler: to none, another number, or far too many. */
   #otherFiller(value: Value): Value {
     const bytes = value.bytes.slice();
     const rounds = [0, 1, 2, 1000, 1024, 1025, 0xffff_ffff][this.#random.below(7)] ?? 0;

@@ -12,8 +12,8 @@ const DIGEST_AT = 14;
 const SLOT_BYTES = 52;
 
 /**
- * As primary, proposes something else than the code underneath has in mind: lists and batches with
- * entries doubled, left out, reordered or made up, and nothing at all. It asks its subsystem for that at once, so that it is certified as well as anything.
+ * As primary, replaces the real code's proposals by empty values, or by lists and batches with entries
+ * doubled, omitted, reordered or invented. Its subsystem certifies the replacement like any other value.
  */
 export function slotThief(powers: Powers): Behaviour {
   const { random, n, resigned } = powers;

@@ -9,14 +9,15 @@ import { shuffled } from "../plan/plan.ts";
 
 export interface TwinOptions {
   readonly former: ThreshSign;
-  /** What was on the disk when the subsystem is said to have been lost. */
+  /** The disk's content at the time of the subsystem's pretended loss. */
   readonly image: DiskImage;
   readonly seed: number;
 }
 
 /**
- * A Byzantine host runs its former trusted subsystem beside the new one (hybster.md 10.1): a second replica goes on where the first
- * one was, and hears and tells some of the others only. So it may not even know that it was replaced.
+ * A Byzantine host runs its former trusted subsystem beside the new one (hybster.md 10.1). A second replica
+ * continues from the first one's state and is linked to only some peers, so it may never learn of its
+ * replacement.
  */
 export function runTwin(harness: Harness, self: ReplicaId, { former, image, seed }: TwinOptions): void {
   const random = new Random(seed);
@@ -29,7 +30,7 @@ export function runTwin(harness: Harness, self: ReplicaId, { former, image, seed
 interface Twin {
   readonly subsystem: ThreshSign;
   readonly image: DiskImage;
-  /** The only replicas that the twin hears and tells. */
+  /** The only replicas with which the twin exchanges messages. */
   readonly friends: ReadonlySet<ReplicaId>;
   /** Whether the twin hears the client at this address; the twin hears all clients if absent. */
   readonly hears?: (client: number) => boolean;

@@ -23,7 +23,7 @@ function planOf(decisions: readonly Decision[]): Plan {
   };
 }
 
-test("what matters stays, and nothing else", () => {
+test("shrinking keeps only the decisions that the violation needs", () => {
   const decisions = [
     ...Array.from({ length: 40 }, (_, i) => skew(i)),
     ...Array.from({ length: 60 }, (_, i) => command(i)),
@@ -34,7 +34,7 @@ test("what matters stays, and nothing else", () => {
   expect(shrink(planOf(decisions), shows).decisions).toEqual(needed);
 });
 
-test("nothing stays of what happens anyway", () => {
+test("shrinking removes all decisions if the violation needs none", () => {
   expect(shrink(planOf([skew(1), skew(2), command(1)]), () => true).decisions).toEqual([]);
 });
 
@@ -49,7 +49,7 @@ test("the budget is kept, and the result still shows it", () => {
   expect(shrunk.decisions.length).toBeGreaterThanOrEqual(50);
 });
 
-test("replicas go that do not matter, and what is about the others is about them still", () => {
+test("shrinking removes needless replicas, and renumbers the others in the decisions", () => {
   const decisions: Decision[] = [
     skew(1),
     skew(4),
@@ -79,7 +79,7 @@ test("replicas go that do not matter, and what is about the others is about them
   expect(shows(shrunk)).toBe(true);
 });
 
-test("what is left gets shorter, weaker and smaller", () => {
+test("shrinking makes the remaining decisions shorter, weaker and smaller", () => {
   const decisions: Decision[] = [
     { kind: "loss", from: 0, until: 1_000_000, rate: 0.3, seed: 1 },
     {

@@ -9,7 +9,7 @@ const RUNS_MAX = 600;
 /** Says whether a plan still shows what is looked for. */
 export type Test = (plan: Plan) => boolean;
 
-/** What is left of a plan, and how many more runs may be spent on it. */
+/** The smallest failing plan so far, and the number of runs that remain for shrinking. */
 interface Search {
   plan: Plan;
   runs: number;
@@ -44,7 +44,7 @@ function accept(search: Search, plan: Plan | null): boolean {
   return true;
 }
 
-/** One replica less, as often as that shows it too. */
+/** Removes one replica at a time, as long as the violation remains. */
 function shrinkCluster(search: Search): void {
   while (smallerClusters(search.plan).some((plan) => accept(search, plan)));
 }
@@ -87,7 +87,7 @@ function leaveOut(search: Search, isMeant: (decision: Decision) => boolean): voi
   }
 }
 
-/** Leaves out one of so many parts, the first one that nobody misses. */
+/** Divides the decisions into parts, and removes the first part that the violation does not need. */
 function leavesOutPart(search: Search, meant: readonly Decision[], parts: number): boolean {
   const size = Math.ceil(meant.length / parts);
   for (let from = 0; from < meant.length; from += size) {

@@ -79,7 +79,7 @@ function shorter(micros: Micros): readonly Micros[] {
   return micros <= SHORT ? [] : [Math.ceil(micros / 2)];
 }
 
-/** Its first half, its second half. */
+/** The decision limited to the first half of its span, and to the second half. */
 function shorterSpans<Kind extends Decision & Span>(decision: Kind): readonly Kind[] {
   const { from, until } = decision;
   if (until - from <= SHORT) return [];

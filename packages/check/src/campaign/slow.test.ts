@@ -75,7 +75,7 @@ test("shrinking keeps c, and with it no fewer replicas than bear the faults that
   expect(isPromised(subject, { ...small, decisions: [dead(0), dead(1)] })).toBe(false);
 });
 
-test("what is told of a violation names the slow replicas, where there are any", () => {
+test("the report of a violation gives the number of slow replicas, if there are any", () => {
   const told = (slow: number): string => {
     const plan = planOf(subjectOf({ protocol: "single-sbft", n: 6, slow }), 1);
     const finding = { oracle: "S1 agreement", message: "they differ", at: 0, event: 0 } as const;

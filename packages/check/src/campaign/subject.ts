@@ -14,7 +14,7 @@ import { withThinLinks } from "../plan/draw-links.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type RunResult, run } from "../run/run.ts";
 
-/** What a campaign is about: a protocol, which may be a broken one, and a size of cluster. */
+/** The protocol that a campaign tests, possibly with a planted bug, and the size of the cluster. */
 export interface Subject {
   readonly protocol: Protocol;
   readonly n: number;
@@ -57,17 +57,17 @@ export interface NamedSubject {
   readonly intruder?: boolean | undefined;
 }
 
-/** What a name stands for: the protocol as it is, with everything that may go wrong. */
+/** The subject for a protocol's name: the unchanged protocol, with all kinds of fault. */
 export function subjectOf({ protocol, ...others }: NamedSubject): Subject {
   return { ...others, protocol: present(findProtocol(protocol), "a protocol of this name") };
 }
 
-/** What a seed came to. The plan comes along only where something was found. */
+/** The result of one seed. It includes the plan only after a violation. */
 export interface SeedResult extends RunResult {
   readonly seed: number;
 }
 
-/** One seed in so many is played twice, and must do exactly the same. */
+/** One in this many seeds runs twice, and both runs must be identical. */
 const TWICE_IN = 20;
 
 export function planOf(subject: Subject, seed: number): Plan {

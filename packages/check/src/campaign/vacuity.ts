@@ -5,7 +5,7 @@ import type { CampaignResult } from "./campaign.ts";
 /** Below so many seeds chance alone may leave something out. */
 const SEEDS_MIN = 100;
 
-/** What must have happened in a campaign, or it has shown nothing. */
+/** The counts that must be above zero for a campaign to mean anything. */
 const COUNTS = ["executed requests", "answered requests", "crash-recoveries", "evicted clients"];
 const FAULTS = [
   "loss",
@@ -53,7 +53,7 @@ const APPLICATION_FAULTS = [
   "flood of read questions",
 ];
 
-/** What runs with applications ought to have seen and have not. */
+/** The expected events that never occurred in the runs with applications. */
 export function missingInApplications({ counts, faults }: Tally): readonly string[] {
   return [
     ...APPLICATION_COUNTS.filter((name) => (counts[name] ?? 0) === 0),
@@ -74,7 +74,7 @@ const CHANGE_COUNTS = [
   "refused handovers",
 ];
 
-/** What runs with changes ought to have seen and have not. */
+/** The expected events that never occurred in the runs with changes. */
 function missingInChanges({ counts }: Tally): readonly string[] {
   return CHANGE_COUNTS.filter((name) => (counts[name] ?? 0) === 0);
 }
@@ -90,13 +90,13 @@ const CONNECTION_FAULTS = [
   "swapped reply",
 ];
 
-/** What runs with connections ought to have seen and have not. */
+/** The expected events that never occurred in the runs with connections. */
 export function missingInConnections({ counts, faults }: Tally): readonly string[] {
   const missing = CONNECTION_FAULTS.filter((kind) => (faults[kind] ?? 0) === 0);
   return (counts["evicted sessions"] ?? 0) === 0 ? [...missing, "evicted sessions"] : missing;
 }
 
-/** What a campaign ought to have seen and has not. */
+/** The expected events that never occurred in a campaign. */
 export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
   const { counts, faults } = tally;

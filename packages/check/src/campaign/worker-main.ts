@@ -10,7 +10,7 @@ process.on("message", ({ seed, ...named }: ToWorker) => {
 });
 process.on("disconnect", () => process.exit());
 
-/** What the parent asks a worker for: one seed at a time. */
+/** The parent's request that a worker run one seed. */
 export interface ToWorker extends NamedSubject {
   readonly seed: number;
 }

@@ -9,7 +9,7 @@ export interface Member extends MemberKeys {
 
 /** The description of a simulated epoch. */
 export interface Description {
-  /** By position. */
+  /** The members, by position. */
   readonly members: readonly Member[];
   /** The names of the administrators' keys. A released cluster has the names of its members here. */
   readonly administrators: readonly MemberKeys["name"][];

@@ -13,7 +13,7 @@ import { copied, mutated } from "../byzantine/mutation.ts";
 import type { EpochCluster } from "./cluster.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 
-/** A lie is told this often, once in each period. */
+/** Each lie is sent this many times, once in each period. */
 const REPETITIONS = 10;
 const PERIOD: Micros = 150_000;
 const ROOT_NODE = [{ depth: 0, path: "" }];

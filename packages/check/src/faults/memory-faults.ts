@@ -15,7 +15,7 @@ export function applyMemoryFaults(harness: Harness, decisions: readonly Decision
   }
 }
 
-/** What it remembers now is all that it remembers later. */
+/** Saves the replica's present memory, and later rolls the replica back to it. */
 function rollback(harness: Harness, decision: Decision & { kind: "rollback" }, tally: Tally): void {
   const { replica, what, from, at } = decision;
   const { engine } = harness.world;
@@ -43,7 +43,7 @@ function rot(harness: Harness, decision: Decision & { kind: "rot" }, tally: Tall
   const { replica, rate, pages, seed, downMicros } = decision;
   const random = new Random(seed);
   harness.crash(replica);
-  // Its memory of key tables may be among what rots; others must not be checked by it.
+  // The replica's key tables may be corrupted too, so they must not be used to check other replicas.
   harness.world.trust.estrange?.(replica);
   harness.world.host(replica).disk.corrupt({
     record(record) {

@@ -58,7 +58,7 @@ test("a Byzantine host that goes on with the former subsystem too harms nobody",
   expect(kept).toBe(SEEDS);
 });
 
-test("L10: a replica whose request to be admitted nobody hears is told of", () => {
+test("L10: a replica whose requests for admission are all lost is reported", () => {
   const [outcome] = play("single-linear-hybster", 3, [lost(2, 500_000)], (harness) => {
     harness.interferences.push((_host, effect) =>
       effect.type === "broadcast" && effect.message instanceof Forward ? [] : null,

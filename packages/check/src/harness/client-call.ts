@@ -2,7 +2,7 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import type { OrderPosition } from "@destiny/core/replica/reads/order-position";
 import type { Request } from "@destiny/core/wire/request";
 
-/** What a client was told, and when. */
+/** The answer to a call, and its time. */
 export interface CallAnswer {
   readonly at: Micros;
   readonly position: OrderPosition;

@@ -4,7 +4,7 @@ import { evictsClients, type Plan } from "../plan/plan.ts";
 import { type ClientCluster, SessionClient } from "./session-client.ts";
 
 const HOUR_MILLIS = 3_600_000;
-/** What a client's clock that is right shows when a run begins. */
+/** The reading of a client's correct clock at the start of a run. */
 export const RIGHT_CLOCK_START: number = HOUR_MILLIS;
 /** What clients' clocks show when a run with evictions begins: mostly the same time, and some are an hour behind or ahead. */
 const CLOCK_STARTS = [1, 1, 1, 1, 0, 2].map((hours) => hours * HOUR_MILLIS);

@@ -118,7 +118,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
     return this.protocol.ordering;
   }
 
-  /** What replicas send to each other, by its kind. */
+  /** The table of the replicas' messages, by kind. */
   get messages(): MessageTable {
     return mergeTables(COMMON_MESSAGES, this.ordering.messages);
   }
@@ -170,7 +170,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
     this.told.paused(self);
   }
 
-  /** Its machine goes on, if it was paused. */
+  /** Resumes the replica's machine, if it is paused. */
   resume(self: ReplicaId): void {
     this.world.host(self).resume();
     this.told.resumed(self);
@@ -194,7 +194,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
     return this.#lost.get(self) ?? 0;
   }
 
-  /** By replica: the keys that hosts ask with to be admitted again; none where trusted subsystems are not relied on. */
+  /** By replica: the key that signs its requests for admission; empty without trusted subsystems. */
   get hostKeys(): readonly Digest[] {
     return this.#readmits ? this.allHostKeys : [];
   }
@@ -214,7 +214,7 @@ export class Harness extends ReplicaCluster<KeyValue> {
     return this.faults.kind === "hybrid";
   }
 
-  /** What is performed in the place of a replica's effect. */
+  /** The effects that are performed in place of a replica's effect. */
   interfered(host: ReplicaHost, effect: Effect): readonly Effect[] {
     let effects: readonly Effect[] = [effect];
     for (const interfere of this.interferences) {
@@ -237,18 +237,18 @@ export class Harness extends ReplicaCluster<KeyValue> {
       .act((driven) => (driven as WatchedReplica).own(() => this.replica(self).reads.open(read)));
   }
 
-  /** Whose address it is, among the clients; undefined if nobody's. */
+  /** The client with this address; undefined if there is none. */
   clientAt(address: number): Digest | undefined {
     const index = address - this.faults.n;
     return (this.clients[index] ?? this.byzantineClients[index - this.clients.length])?.key;
   }
 
-  /** What a replica says of itself after its last event. */
+  /** A replica's status after its last event. */
   status(self: ReplicaId): ReplicaStatus {
     return this.replica(self).status();
   }
 
-  /** What a replica holds: as it says itself, and as its machine has it. */
+  /** A replica's use of memory and log, from its own status and from its machine. */
   holdings(self: ReplicaId): Holdings {
     const { disk, timersRunning } = this.world.host(self);
     const status = this.status(self);
@@ -297,7 +297,10 @@ export class Harness extends ReplicaCluster<KeyValue> {
     });
   }
 
-  /** A second machine in the name of a faulty replica: the real code, of which nobody is told. It stops where it throws. */
+  /**
+   * Starts a second machine with a faulty replica's id and the real code. No observer sees it, and it stops
+   * if it throws.
+   */
   twin(self: ReplicaId, subsystem: ThreshSign, tap: HostTap): ReplicaHost {
     const { engine } = this.world;
     const create: CreateDriven = (_self, outbox, identities) => {
@@ -332,7 +335,9 @@ export class Harness extends ReplicaCluster<KeyValue> {
     return replica;
   }
 
-  /** A correct replica never stops by itself. One that lost its memory may find out, and must stop then. */
+  /**
+   * A correct replica must never throw. A replica that has lost its memory may notice that, and then stops.
+   */
   #onThrow(self: ReplicaId, error: unknown): void {
     if (!this.faulty.has(self)) {
       const text = errorStack(error);

@@ -7,7 +7,10 @@ import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
 import type { LeaseCommand } from "./watched-store.ts";
 
-/** What an event of a replica is about: a peer's message, a job that is done, its start, or something of its own, a timer say. */
+/**
+ * The cause of a replica's event: a peer's message, a finished job, the start, or a local cause such as a
+ * timer.
+ */
 export type Cause =
   | {
       readonly type: "message";
@@ -20,8 +23,8 @@ export type Cause =
   | { readonly type: "own" };
 
 /**
- * What can be seen of a run from outside the product. What a replica executes is told once everything before it is durable:
- * a crash can take back what came earlier, and nobody else will ever know of it.
+ * Observes a run from outside the product. An execution is reported only once all earlier records are
+ * durable, because until then a crash can undo it without any other party noticing.
  */
 export interface Observer {
   /** Between replicas, and to or from clients: lost ones too. */
@@ -33,19 +36,19 @@ export interface Observer {
   left?(replica: ReplicaId, effect: Effect): void;
   started?(replica: ReplicaId): void;
   crashed?(replica: ReplicaId): void;
-  /** Its machine stops for a while: what comes waits. */
+  /** The replica's machine pauses, and its input waits. */
   paused?(replica: ReplicaId): void;
-  /** It went on, and all that had waited has happened at this moment. */
+  /** The replica's machine has resumed, and has handled all waiting input at this moment. */
   resumed?(replica: ReplicaId): void;
-  /** It has lost its disk, and with it its trusted subsystem: nothing that it said before binds what comes. */
+  /** The replica has lost its disk and its trusted subsystem, so its earlier messages no longer bind it. */
   wiped?(replica: ReplicaId): void;
   /** Takes back a checkpoint at the start, or goes on from a transferred state. */
   resumedFrom?(replica: ReplicaId, seq: SequenceNumber): void;
-  /** It goes on from a state that its peers sent; {@link resumedFrom} follows. */
+  /** The replica continues from a fetched state; {@link resumedFrom} follows. */
   transferred?(replica: ReplicaId): void;
   delivered?(replica: ReplicaId, delivery: Delivery): void;
   assigned?(replica: ReplicaId, request: AssignRequest): void;
-  /** It has executed a slot of the global order to its end, and takes a checkpoint there. */
+  /** The replica has executed a whole slot of the global order, and takes a checkpoint there. */
   checkpointed?(replica: ReplicaId, seq: SequenceNumber): void;
   replied?(replica: ReplicaId, reply: Reply): void;
   readClock?(replica: ReplicaId, millis: number): void;
@@ -63,7 +66,7 @@ const EVENTS = [
   ...["readClock", "ranLeaseCommand", "stepping", "stepped"],
 ] as (keyof Observer)[];
 
-/** The same observer, which is told nothing while `isOff` holds. */
+/** Wraps an observer so that it gets no calls while `isOff` holds. */
 export function switchable(observer: Observer, isOff: () => boolean): Observer {
   const calls = EVENTS.filter((event) => observer[event] !== undefined).map((event) => [
     event,

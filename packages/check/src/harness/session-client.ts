@@ -27,7 +27,7 @@ import type { World } from "@destiny/simulator/cluster/world";
 import type { Address } from "@destiny/simulator/network/latency";
 import type { ClientCall } from "./client-call.ts";
 
-/** Is told of a client's calls. `settled` runs inside the session, and must not make a call. */
+/** Observes a client's calls. `settled` runs inside the session, and must not make a call. */
 interface CallListener {
   submitted(call: ClientCall): void;
   settled(call: ClientCall, settlement: Settlement): void;

@@ -7,7 +7,7 @@ import type { Reply } from "@destiny/core/wire/reply";
 import type { Value } from "@destiny/core/wire/value";
 import type { Observer } from "./observer.ts";
 
-/** The same ordering, with everything told that it makes the replica around it do. */
+/** Wraps an ordering, and reports its calls to the surrounding replica. */
 export function watchedOrdering(
   ordering: OrderingProtocol,
   markers: Markers,

@@ -7,14 +7,14 @@ const OWN: Cause = { type: "own" };
 export interface Watcher {
   readonly stepping: (cause: Cause) => void;
   readonly stepped: () => void;
-  /** It threw; what the driver of a real replica does then is to stop it. */
+  /** Called when the replica throws. A real driver would stop the replica. */
   readonly threw: (error: unknown) => void;
 }
 
 /** A replica that is watched. `own` makes a call as one more of its events. */
 export type WatchedReplica = Driven & { readonly own: (call: () => void) => void };
 
-/** The same replica, whose events are told and whose exceptions are caught. */
+/** Wraps a replica, reports its events, and catches its exceptions. */
 export function watchedReplica(inner: Driven, { stepping, stepped, threw }: Watcher): WatchedReplica {
   const caught = <Result>(call: () => Result): Result | null => {
     try {

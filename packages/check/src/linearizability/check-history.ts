@@ -1,7 +1,7 @@
 import { describeOperation, type Operation, step } from "./history.ts";
 import { searchOrder } from "./wing-gong.ts";
 
-/** What a history is. Unknown, where the search was too long, shows nothing: a check must not take it for success. */
+/** The verdict on a history. It is unknown if the search was too long, which must not count as success. */
 export type HistoryResult =
   | { readonly type: "linearizable" }
   | { readonly type: "violation"; readonly key: string; readonly counterexample: readonly Operation[] }
@@ -62,7 +62,7 @@ function smallest(operations: readonly Operation[], stepsMax: number | undefined
   return left;
 }
 
-/** What was known at a time. */
+/** The history as it was known at `time`. */
 function until(operations: readonly Operation[], time: number): readonly Operation[] {
   return operations
     .filter(({ invoked }) => invoked <= time)
@@ -72,7 +72,7 @@ function until(operations: readonly Operation[], time: number): readonly Operati
     });
 }
 
-/** What is wrong with an order as the witness of a history; null if nothing is. Takes as long as the history, once sorted. */
+/** Why an order is no witness of a history; null if it is one. Takes linear time after sorting. */
 export function flawOf(order: readonly Operation[]): string | null {
   const values = new Map<string, string | null>();
   for (const operation of order) {

@@ -1,6 +1,6 @@
 /** One operation of one client on one key of a key-value service, as the client saw it. */
 export interface Operation {
-  /** Who asked: for people. */
+  /** The client's name, for reports. */
   readonly client: string;
   readonly key: string;
   readonly action: Action;
@@ -8,7 +8,7 @@ export interface Operation {
   readonly invoked: number;
   /** When it was answered; null if it never was: then it may have taken effect at any time since, or never. */
   readonly returned: number | null;
-  /** What was answered; null if nothing was. */
+  /** The answer; null if none came. */
   readonly outcome: Answer | null;
 }
 
@@ -22,7 +22,7 @@ export type Answer =
   | { readonly type: "changed"; readonly existed: boolean }
   | { readonly type: "found"; readonly value: string | null };
 
-/** What an action makes of a key's value, and whether that is what was answered. */
+/** Applies an action to a key's value, and checks the result against the answer. */
 export function step(
   value: string | null,
   { action, outcome }: Pick<Operation, "action" | "outcome">,

@@ -65,7 +65,7 @@ test("a search that takes too long says that it knows nothing", () => {
 });
 
 test.each([1, 2, 3])(
-  "what one machine answered in an order unknown is linearizable, and a stale read in it is not",
+  "one machine's answers in an unknown order are linearizable, unless a read is stale",
   (seed) => {
     const { operations } = played(new Random(seed), 400);
     expect(checkHistory(operations).type).toBe("linearizable");
@@ -82,7 +82,7 @@ test.each([1, 2, 3])(
   },
 );
 
-test("a witness that goes against real time is none", () => {
+test("a witness that contradicts real time is rejected", () => {
   expect(flawOf([put(0, 1, "x"), get(2, 3, "x")])).toBeNull();
   expect(flawOf([get(2, 3, null), put(0, 1, "x")])).toMatch(/answered before/);
 });

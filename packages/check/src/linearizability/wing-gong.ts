@@ -1,6 +1,6 @@
 import { type Operation, step } from "./history.ts";
 
-/** What a search came to: the order is a linearization; unknown if it took too many steps. */
+/** The result of a search: its order is a linearization. It is unknown after too many steps. */
 export type Search =
   | { readonly type: "linearizable"; readonly order: readonly Operation[] }
   | { readonly type: "impossible" }

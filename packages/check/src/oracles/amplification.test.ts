@@ -35,7 +35,7 @@ test("L8: two replicas that tell each other the same for ever are noticed", () =
   expect(trippedBy(bounce(watch(), ECHOES_MAX + 4, same))).toBe("L8 amplification");
 });
 
-test("L8: it is no echo if a timer begins it, if it is new, or if a faulty replica takes part", () => {
+test("L8: a message counts as no echo if a timer causes it, if it is new, or if a faulty replica takes part", () => {
   const oracle = watch();
   for (let time = 0; time < 50; time += 1) expect(trippedBy(bounce(oracle, 2, () => vote(1)))).toBeNull();
   expect(trippedBy(bounce(watch(), 200, vote))).toBeNull();
@@ -70,7 +70,7 @@ test("L8: a row goes on through a job that the answer takes", () => {
   oracle.stepping(1, { type: "own" });
   oracle.stepping(0, { type: "message", from: 1, instance: 1, message: vote(9) });
   const rounds = (): void => {
-    // What it said to 1 comes back from 1.
+    // Replica 1 sends the same message back.
     for (let i = 0; i < ECHOES_MAX + 2; i += 1) {
       round();
       oracle.stepping(1, { type: "message", from: 0, instance: 1, message: vote(1) });
@@ -94,7 +94,7 @@ test("L8: one event that sends more than there is to say is noticed", () => {
   expect(trippedBy(act)).toBe("L8 amplification");
 });
 
-test("L8: who restarts may say what is open in each instance, and no more of any", () => {
+test("L8: a restarted replica may repeat the open slots of each instance, and no more", () => {
   const pull = (instance: number): Effect => ({
     type: "broadcast",
     instance,
@@ -115,7 +115,7 @@ test("L8: who restarts may say what is open in each instance, and no more of any
   expect(trippedBy(burst("own", 15, 16))).toBe("L8 amplification");
 });
 
-test("a fingerprint is of what a message says, not of the object", () => {
+test("a fingerprint depends on a message's content, not on the object's identity", () => {
   const prints = new Fingerprints();
   const status = (decided: readonly number[]): Status =>
     new Status({ executed: 1, stable: 0, decided, views: [] });

@@ -5,7 +5,7 @@ import type { Parcel } from "@destiny/simulator/network/network";
 import type { Cause, Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
-/** How often in a row something said before may be the answer to something said before. Campaigns have seen 4. */
+/** The longest allowed chain of repeated messages that answer each other. Campaigns have seen 4. */
 export const ECHOES_MAX = 8;
 /** How often in a row anything may be the answer to an answer while nothing is left to do. Campaigns have seen 8. */
 export const ANSWERS_MAX = 24;
@@ -15,13 +15,13 @@ const MESSAGES_PER_SLOT = 6;
 export interface AmplificationOptions {
   readonly n: number;
   readonly faulty: ReadonlySet<ReplicaId>;
-  /** Slots of the largest window: in the worst case something is said of each of them. */
+  /** The slots of the largest window. In the worst case, each slot causes a message. */
   readonly slots: number;
 }
 
 /** How many answers to answers lead to something. */
 interface Row {
-  /** Of them at the end of it, those that are echoes. */
+  /** The number of echoes at the end of the row. */
   readonly echoes: number;
   /** All of them, since nothing is left to do; 0 before. */
   readonly answers: number;
@@ -30,23 +30,23 @@ interface Row {
 const FIRST: Row = { echoes: 0, answers: 0 };
 
 /**
- * L8: nothing that arrives makes correct replicas send without end. Three bounds: of messages that one event brings about; of
- * *echoes* in a row, messages that say again what their sender has told their receiver before, and that answer an echo; and
- * of answers in a row once nothing is left to do. What is said because a timer ran out, a client asked or a replica restarted
- * begins a new row, and so does whatever a faulty replica said: it can always send more.
+ * L8: no input makes correct replicas send without end. Three numbers are bounded: the messages that one
+ * event causes; the *echoes* in a row, which repeat an earlier message on their link in answer to an echo;
+ * and the answers in a row once no work is left. A message that a timer, a client or a restart causes begins
+ * a new row. So does each message of a faulty replica, which can always send more.
  */
 export class Amplification implements Observer {
   readonly #options: AmplificationOptions;
   readonly #burstMax: number;
   readonly #fingerprints = new Fingerprints();
-  /** Everything said so far, by link and content, with the row that it last ended. */
+  /** All messages so far, by link and content, each with the last row that it ended. */
   readonly #said = new Map<string, Row>();
   /** The row that the present event goes on with, by replica; null if it begins one. */
   readonly #rows = new Map<ReplicaId, Row | null>();
   /** The same, for an effect that waits and for a job under way. */
   readonly #effects = new WeakMap<Effect, Row | null>();
   readonly #jobs = new Map<string, Row | null>();
-  /** What leaves now. */
+  /** The row of the message that is being sent. */
   #leaving: Row | null = null;
   /** Messages that the present event came to: all together, or by instance where it is a start. */
   readonly #bursts = new Map<InstanceId | null, number>();
@@ -146,8 +146,8 @@ function nameOf(replica: ReplicaId, { instance, ticket }: Job): string {
 const SAMPLE_BYTES = 8;
 
 /**
- * What tells one message from another: two have the same fingerprint if all of their fields say the same. Byte strings are
- * told apart by their length and their ends; what has a digest, by that.
+ * Gives two messages the same fingerprint if all their fields are equal. Byte strings are compared by their
+ * length and their ends, and objects with a digest by that digest.
  */
 export class Fingerprints {
   readonly #known = new WeakMap<object, string>();
@@ -173,7 +173,7 @@ function describe(field: unknown): string {
 function describeFields(fields: object): string {
   let text = "{";
   for (const [name, field] of Object.entries(fields)) {
-    // Noted by receivers: no part of what was said.
+    // Receivers set `valid`, so it is no part of the message.
     if (name !== "valid") text += `${describe(field)};`;
   }
   return `${text}}`;

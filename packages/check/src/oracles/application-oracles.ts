@@ -10,7 +10,7 @@ import { Transactions } from "./transactions.ts";
 
 /** The oracles of a plan with applications, and the models that they compare with. */
 export interface ApplicationOracles {
-  /** To be told before the model, whose own finding would say less. */
+  /** These observers run before the model, whose finding would be less specific. */
   readonly observers: readonly Observer[];
   readonly model: SequentialModel;
   readonly store: ModelStore;

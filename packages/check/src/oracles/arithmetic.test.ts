@@ -14,7 +14,7 @@ test("the Byzantine model: n = 3f + 1, and any two quorums share a correct repli
   expect(majorities("byzantine", 7, 0)).toEqual({ faulty: 2, quorum: 5, fast: 7, vouched: 3, stable: 5 });
 });
 
-test("so many slow ones beside the faulty: n = 3f + 2c + 1, and the fast path does without c", () => {
+test("with c slow replicas, n = 3f + 2c + 1, and the fast quorum leaves out c", () => {
   expect(majorities("byzantine", 6, 1)).toEqual({ faulty: 1, quorum: 4, fast: 5, vouched: 2, stable: 4 });
   expect(majorities("byzantine", 7, 1)).toEqual({ faulty: 1, quorum: 5, fast: 6, vouched: 2, stable: 5 });
   expect(majorities("byzantine", 8, 2)).toEqual({ faulty: 1, quorum: 5, fast: 6, vouched: 2, stable: 5 });
@@ -22,7 +22,7 @@ test("so many slow ones beside the faulty: n = 3f + 2c + 1, and the fast path do
   expect(majorities("byzantine", 5, 1).faulty).toBe(0);
 });
 
-test("reckoned apart, the product comes to the same", () => {
+test("the oracle's own quorum sizes equal those of the product", () => {
   for (let n = 4; n <= 60; n += 1) {
     for (let slow = 0; 2 * slow + 4 <= n; slow += 1) {
       const { f, quorum, fastQuorum, oneCorrect, stability } = FaultModel.byzantine(n, slow);

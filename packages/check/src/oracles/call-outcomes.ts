@@ -15,7 +15,7 @@ export function executionsOf({ requests }: Pick<ClientCall, "requests">, model: 
   });
 }
 
-/** S4 and S21: compares what each call was told with what has executed. */
+/** S4 and S21: compares each call's outcome with the executed requests. */
 export class CallOutcomes {
   readonly #plan: Plan;
   readonly #model: Answers;

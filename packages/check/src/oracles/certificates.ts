@@ -27,7 +27,7 @@ export interface CertificatesOptions extends Pick<Majorities, "quorum" | "vouche
 /** S3: behind every certificate that a correct replica passes on there are enough replicas that really signed. */
 export class Certificates implements Observer {
   readonly #options: CertificatesOptions;
-  /** Who signed what, by its content. */
+  /** The signers of each claim, by the claim's content. */
   readonly #signers = new Map<string, Set<ReplicaId>>();
   readonly #seen = new WeakSet<object>();
 

@@ -11,7 +11,7 @@ import { viewOf } from "./read-bytes.ts";
 import type { SequentialModel } from "./sequential-model.ts";
 import { demand } from "./violation.ts";
 
-/** For each key. A witness makes a longer search needless. */
+/** The search's limit for each key. A witness makes a longer search needless. */
 const STEPS_MAX = 200_000;
 
 /** A get that a gateway has answered from its replica's state. */

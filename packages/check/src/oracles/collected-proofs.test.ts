@@ -71,7 +71,7 @@ test("S3: where one may be slow, five of six are behind a certificate of the fas
   expect(looked(oracle, 0, SbftFast)).toBeNull();
 });
 
-test("S3: what was signed for one path or phase proves nothing of another", () => {
+test("S3: signatures for one path or phase do not count for another", () => {
   const { oracle } = open();
   for (const signer of [0, 1, 2, 3]) oracle.signed(signed(signer, PROPOSAL));
   expect(looked(oracle, 0, SbftFast)).toBe(S3);
@@ -106,7 +106,7 @@ test("S2: where one may be slow, five shares of six decide, whether or not a cer
   expect(votes.certified(1, 5)).toBe(A);
 });
 
-test("S2: what the fast path decides and what the slow one decides is one value, whether or not a certificate is shown", () => {
+test("S2: the fast and the slow path must decide the same value, with or without a sent certificate", () => {
   const { oracle, votes } = open();
   for (const signer of [0, 1, 2, 3]) gives(oracle, signer, FAST, "fast");
   expect(votes.certified(1, 5)).toBe(A);
@@ -123,7 +123,7 @@ test("S2: a share that nobody signed counts for nothing", () => {
   expect(votes.certified(1, 5)).toBeNull();
 });
 
-test("S2: what enough have signed and not given, as they left the view before it was ready, is not decided", () => {
+test("S2: shares that replicas signed but dropped when they left the view decide nothing", () => {
   const { oracle, votes } = open();
   for (const signer of [0, 1, 2, 3]) oracle.signed(signed(signer, FAST));
   for (const signer of [0, 2, 3]) oracle.signed(signed(signer, PREPARED));
@@ -146,7 +146,7 @@ test.each([
   ["was given by all", [0, 1, 2, 3]],
   ["lacks only its own share too", [0, 1, 2]],
 ])(
-  "S2: who executes a later view's value, which %s, has not given what it signed and dropped before",
+  "S2: the dropped share of a replica that executes a later view's value, which %s, does not count",
   (_, givers) => {
     const { oracle, votes } = open();
     for (const signer of [0, 1, 2]) gives(oracle, signer, FAST, "fast");
@@ -167,7 +167,7 @@ test("S2: the same where votes are messages", () => {
   expect(votes.certifiedTo(2, 1, 5)).toBe(B);
 });
 
-test("S2: a sound certificate decides, whoever shows it", () => {
+test("S2: a valid certificate from any sender decides its slot", () => {
   const { oracle, votes } = open();
   for (const signer of [0, 2, 3]) oracle.signed(signed(signer, PREPARED));
   expect(looked(oracle, 3, SbftSlow)).toBeNull();

@@ -11,7 +11,7 @@ import type { Ballot } from "./vote-ledger.ts";
 /** First two bytes of what replicas sign in SBFT (sbft.md 2), as numbers: for a proposal, and for its prepare certificate. */
 const Tag = { Proposal: 0x5350, Prepared: 0x5343 } as const;
 
-/** Who has to have signed what behind a certificate. */
+/** The signatures that a kind of certificate requires. */
 interface Rule {
   readonly claim: "fast" | "vote";
   readonly tag: number;
@@ -28,20 +28,20 @@ const RULES: ReadonlyMap<MessageKind, Rule> = new Map<MessageKind, Rule>([
   [SbftSlow, { claim: "vote", tag: Tag.Prepared, votes: "quorum", share: SbftCommitShare }],
 ]);
 
-/** What shares are given for, and who gave theirs. */
+/** The subject of shares, and the replicas that have sent theirs. */
 interface Tally {
   readonly rule: Rule;
   readonly ballot: Ballot;
   readonly givers: Set<ReplicaId>;
 }
 
-/** Who is there, who is faulty, and how many make each kind of certificate. */
+/** The replicas, the faulty ones among them, and the threshold of each kind of certificate. */
 export interface CollectedProofsOptions extends CertificatesOptions, Pick<Majorities, "fast"> {}
 
 /**
- * S2 and S3 of SBFT: behind every certificate that a correct replica shows there are all but c or a quorum that really signed,
- * and what enough have given their shares for is one value in each slot, whichever path it took. A signature that is ready when its
- * replica has left the view is given to nobody, and decides nothing.
+ * S2 and S3 of SBFT. Every certificate that a correct replica sends has real signatures of a quorum, or of
+ * all but c. In each slot, at most one value has enough shares, on either path. A signature that is finished
+ * after its replica has left the view is never sent, and does not count.
  */
 export class CollectedProofs implements Observer {
   readonly #options: CollectedProofsOptions;
@@ -73,9 +73,9 @@ export class CollectedProofs implements Observer {
   }
 
   /**
-   * A replica has executed what a slot holds. A collector may do so that alone has the certificate, of shares that it was given and
-   * of its own, which goes nowhere; and it may crash before that leaves it. That was in the newest view in which only its share is
-   * lacking: what it signed in an earlier one it may have dropped.
+   * Notes that a replica has executed a slot. A collector may execute with a certificate that includes its
+   * own unsent share, and crash before it sends that certificate. The share then counts in the newest view
+   * that lacks only this share, because the collector may have dropped its shares of earlier views.
    */
   executed(replica: ReplicaId, instance: InstanceId, seq: SequenceNumber): void {
     const tallies = [...(this.#tallies.get(`${instance} ${seq}`) ?? [])];

@@ -23,7 +23,7 @@ interface Value {
  */
 export class Counters implements Observer {
   readonly #options: CountersOptions;
-  /** What was certified at each value. */
+  /** The claims that were certified at each counter value. */
   readonly #spoken = new Map<string, Set<string>>();
   /** The highest value of each counter. */
   readonly #last = new Map<string, Value>();

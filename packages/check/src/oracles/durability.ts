@@ -13,7 +13,7 @@ export interface DiskPosition {
 export class Durability implements Observer {
   readonly #disk: (replica: ReplicaId) => DiskPosition;
   readonly #hasEmbeddedSigner: (replica: ReplicaId) => boolean;
-  /** By effect that waits: what must be durable first. */
+  /** By waiting effect: the write that must be durable first. */
   readonly #required = new WeakMap<Effect, number>();
   readonly #persisted = new Map<ReplicaId, number>();
 
@@ -26,7 +26,7 @@ export class Durability implements Observer {
   }
 
   asked(replica: ReplicaId, effect: Effect): void {
-    // It is appended right after this, as the next write.
+    // The record is appended directly after this call, as the next write.
     if (effect.type === "persist") this.#persisted.set(replica, this.#disk(replica).barrier() + 1);
     else this.#required.set(effect, this.#persisted.get(replica) ?? 0);
   }
@@ -41,7 +41,7 @@ export class Durability implements Observer {
     );
   }
 
-  /** What a crash lost is lost for good: nothing waits for it. */
+  /** After a crash, no effect waits for the lost writes. */
   crashed(replica: ReplicaId): void {
     this.#persisted.delete(replica);
   }

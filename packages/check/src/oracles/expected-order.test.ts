@@ -44,7 +44,7 @@ function open(...lists: Entry[][]): ExpectedOrder {
   return oracle;
 }
 
-test("what is certified is executed, in its order", () => {
+test("executing the certified entries in their order is no violation", () => {
   const oracle = open([reference(0, 1), reference(2, 1)], [], [reference(0, 2)]);
   expect(
     trippedBy(() => {
@@ -55,7 +55,7 @@ test("what is certified is executed, in its order", () => {
   ).toBeNull();
 });
 
-test("S4: an entry that is left out, or comes before its turn, is told of", () => {
+test("S4: an entry that is skipped or executed too early is reported", () => {
   const oracle = open([reference(0, 1), reference(2, 1)]);
   expect(trippedBy(() => oracle.grow(batch(1, 1, 2, value("2.1")), 0))).toBe("S4 mapping");
 });

@@ -13,18 +13,18 @@ export interface GenuineRequestsOptions {
   readonly clientAt: (address: number) => Digest | undefined;
   /** Whether the client's own key has signed it. */
   readonly isSigned: (message: Request | AssignRequest) => boolean;
-  /** By replica: hosts ask in their own names to be admitted again, and sign readings of their clocks. */
+  /** By replica: the key that signs its requests for admission and the readings of its clock. */
   readonly hostKeys: readonly Digest[];
   /** The same oracle of the previous epoch, whose requests stay valid. */
   readonly previous?: GenuineRequests | undefined;
 }
 
-/** What clients have really signed and sent: what replicas execute must be among it (S6). */
+/** The requests that clients have really signed and sent. Replicas may execute only these (S6). */
 export class GenuineRequests implements Observer {
   readonly #options: GenuineRequestsOptions;
   readonly #requests = new Set<Digest>();
   readonly #reassignments = new Set<string>();
-  /** What hosts have signed: by replica and digest. */
+  /** The requests that hosts have signed, by replica and digest. */
   readonly #byHosts = new Set<string>();
 
   constructor(options: GenuineRequestsOptions) {

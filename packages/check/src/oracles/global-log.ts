@@ -6,7 +6,7 @@ import type { Value } from "@destiny/core/wire/value";
 import type { Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
-/** One step of the one order, as the first correct replica executed it. */
+/** One step of the global order, as the first correct replica executed it. */
 export type LogEntry =
   | {
       readonly type: "batch";

@@ -25,7 +25,7 @@ const first = delivery(1, 0, request(ALICE, 1, { type: "put", key: 1, value: 7 }
 const other = delivery(1, 0, request(ALICE, 1, { type: "put", key: 1, value: 8 }));
 const second = delivery(2, 0, request(ALICE, 2, { type: "get", key: 1 }));
 
-test("S1: two replicas that execute different things at one place are told of", () => {
+test("S1: two replicas that execute different things at one place are reported", () => {
   const log = openLog();
   log.delivered(0, first);
   expect(trippedBy(() => log.delivered(1, first))).toBeNull();
@@ -61,7 +61,7 @@ test("S1: a slot ends after the same entries everywhere", () => {
   expect(trippedBy(() => log.checkpointed(1, 1))).toBe("S1 agreement");
 });
 
-test("what a faulty replica executes is nobody's business", () => {
+test("the executions of a faulty replica are not checked", () => {
   const log = openLog();
   log.delivered(0, first);
   expect(trippedBy(() => log.delivered(FAULTY, other))).toBeNull();
@@ -93,7 +93,7 @@ test("S11: a reply must be what one machine would answer, at the place where it 
   expect(trippedBy(() => model.replied(FAULTY, { ...right, results: stale }))).toBeNull();
 });
 
-test("where each client has its coordinator, nobody else's batches count", () => {
+test("with assigned coordinators, a request counts only in a batch of its client's coordinator", () => {
   const coordinator = (ALICE.charCodeAt(29) * 256 + ALICE.charCodeAt(30)) % 3;
   const options = {
     n: 3,

@@ -15,7 +15,7 @@ interface Identity {
   readonly seq: SequenceNumber | null;
 }
 
-/** What a request asks for: that a new subsystem takes the place of the one of an epoch. */
+/** A request that a new subsystem replace the one with a given boot epoch. */
 export interface AdmissionRequest {
   readonly replica: ReplicaId;
   readonly predecessor: number;
@@ -28,7 +28,7 @@ export interface AdmissionRequest {
 
 export interface MembershipsOptions {
   readonly n: number;
-  /** By replica: whose requests can admit its subsystem. */
+  /** By replica: the key that may request the admission of its subsystem. */
   readonly hostKeys: readonly Digest[];
   /** Boot epoch of the newest subsystem that the replica has really had. */
   readonly newest: (replica: ReplicaId) => number;
@@ -55,7 +55,7 @@ export class Memberships {
     ]);
   }
 
-  /** A cluster in which nobody is ever admitted again. */
+  /** The memberships of a cluster without readmissions. */
   static fixed(n: number): Memberships {
     return new Memberships({ n, hostKeys: [], newest: () => FIRST_EPOCH });
   }

@@ -5,7 +5,7 @@ import type { Parameters } from "@destiny/core/parameters";
 import type { Cause, Observer } from "../harness/observer.ts";
 import { demand } from "./violation.ts";
 
-/** What a replica says of what it holds. */
+/** A replica's own account of the data that it keeps. */
 export interface Holdings {
   readonly queuedBytes: number;
   readonly clients: number;
@@ -30,7 +30,7 @@ export interface MemoryOptions {
   readonly holdings: (replica: ReplicaId) => Holdings;
 }
 
-/** One event in so many is looked at. */
+/** The oracle checks one in this many events. */
 const PERIOD = 32;
 /** Timers of one instance, and of the layers around all of them. */
 const TIMERS_EACH = 8;

@@ -31,7 +31,7 @@ const both = [
   { seq: 5, digest: B },
 ];
 
-test("S8: a view that leaves out what an earlier view certified, or has another value there, is told of", () => {
+test("S8: a new view that omits or replaces a value certified in an earlier view is reported", () => {
   expect(trippedBy(() => open().sent(parcel(0, 1, opening(2, both))))).toBeNull();
   expect(trippedBy(() => open().sent(parcel(0, 1, opening(2, both.slice(1)))))).toBe(
     "S8 new-view completeness",
@@ -40,7 +40,7 @@ test("S8: a view that leaves out what an earlier view certified, or has another 
   expect(trippedBy(() => open().sent(parcel(0, 1, opening(2, another))))).toBe("S8 new-view completeness");
 });
 
-test("what its checkpoint covers, and what was certified in its own view or later, it need not propose", () => {
+test("a new view may omit slots that its checkpoint covers, or that were certified in that view or later", () => {
   expect(trippedBy(() => open().sent(parcel(0, 1, opening(2, both.slice(1), 4))))).toBeNull();
   expect(trippedBy(() => open().sent(parcel(0, 1, opening(1, both.slice(0, 1)))))).toBeNull();
 });

@@ -6,7 +6,7 @@ import type { Observer } from "../harness/observer.ts";
 import { hex, u48, viewOf } from "./read-bytes.ts";
 import { demand } from "./violation.ts";
 
-/** What a NewView of either family says, as far as the oracle reads it. */
+/** The fields that the oracle reads from a NewView of either family of protocols. */
 interface Opening extends Message {
   readonly view: View;
   readonly digest?: Digest;

@@ -36,7 +36,7 @@ test("a protocol that counts votes has decided what a replica logs and then exec
   expect(trippedBy(() => execute(1, vote(DECIDED, B)))).toBe("S2 one certified value");
 });
 
-test("only a protocol with messages of its own is told how the checker learns of decisions", () => {
+test("only a user's protocol gets advice on how the checker learns of decisions", () => {
   expect(adviceOnDecisions(TABLE)).toContain('log: "proof"');
   expect(adviceOnDecisions({ 3: TABLE[ACCEPT] })).toBe("");
 });

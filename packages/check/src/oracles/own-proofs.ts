@@ -60,7 +60,10 @@ export class OwnProofs implements Observer {
   }
 }
 
-/** What a user is told when a slot executes without a decision that the checker can read; empty for a built-in protocol. */
+/**
+ * The advice for a user when a slot executes without a decision that the checker can read; empty for a
+ * built-in protocol.
+ */
 export function adviceOnDecisions(messages: MessageTable): string {
   if (Object.keys(messages).every((kind) => Number(kind) < OWN_MESSAGE_KINDS.first)) return "";
   return (

@@ -20,7 +20,7 @@ const departure = (view: number): Claim => ({
   message: Uint8Array.of(view),
 });
 
-test("S9: a counter that certifies two messages at one value, or goes back, is told of, whoever owns it", () => {
+test("S9: a counter that certifies two messages at one value, or goes back, is reported, whoever owns it", () => {
   const oracle = new Counters({ faulty: new Set([0]), durable: () => [] });
   oracle.signed(signed(0, slot(1, 0, 5, A)));
   expect(trippedBy(() => oracle.signed(signed(0, slot(1, 0, 5, A))))).toBeNull();
@@ -90,12 +90,12 @@ test.each([
   ["view", { executed: 5, instances: [{ instance: 0, view: 1, low: 3, primary: 0 }] }],
   ["watermark", { executed: 5, instances: [{ instance: 0, view: 2, low: 2, primary: 0 }] }],
   ["execution", { executed: 4, instances: [{ instance: 0, view: 2, low: 3, primary: 0 }] }],
-])("S7: a %s that goes back is told of", (_what, next) => {
+])("S7: a %s that goes back is reported", (_what, next) => {
   position = next;
   expect(trippedBy(() => views.stepped(0))).toBe("S7 view monotonicity");
 });
 
-test("S7: a replica starts again where its log takes it, but not before the view that it told others it left for", () => {
+test("S7: a restarted replica may go back to its log's position, but not below a view change that it announced", () => {
   views.sent(parcel(0, 0, { kind: MessageKind.ViewChange, sender: 0, to: 4 }));
   views.started(0);
   position = { executed: 0, instances: [{ instance: 0, view: 4, low: 0, primary: 0 }] };
@@ -105,7 +105,7 @@ test("S7: a replica starts again where its log takes it, but not before the view
   expect(trippedBy(() => views.stepped(0))).toBe("S7 view monotonicity");
 });
 
-test("S7: who has left a view gives no new vote in it, and may repeat an old one", () => {
+test("S7: a replica that has left a view may repeat an old vote there, but give no new one", () => {
   const vote = (seq: number): Vote =>
     new Vote({ kind: MessageKind.PbftCommit, view: 2, seq, digest: A, share: new Uint8Array(0) });
   views.sent(parcel(0, 0, vote(7)));
@@ -114,7 +114,7 @@ test("S7: who has left a view gives no new vote in it, and may repeat an old one
   expect(trippedBy(() => views.sent(parcel(0, 0, vote(8))))).toBe("S7 view monotonicity");
 });
 
-test("S14: what grows beyond what is declared is told of", () => {
+test("S14: memory above the declared bound is reported", () => {
   const parameters = { intakeBytesMax: 10, clientsMax: 2, orderWindow: 4, disseminationWindow: 4 };
   const instances = [{ instance: 0, low: 1, decided: 5 }];
   const fine = { queuedBytes: 10, clients: 2, timers: 4, instances, records: [20] };

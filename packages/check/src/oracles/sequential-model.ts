@@ -42,7 +42,7 @@ export interface SequentialModelOptions {
   /** Whether a client really made this request. */
   readonly isGenuine: (request: Request) => boolean;
   readonly isRequested: (reassignment: { client: Digest; coordinator: ReplicaId; nonce: number }) => boolean;
-  /** Who is admitted again; nobody if absent. */
+  /** The readmissions of subsystems; none if absent. */
   readonly members?: Memberships;
   /** Whether the approval's key has really signed the replacement with this digest; no key has if absent. */
   readonly isApproval?: (approval: Approval, replacement: Digest) => boolean;

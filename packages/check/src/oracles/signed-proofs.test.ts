@@ -14,7 +14,7 @@ const A = digest("a");
 const B = digest("b");
 const NOTHING = new Uint8Array(0);
 const S3 = "S3 certificate soundness";
-/** Of instance 1 in view 0 replica 1 is the primary, and replica 3 is faulty. */
+/** Replica 1 is the primary of instance 1 in view 0, and replica 3 is faulty. */
 const AT = { view: 0, seq: 5, digest: A };
 
 function open(): { readonly votes: VoteLedger; readonly oracle: SignedProofs } {
@@ -43,7 +43,7 @@ const proposal = (): Proposal =>
     evidence: [],
   });
 
-test("S3: a header that its primary never signed is told of, passed on too", () => {
+test("S3: a header that its primary never signed is reported, also when it is relayed", () => {
   const { oracle } = open();
   oracle.signed(signed(1, header(B)));
   oracle.signed(signed(0, header()));
@@ -91,7 +91,7 @@ test("S3: a correct replica states that it sent Commit only when it did, and evi
   expect(trippedBy(() => oracle.sent(parcel(0, 1, evidence(0, 3))))).toBeNull();
 });
 
-test("S3: a NewView is its primary's, and so is every header that it selects", () => {
+test("S3: a NewView and each header that it selects need the primary's signature", () => {
   const { oracle } = open();
   const opening = (): PbftNewView => {
     const selections = [{ seq: 5, digest: A, certificate: NOTHING }];

@@ -23,9 +23,9 @@ const Tag = { PrePrepare: 0x5050, Prepare: 0x5052, Commit: 0x434f, NewView: 0x4e
 
 const SIGNATURE_BYTES = 64;
 
-/** What a signature in PBFT is about. */
+/** The subject of a signature in PBFT. */
 interface Subject extends SlotDigest {
-  /** Of headers alone. */
+  /** Only headers have an extension. */
   readonly extension?: number;
 }
 
@@ -88,7 +88,7 @@ export class SignedProofs implements Observer {
     this.#lookAtHeader(instance, proposal, signer);
   }
 
-  /** Its primary has signed it, unless it names somebody else. */
+  /** Checks that the view's primary has signed the header, unless the header names another signer. */
   #lookAtHeader(instance: InstanceId, header: Subject, named: ReplicaId | null = null): void {
     const signer = named ?? this.#primaryOf(instance, header.view);
     this.#demand(
@@ -102,7 +102,7 @@ export class SignedProofs implements Observer {
     if (certificate.length === 0 && votes.length === 0) return;
     this.#lookAtHeader(instance, subject);
     const primary = this.#primaryOf(instance, subject.view);
-    // Its header is the primary's Prepare.
+    // The header counts as the primary's Prepare.
     const signers = new Set([primary]);
     for (const { signer } of votes) {
       if (this.#hasSigned(instance, signer, Tag.Prepare, subject)) signers.add(signer);

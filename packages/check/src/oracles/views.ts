@@ -20,8 +20,8 @@ export interface ViewsOptions {
   readonly n: number;
   readonly faulty: ReadonlySet<ReplicaId>;
   /**
-   * Whether votes are what trusted counters certify. That none is given after leaving a view is the counters' own promise then, and an
-   * old one may be shown at any time.
+   * Whether trusted counters certify the votes. The counters then prevent new votes in a view that was left,
+   * and an old vote may be sent at any time.
    */
   readonly trusted: boolean;
   readonly position: (replica: ReplicaId) => Position;
@@ -37,7 +37,10 @@ interface Known {
   executed: SequenceNumber;
   readonly views: View[];
   readonly lows: SequenceNumber[];
-  /** By instance: the view that it told others it left for. Survives crashes: others know. */
+  /**
+   * By instance: the view of the replica's last announced view change. It binds the replica after a crash
+   * too.
+   */
   readonly leftFor: Map<InstanceId, View>;
 }
 
@@ -65,7 +68,7 @@ export class Views implements Observer {
     this.#known.set(replica, { executed: 0, views: [], lows: [], leftFor });
   }
 
-  /** What was on its disk, it knows no more; its new subsystem has promised nothing. */
+  /** Forgets the replica's views, because it has lost its disk and its new subsystem has promised nothing. */
   wiped(replica: ReplicaId): void {
     this.#known.delete(replica);
   }

@@ -7,12 +7,12 @@ import { Memberships } from "./memberships.ts";
 import { hex, u48, viewOf } from "./read-bytes.ts";
 import { demand } from "./violation.ts";
 
-/** What a slot's votes are for. */
+/** The subject of a slot's votes. */
 export interface Ballot extends SlotContent {
   readonly instance: InstanceId;
 }
 
-/** Who votes for exactly this. */
+/** The replicas that have voted for one ballot. */
 interface Tally {
   readonly ballot: Ballot;
   readonly voters: Set<ReplicaId>;
@@ -27,9 +27,9 @@ interface Slot {
 export type CertifiedSlot = Pick<Ballot, "seq" | "view" | "digest">;
 
 /**
- * S2: at most one value per slot has a quorum behind it, in whatever view. Counted are votes as they were really given, by
- * trusted subsystems or by messages sent, lost ones too: a quorum that nobody has collected yet is one all the same. A
- * subsystem's counts in views of configurations that have it.
+ * S2: at most one value per slot has a quorum, across all views. Every vote counts that a trusted subsystem
+ * has signed or a replica has sent, even if it is lost or never collected. A subsystem's vote counts only in
+ * views of configurations that include this subsystem.
  */
 export class VoteLedger implements Observer {
   readonly #n: number;
@@ -40,7 +40,7 @@ export class VoteLedger implements Observer {
   readonly #trusted: boolean;
   certifiedSlots = 0;
   readonly #members: Memberships;
-  /** Votes in views of configurations that the log has not come to: nobody can say yet whether they count. */
+  /** Votes in configurations that the log has not reached, so it is not yet known whether they count. */
   readonly #early: Signed[] = [];
 
   /** `trusted`: whether votes are what subsystems sign; else they are messages. */
@@ -116,8 +116,9 @@ export class VoteLedger implements Observer {
   }
 
   /**
-   * The same, for a replica that has executed it. Where votes are messages, its own may be missing: what followed from it was
-   * durable, and it crashed before the vote had left. That was in the newest view in which only its vote is lacking.
+   * The certified value, for a replica that has executed the slot. Where votes are messages, that replica may
+   * have crashed after logging the decision and before sending its vote. The vote then counts in the newest
+   * view that lacks only this vote.
    */
   certifiedTo(replica: ReplicaId, instance: InstanceId, seq: SequenceNumber): Digest | null {
     const certified = this.certified(instance, seq);

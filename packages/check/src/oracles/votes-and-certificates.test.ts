@@ -12,7 +12,7 @@ const A = digest("a");
 const B = digest("b");
 const NOTHING = new Uint8Array(0);
 
-test("S2: a second value with a quorum behind it, in whatever view, is told of", () => {
+test("S2: a second value with a quorum behind it, in whatever view, is reported", () => {
   const votes = new VoteLedger(3, 2);
   votes.signed(signed(0, slot(1, 0, 5, A)));
   votes.signed(signed(0, slot(1, 0, 5, A)));
@@ -23,7 +23,7 @@ test("S2: a second value with a quorum behind it, in whatever view, is told of",
   expect(trippedBy(() => votes.signed(signed(1, slot(1, 3, 5, B))))).toBe("S2 one certified value");
 });
 
-test("S2: votes of different views, slots or instances are no quorum, and the same value again is none that matters", () => {
+test("S2: votes of different views, slots or instances form no quorum, and a second quorum for the same value is allowed", () => {
   const votes = new VoteLedger(3, 2);
   votes.signed(signed(0, slot(1, 0, 5, A)));
   votes.signed(signed(1, slot(1, 1, 5, A)));
@@ -45,7 +45,7 @@ test("S2: votes without a counter are counted as they are sent, lost ones too", 
   expect(trippedBy(() => votes.sent(parcel(3, 1, commit(1, B))))).toBe("S2 one certified value");
 });
 
-test("S5: who executes has voted, though it may have crashed before its vote was sent; for others that proves nothing", () => {
+test("S5: an executing replica's unsent vote counts for that replica, and for no other", () => {
   const votes = new VoteLedger(4, 3, undefined, false);
   const commit = new Vote({ kind: MessageKind.PbftCommit, view: 0, seq: 5, digest: A, share: NOTHING });
   votes.sent(parcel(0, 1, commit));
@@ -55,7 +55,7 @@ test("S5: who executes has voted, though it may have crashed before its vote was
   expect(votes.certifiedTo(2, 1, 5)).toBe(A);
 });
 
-test("S5: what a subsystem signs is counted as it is signed: there no vote can be missing, whatever a liar sends", () => {
+test("S5: a signer's votes count when they are signed, so no missing vote is assumed", () => {
   const votes = new VoteLedger(3, 2);
   votes.signed(signed(0, slot(1, 0, 5, A)));
   votes.sent(
@@ -93,7 +93,7 @@ function openCertificates(): { readonly votes: VoteLedger; readonly oracle: Cert
   };
 }
 
-test("S3: a commit certificate that too few have signed is told of, unless a faulty replica sends it", () => {
+test("S3: a commit certificate that too few have signed is reported, unless a faulty replica sends it", () => {
   const { votes, oracle } = openCertificates();
   const fields = { kind: MessageKind.Commit, view: 0, seq: 5, digest: A, extension: 0, aggregate: NOTHING };
   votes.signed(signed(0, slot(1, 0, 5, A)));
@@ -105,7 +105,7 @@ test("S3: a commit certificate that too few have signed is told of, unless a fau
   expect(trippedBy(() => oracle.sent(parcel(0, 1, new Certificate(fields))))).toBeNull();
 });
 
-test("S3: a proposal that its primary never certified is told of", () => {
+test("S3: a proposal that its primary never certified is reported", () => {
   const { votes, oracle } = openCertificates();
   const fields = {
     kind: MessageKind.Prepare,
@@ -134,7 +134,7 @@ test("S3: proofs of executions and checkpoints need f + 1 that signed just that"
   expect(trippedBy(() => oracle.sent(parcel(0, 1, checkpoint)))).toBe("S3 certificate soundness");
 });
 
-test("S10: two correct replicas that sign different states after one slot are told of", () => {
+test("S10: two correct replicas that sign different states after one slot are reported", () => {
   const oracle = new CheckpointRoots(new Set([2]));
   oracle.signed(signed(0, { type: "checkpoint", seq: 5, root: A }));
   expect(trippedBy(() => oracle.signed(signed(2, { type: "checkpoint", seq: 5, root: B })))).toBeNull();

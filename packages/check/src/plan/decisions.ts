@@ -7,7 +7,7 @@ export interface Span {
   readonly until: Micros;
 }
 
-/** One thing that happens in a run and that could be left out. Times count from the start of the run. */
+/** An event of a run that shrinking may remove. Times count from the start of the run. */
 export type Decision =
   | CommandDecision
   | ConnectDecision
@@ -114,7 +114,7 @@ export interface CrashDecision extends Mishap<"crash"> {
     readonly count: number;
     readonly side: "before" | "after";
   } | null;
-  /** Writes that had become durable although nobody was told. */
+  /** The number of writes that became durable without being acknowledged. */
   readonly kept: number;
 }
 
@@ -221,15 +221,15 @@ export interface IntruderDecision extends Mishap<"intruder"> {
 
 /** A fault after which a replica counts among the f faulty replicas that the protocol tolerates. */
 export type FaultyDecision =
-  /** It stops for good. */
+  /** The replica stops for good. */
   | Mishap<"dead">
-  /** It loses its disk: a corrupt record was found, say, and the operator wiped it. */
+  /** The replica loses its disk, as when an operator wipes it after a corrupt record. */
   | (Mishap<"wipe"> & { readonly downMicros: Micros })
-  /** It falls back to what it was at `from`: its disk, its trusted subsystem, or both. */
+  /** The replica's disk, its trusted subsystem, or both return to their state at `from`. */
   | (Mishap<"rollback"> & { readonly what: "disk" | "subsystem" | "both"; readonly from: Micros })
-  /** Its host has a copy of its trusted subsystem, as it is at `at`, and may ask either. */
+  /** The host copies its trusted subsystem at `at`, and may then use either copy. */
   | Mishap<"clone">
-  /** It restarts, and some of its log comes back with another content, unnoticed; of its saved pages too, if `pages`. */
+  /** The replica restarts with undetected corruption in its log, and with `pages` also in its saved pages. */
   | (Mishap<"rot"> & {
       readonly downMicros: Micros;
       readonly rate: number;
@@ -265,7 +265,7 @@ const FAULTY: readonly Decision["kind"][] = [
   "intruder",
 ];
 
-/** What makes replicas faulty in a run of these decisions. */
+/** Selects the decisions that make a replica faulty. */
 function faultsIn(decisions: readonly Decision[]): readonly FaultyDecision[] {
   return decisions.filter((decision): decision is FaultyDecision => FAULTY.includes(decision.kind));
 }

@@ -5,7 +5,7 @@ import { type DrawContext, shuffled } from "./plan.ts";
 /** Chance that a seed has faulty replicas at all. */
 const FAULTY = 0.6;
 
-/** Who is faulty, at most f of them, and how. */
+/** Draws at most f faulty replicas, and their faults. */
 export function drawFaulty(context: DrawContext): Decision[] {
   const { random, n, maxFaulty } = context;
   if (!random.chance(FAULTY) || maxFaulty === 0) return [];
@@ -37,8 +37,8 @@ const MISREMEMBERS = 0.2;
 const EQUIVOCATING = ["equivocator", "forger"];
 
 /**
- * A replica that remembers wrongly: its disk or its trusted subsystem falls back, somebody has copied the subsystem, or its log
- * rots and nobody notices. It is one of those that are faulty anyway, or one more of the f.
+ * Draws a fault of memory: a rollback of disk or subsystem, a copied subsystem, or undetected corruption of
+ * the log. The replica is faulty already, or becomes one of the f faulty ones.
  */
 export function drawMemory(context: DrawContext, faulty: ReadonlySet<ReplicaId>): Decision[] {
   const { random, maxFaulty, n } = context;
@@ -98,7 +98,7 @@ export function drawLosses(context: DrawContext, faults: readonly Decision[]): D
   return [...losses, ...lost.map((replica) => drawLoss(replica, context, false))];
 }
 
-/** What else is wrong with a replica may be about its subsystem. */
+/** Whether a replica's only faults are Byzantine behaviour. Other faults may affect its subsystem. */
 function isOnlyByzantine(replica: ReplicaId, faults: readonly Decision[]): boolean {
   return faults.every(
     (fault) => !("replica" in fault) || fault.replica !== replica || fault.kind === "byzantine",

@@ -4,7 +4,7 @@ import { type DrawContext, shuffled } from "./plan.ts";
 /** Chance that a kind of fault is on in a seed. */
 const ON = 0.35;
 
-/** What the network does wrong. */
+/** Draws the faults of the network. */
 export function drawNetwork(context: DrawContext): Decision[] {
   const { random } = context;
   const kinds = [1, 2, 3, 4, 5, 6, 7, 8].map((concern) => random.fork(concern));
@@ -53,7 +53,7 @@ function drawKind(kind: number, context: DrawContext): NetworkDecision[] {
   }
 }
 
-/** One link, or all that leave a replica: enough for votes, tight for batches. */
+/** Limits one link, or all links from a replica, to a rate that suffices for votes and hardly for batches. */
 function drawThinLinks(context: DrawContext): NetworkDecision[] {
   const { random, n } = context;
   return Array.from({ length: 1 + random.below(2) }, () => {

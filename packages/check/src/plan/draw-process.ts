@@ -8,7 +8,7 @@ const ON = 0.35;
 /** Which effect it is that a crash comes at. */
 const COUNT_MAX = 12;
 
-/** What goes wrong with processes, disks and clocks of replicas that count as correct. */
+/** Draws faults of processes, disks and clocks, after which a replica still counts as correct. */
 export function drawProcess(context: DrawContext): Decision[] {
   const kinds = [drawCrashes, drawBoundaryCrashes, drawOutage, drawPauses, drawDisks, drawSkews];
   return kinds.flatMap((draw, concern) => {

@@ -128,7 +128,7 @@ function drawByzantineClients({ random, n, clientBehaviours, troubleMicros }: Dr
 /** Few keys, so that clients meet on them. */
 const KEYS = 6;
 
-/** What clients submit, and when. */
+/** Draws the clients' commands and their times. */
 function drawCommands({ random, troubleMicros }: DrawContext, clients: number): Decision[] {
   const decisions: Decision[] = [];
   const keys = 1 + random.below(KEYS);

@@ -74,7 +74,7 @@ export interface StepCrashDecision {
   readonly step: Step;
   readonly victims: "first" | "each" | "all";
   readonly downMicros: Micros;
-  /** Writes that had become durable although nobody was told. */
+  /** The number of writes that became durable without being acknowledged. */
   readonly kept: number;
 }
 

@@ -52,7 +52,7 @@ export function readOperation(operation: Uint8Array): ReadOperation | null {
   return value === null || end !== operation.length ? null : { tag, key, value };
 }
 
-/** Its length, then its bytes, to the end. */
+/** Reads a value's length and then its bytes, which end the input. */
 function readValue(bytes: DataView, at: number): Uint8Array | null {
   if (at + 4 > bytes.byteLength) return null;
   const length = bytes.getUint32(at, true);

@@ -8,8 +8,8 @@ import type { MeshOptions } from "@destiny/simulator/network/mesh";
 import type { Decision } from "./decisions.ts";
 
 /**
- * One run, as data: what it does follows from the plan alone, on whatever machine. Everything that can be left out to find
- * out whether it matters is a decision; the rest is the setup in which they play.
+ * The data that determines a run on every machine. The decisions are the parts that shrinking may remove, and
+ * the rest is the setup.
  */
 export interface Plan {
   /** Name of the protocol, for people: the runner is given the protocol itself. */
@@ -18,7 +18,7 @@ export interface Plan {
   readonly seed: number;
   readonly parameters: Partial<Parameters>;
   readonly delays: Delays;
-  /** What a message takes between any two parties: from `min` up to, but not including, `max`. */
+  /** A message's delay between any two parties: from `min` up to, but not including, `max`. */
   readonly latency: { readonly min: Micros; readonly max: Micros };
   /** Absent in stored plans whose replicas measure no links, and whose clients send no inquiries. */
   readonly links?: MeshOptions;
@@ -30,7 +30,7 @@ export interface Plan {
   readonly overTheWire: boolean;
   /** How long clients wait before they do more; doubles. */
   readonly retryMicros: Micros;
-  /** By client: whose it is at first. */
+  /** By client: its first coordinator. */
   readonly homes: readonly ReplicaId[];
   /** When the trouble ends: from here on every fault is over but those of faulty replicas. */
   readonly troubleMicros: Micros;
@@ -53,7 +53,7 @@ export interface LogPlan extends LogSizes {
   readonly hasCounters: boolean;
 }
 
-/** What a seed is to be a plan for. */
+/** The options with which a plan is drawn from a seed. */
 export interface DrawOptions {
   readonly protocol: string;
   readonly kind: "byzantine" | "hybrid";
@@ -69,7 +69,7 @@ export interface DrawOptions {
   readonly permanent: boolean;
 }
 
-/** What the parts of a plan are drawn from. */
+/** The inputs for drawing the parts of a plan. */
 export interface DrawContext extends DrawOptions {
   readonly maxFaulty: number;
   readonly troubleMicros: Micros;

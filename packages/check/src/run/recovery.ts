@@ -30,9 +30,9 @@ export function heal(harness: Harness): void {
 }
 
 /**
- * L1, L10 and L2: every command is answered in time; whoever lost its trusted subsystem votes again, and is enough to go on with
- * once others are silent; and then all correct replicas come to the same state. Then there is nothing left to do, and `onRest` is
- * told so.
+ * Checks L1, L10 and L2: every command is answered in time; a replica that lost its trusted subsystem votes
+ * again, also when a quorum needs that vote; and all correct replicas reach the same state. Calls `onRest`
+ * when no work is left.
  */
 export function recover(harness: Harness, onRest: () => void, applications: Applications | null): void {
   const { world } = harness;
@@ -117,9 +117,9 @@ function describe(harness: Harness): string {
 }
 
 /**
- * Makes those that were admitted again needed: as many others are stopped as may still be faulty, so that all who are left make up
- * a quorum only together, and every client asks for something. The same is done after a change of epoch.
- * Returns who was stopped; null in the first epoch if nobody was admitted again.
+ * Makes every quorum need the readmitted replicas: stops as many others as may still be faulty, and lets
+ * every client submit a command. Does the same after a change of epoch. Returns the stopped replicas; null in
+ * the first epoch if no replica was readmitted.
  */
 function needReadmitted(harness: Harness): readonly ReplicaId[] | null {
   const { faults, faulty, clients, majorities } = harness;

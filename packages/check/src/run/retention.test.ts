@@ -11,7 +11,7 @@ import { run } from "./run.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
-/** Of one sender and one slot: a vote of each kind that a flooder sends. */
+/** For one sender and one slot, a replica keeps one vote of each kind that a flooder sends. */
 const KEPT_PER_SLOT = 3;
 
 setFlagsFromString("--expose-gc");
@@ -27,7 +27,7 @@ async function flood(name: string, seed: number): Promise<{ received: number; ke
     { kind: "byzantine", replica: 3, behaviour: "flooder", from: 0, seed },
   ];
   const received: WeakRef<object>[] = [];
-  // It lives on: what its replicas hold must be found.
+  // Keeps each harness alive, so that the garbage collector does not free its replicas' data.
   const harnesses: Harness[] = [];
   const { finding } = run({
     plan: { ...plan, overTheWire: true, decisions },
@@ -53,7 +53,7 @@ async function flood(name: string, seed: number): Promise<{ received: number; ke
 }
 
 test.each(["destiny", "single-pbft"])(
-  "S14, as the garbage collector finds it: %s keeps of what a flooder sends what its windows have room for",
+  "S14: under a flood, the messages that survive garbage collection in %s fit into its windows",
   async (name) => {
     const { received, kept, most } = await flood(name, 5);
     expect(received).toBeGreaterThan(5 * most);

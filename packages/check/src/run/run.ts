@@ -26,7 +26,7 @@ import { demandServiceAfterBurst } from "./after-burst.ts";
 import { heal, recover } from "./recovery.ts";
 import { Tally } from "./tally.ts";
 
-/** What an oracle saw. */
+/** A violation that an oracle has found. */
 export interface Finding {
   readonly oracle: OracleName;
   readonly message: string;
@@ -36,7 +36,7 @@ export interface Finding {
 }
 
 export interface RunResult {
-  /** What must not be. */
+  /** The violation; null if there was none. */
   readonly finding: Finding | null;
   /** A trusted subsystem that broke its rules, because the plan says so, was seen at it: nothing is promised from there on. */
   readonly sighting: Finding | null;
@@ -62,7 +62,7 @@ export function isOfNetwork(decision: Decision): decision is NetworkDecision {
 export interface RunOptions {
   readonly plan: Plan;
   readonly protocol: Protocol;
-  /** Who else is to watch; none if absent. */
+  /** Makes further observers of the run. */
   readonly watchers?: (harness: Harness) => readonly Observer[];
   readonly probe?: Probe;
 }
@@ -129,7 +129,7 @@ export function findingOf(harness: Harness, play: () => void): Pick<RunResult, "
   }
 }
 
-/** Hybrid protocols rely on trusted subsystems. One that the plan breaks under its owner may only be seen at it. */
+/** Whether a finding is expected, because the plan itself breaks a trusted subsystem. */
 function isForeseen(harness: Harness, { oracle, untrusted }: Violation): boolean {
   const { plan, faults } = harness;
   if (hasOwnSigner(harness)) return oracle !== "S1 agreement";

@@ -1,4 +1,4 @@
-/** What a run, or a campaign, came to in numbers. Plain data underneath, so that processes can exchange it. */
+/** The counts of a run or a campaign. They are stored as plain data, so that processes can exchange them. */
 export class Tally {
   readonly counts: Record<string, number>;
   readonly faults: Record<string, number>;

@@ -30,7 +30,7 @@ export interface Decision {
 /** Judges fresh proposals in place of the layer above. */
 export type Judge = (seq: SequenceNumber, text: string) => Verdict;
 
-/** What the cluster wants to know of an instance. */
+/** The reports of an instance that the cluster observes. */
 interface Told {
   readonly window: number;
   readonly told: (self: ReplicaId, decision: Decision) => void;
@@ -42,9 +42,9 @@ class LoneAgreement implements Driven {
   readonly agreement: Agreement;
   readonly decisions: Decision[] = [];
   readonly proposals: Decision[] = [];
-  /** What the instance told the layer above of its views, in order. */
+  /** The views that the instance has reported to the layer above, in order. */
   readonly standings: Standing[] = [];
-  /** How often it told the layer above that it left a view. */
+  /** How often the instance has reported that it left a view. */
   departures = 0;
   /** Pairs of proposals that it found to contradict each other. */
   readonly contradictions: (readonly [Proposal, Proposal])[] = [];
@@ -127,7 +127,7 @@ export interface AgreementClusterOptions {
 
 /** Replicas that run one instance of an agreement and nothing else, on the simulator. */
 export class AgreementCluster extends SimulatedCluster {
-  /** What each replica's layer above says to fresh proposals. */
+  /** The verdict of each replica's layer above on a new proposal. */
   judge: (self: ReplicaId, seq: SequenceNumber, text: string) => Verdict = () => Verdict.Accept;
   readonly #protocol: AgreementProtocol;
   readonly #window: number;
@@ -173,12 +173,12 @@ export class AgreementCluster extends SimulatedCluster {
     return this.#life(self).agreement;
   }
 
-  /** What the instance told the layer above since its last start, in the order in which it did. */
+  /** The decisions that the instance has reported since its last start, in order. */
   decisions(self: ReplicaId): readonly Decision[] {
     return this.#life(self).decisions;
   }
 
-  /** The certified proposals that it was told of since its last start. */
+  /** The certified proposals that the instance has reported since its last start. */
   proposals(self: ReplicaId): readonly Decision[] {
     return this.#life(self).proposals;
   }

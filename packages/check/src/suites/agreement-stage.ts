@@ -5,7 +5,7 @@ import type { Message, MessageKind, Vote } from "@destiny/core/wire/messages";
 import { AgreementCluster } from "./agreement-cluster.ts";
 import { expect } from "./expect.ts";
 
-/** What the suite must know of a protocol to break it. */
+/** The protocol's messages that the suite needs in order to inject faults. */
 export interface AgreementWords {
   /** The proposal, the share of a replica, and the certificate that decides. */
   readonly proposal: MessageKind;
@@ -38,7 +38,7 @@ export const WINDOW = 24;
 /** Slots of it that a primary proposes in. */
 export const ROOM: number = proposalWindowOf(WINDOW);
 
-/** So many values from this one on, as the suites have them proposed. */
+/** The `count` values from number `first` on that the suites propose. */
 export function texts(count: number, first = 1): string[] {
   return Array.from({ length: count }, (_, i) => `value ${first + i}`);
 }
@@ -51,7 +51,7 @@ export function expectEverywhere(cluster: AgreementCluster, log: readonly string
   }
 }
 
-/** One protocol in clusters of several sizes: where the tests of a suite are put on. */
+/** Makes clusters of one protocol in several sizes, for the tests of a suite. */
 export class AgreementStage {
   readonly protocol: AgreementProtocol;
   readonly faultModel: (n: number) => FaultModel;

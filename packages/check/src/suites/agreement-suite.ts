@@ -217,7 +217,7 @@ export function agreementTests(
   return stage.tests;
 }
 
-/** What holds of shares that are collected: they are checked together, and cost whoever sends bad ones. */
+/** Tests that collected shares are verified together, and that bad shares cost only their sender. */
 function sharesSuite(stage: AgreementStage, words: AgreementWords): void {
   const contract = stage.contract.bind(stage);
   const shareOf = words.share ?? ((fields) => new Vote({ kind: words.vote, ...fields }));

@@ -60,7 +60,7 @@ export function recoverySuite(stage: AgreementStage, words: AgreementWords): voi
   });
 
   contract("with all collectors of rank below f silent every slot still commits", (cluster, { f }) => {
-    // Faulty: they propose and sign, but give nobody a certificate, and answer no pull.
+    // The faulty replicas propose and sign, but send no certificate and answer no pull.
     const silent = (from: number, kind: MessageKind, to: number): boolean =>
       from < f && to >= f && kind !== words.proposal && !(kind === words.vote && from !== 0);
     cluster.drop(({ from, to, message }) => silent(from, message.kind, to));

@@ -6,12 +6,12 @@ import type { AgreementCluster } from "./agreement-cluster.ts";
 import { AgreementStage, type SuiteTest, texts } from "./agreement-stage.ts";
 import { expect } from "./expect.ts";
 
-/** What the suite must know of a protocol to break its view changes. */
+/** The protocol's messages that the suite needs in order to disturb view changes. */
 export interface ViewChangeWords {
   readonly proposal: MessageKind;
-  /** What a backup sends when it accepts a proposal, in every phase. */
+  /** The messages of all phases with which a backup accepts a proposal. */
   readonly votes: readonly MessageKind[];
-  /** What tells others that a slot is decided. */
+  /** The messages that announce a slot's decision. */
   readonly decisions: readonly MessageKind[];
   /** Opens a view. */
   readonly newView: MessageKind;
@@ -60,7 +60,7 @@ function expectEqualStandings(cluster: AgreementCluster): void {
   }
 }
 
-/** Whoever left alone must be followed: the layer above sees to that, in time everywhere (dqbft.md 8). */
+/** Makes all replicas follow one that has left its view alone, as the layer above would (dqbft.md 8). */
 function unite(cluster: AgreementCluster): void {
   const alive = cluster.replicas.filter((replica) => cluster.alive(replica));
   const newest = Math.max(...alive.map((replica) => cluster.agreement(replica).view));

@@ -45,7 +45,7 @@ test("a line for each opinion where they do not, the furthest view first", () =>
   expect(lines[5]).toEqual(["D1", "3", "1", "on probation, 4 slots left", "10", "-", "all"]);
 });
 
-test("an instance whose primary does not answer is told of, even if nobody waits for it", () => {
+test("an instance whose primary does not answer is reported, even if nobody waits for it", () => {
   const text = instanceTable([report(0, 3, {}), report(2, 3, {})]);
   expect(text).toMatch(/^D1 +0 +1 +replica 1 does not answer /m);
   expect(text).toMatch(/^D0 +0 +0 +serving /m);

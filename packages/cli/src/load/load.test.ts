@@ -16,7 +16,7 @@ test.each([3, 5, 7])(
   },
 );
 
-test("clients of another name have other keys, of the same name the same", () => {
+test("the keys of load clients follow from their name", () => {
   const [one] = clientSeeds("one", 1, 3);
   expect(clientSeeds("one", 1, 3)).toEqual([one]);
   expect(clientSeeds("two", 1, 3)).not.toEqual([one]);

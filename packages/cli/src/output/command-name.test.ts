@@ -46,6 +46,6 @@ test("only commands are renamed, not the product, nor what is renamed already", 
   );
 });
 
-test("a path is one word to a shell", () => {
+test("a path is quoted as one argument of a shell", () => {
   expect(["/a/b-c_1", "/my files/it's"].map(shellWord)).toEqual(["/a/b-c_1", "'/my files/it'\\''s'"]);
 });

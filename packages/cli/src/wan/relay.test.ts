@@ -58,7 +58,7 @@ test("the caller itself dials a target that has no route", async () => {
   socket.destroy();
 });
 
-test.each(["no JSON\n", "x".repeat(2_000)])("the relay hangs up on what is no call (%#)", async (text) => {
+test.each(["no JSON\n", "x".repeat(2_000)])("the relay closes a connection that begins with invalid bytes (%#)", async (text) => {
   const socket = connect(await portOf(createRelay(async () => null)), HOST).on("error", () => undefined);
   socket.resume().write(text);
   await new Promise((closed) => socket.once("close", closed));

@@ -30,7 +30,7 @@ test("a condemned sender's share supports nothing, and no other of its is taken"
   expect(shares.add(2, "a", byte(7))).toBe(false);
 });
 
-test("what is cleared begins anew", () => {
+test("a cleared collection of shares starts empty", () => {
   const shares = new ShareCollection();
   for (let sender = 0; sender < 12; sender += 1) shares.add(sender, "a", byte(sender));
   shares.condemn([3]);

@@ -9,7 +9,7 @@ test.each([0.01, 0.5, 0.618, 1])("from each place of a circle, strides of %d com
   }
 });
 
-test("a part that does is taken as it is", () => {
+test("a stride that is already coprime to the length is kept", () => {
   expect(strideOf(12, 5 / 12)).toBe(5);
   expect(strideOf(12, 0.5)).toBe(7);
 });

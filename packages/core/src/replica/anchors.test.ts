@@ -62,7 +62,7 @@ test("a proof that was there before the checkpoint serves as well", () => {
   expect(covered(stage)).toEqual([4, 4]);
 });
 
-test("an anchor of a peer covers what we took before it; what we take on the way to it too", () => {
+test("a peer's anchor covers the earlier own checkpoints, also those that are taken later", () => {
   const stage = new Stage();
   stage.anchors.onTaken(4, checkpoint(4).opening, null);
   expect(stage.anchors.onAnchor(anchor(12))).toBe(true);
@@ -75,7 +75,7 @@ test("an anchor of a peer covers what we took before it; what we take on the way
   expect(covered(stage)).toEqual([8, 14]); // A newer anchor is worth telling, if only for what is shown to others.
 });
 
-test("an older anchor changes nothing, and one that does not open is a lie", () => {
+test("an older anchor changes nothing, and an anchor with an invalid opening counts as a lie", () => {
   const stage = new Stage();
   stage.anchors.onAnchor(anchor(12));
   expect(stage.noted()).toEqual([0]);
@@ -93,7 +93,7 @@ test("an older anchor changes nothing, and one that does not open is a lie", () 
   expect(stage.noted()).toEqual([]);
 });
 
-test("what the log gives back is taken as it is, and noted no more", () => {
+test("an anchor from the log is accepted, and is not logged again", () => {
   const stage = new Stage();
   stage.anchors.recover(anchor(8));
   stage.anchors.recover(anchor(4));

@@ -105,7 +105,7 @@ test("the collector makes f + 1 equal shares a proof, which makes it stable ever
   expect(other.checkpoints.waiting).toBe(false);
 });
 
-test("a proof covers older checkpoints as they are taken, and is said once", () => {
+test("a proof also covers older checkpoints that are taken later, and is announced once", () => {
   const stage = new Stage(0);
   stage.take(4);
   stage.checkpoints.onCheckpointProof(proof(12));
@@ -119,7 +119,7 @@ test("a proof covers older checkpoints as they are taken, and is said once", () 
   expect(stage.proven).toEqual([12]);
 });
 
-test("the fallback: a collector that withholds is passed over, for more each time, and at last everybody is told", () => {
+test("if a collector withholds the proof, the share goes to more collectors each time, and finally to all", () => {
   const stage = new Stage(1);
   stage.take(4);
   stage.sent();
@@ -131,7 +131,7 @@ test("the fallback: a collector that withholds is passed over, for more each tim
   expect(steps).toEqual(["", "CheckpointSig to 0", "CheckpointSig to 3", "CheckpointSig to all"]);
 });
 
-test("a collector that left us waiting is asked together with the next one, until it is heard of", () => {
+test("a collector that did not answer is asked together with the next one, until it answers", () => {
   const stage = new Stage(1);
   stage.take(4);
   stage.checkpoints.tick();
@@ -146,7 +146,7 @@ test("a collector that left us waiting is asked together with the next one, unti
   expect(stage.sent()).toEqual(["CheckpointSig to 2"]);
 });
 
-test("so is a collector whose checkpoint is covered by a later one", () => {
+test("a collector whose checkpoint a later one covers is asked together with the next one", () => {
   const stage = new Stage(1);
   stage.take(4);
   stage.take(5);
@@ -156,7 +156,7 @@ test("so is a collector whose checkpoint is covered by a later one", () => {
   expect(stage.sent()).toEqual(["CheckpointSig to 2", "CheckpointSig to 0"]);
 });
 
-test("so are collectors that send no status, before they have left anybody waiting", () => {
+test("collectors that send no status are asked together with the next one from the start", () => {
   const stage = new Stage(1);
   stage.unheard.add(2).add(0);
   stage.take(4);

@@ -110,7 +110,7 @@ test("the coordinator combines f + 1 equal shares, its own among them, and gives
   expect(stage.proofs.proof(1, 0)?.root).toBe(OURS);
 });
 
-test("shares that come before the execution are kept; it says which of them count", () => {
+test("shares that arrive before the execution are kept, and count if they match its results", () => {
   const stage = new Stage(0);
   for (const [from, root] of [
     [1, OTHER],
@@ -184,7 +184,7 @@ test("a proof that came before the execution ends the wait at once", () => {
   expect(stage.sent()).toEqual(["ExecSig to 0"]); // All the same: others may need it.
 });
 
-test("a proof of other results than ours is not believed, and reported", () => {
+test("a proof of other results than the replica's own is refused and reported", () => {
   const stage = new Stage(1);
   stage.execute(1);
   stage.sent();
@@ -193,7 +193,7 @@ test("a proof of other results than ours is not believed, and reported", () => {
   expect(stage.proofs.waiting).toBe(true);
 });
 
-test("who sends its share again, or to another than the coordinator, is sent the proof", () => {
+test("a replica that repeats its share, or sends it to another than the coordinator, gets the proof", () => {
   const coordinator = new Stage(0);
   coordinator.execute(1);
   for (const from of [1, 2]) coordinator.sig(from, 1);
@@ -224,7 +224,7 @@ test("shares far ahead, or for an entry that no slot has, are refused", () => {
   expect(stage.effects()).toEqual([]);
 });
 
-test("what is retired is forgotten, and a job that ends later upsets nothing", () => {
+test("retired slots are forgotten, and a job that ends afterwards has no effect", () => {
   const stage = new Stage(0);
   stage.execute(1);
   stage.execute(2);

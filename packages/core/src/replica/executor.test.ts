@@ -159,7 +159,7 @@ test("a signature that nobody looked at is our own fault: another replica might 
   expect(() => stage.run(0, unseen)).toThrow("the edge has looked");
 });
 
-test("who is not admitted has no effect", () => {
+test("a request of a client that is not admitted has no effect", () => {
   const stage = new Stage({ clientPolicy: { type: "list", clients: new Set([a]) } });
   stage.run(0, request(client("b"), 1, [COMMAND, 1]), request(a, 1, [COMMAND, 2]));
   expect(stage.asked).toEqual(["apply 2"]);
@@ -180,7 +180,7 @@ test("a service that throws fails that command alone, and says no more than why"
   expect(stage.outcomes(a, 1)).toEqual([ServiceFailed, Malformed, ResultTooLarge, [1], Malformed, Malformed]);
 });
 
-test("a client is told what its service threw, and no more about a malformed operation than that it is", () => {
+test("a client gets the text of the service's error, and no details of a malformed operation", () => {
   const stage = new Stage({ explainsFailures: true });
   stage.run(0, request(a, 1, [COMMAND, 0xff], [COMMAND, 0xfe]));
   const texts = (stage.clients.reply(a, 1)?.results ?? []).map((bytes) => decodeOutcome(bytes));

@@ -19,7 +19,7 @@ const open = (): ClientTable => new ClientTable(5, 16, ROOM);
 const kept = (table: ClientTable, count: number): number[] =>
   Array.from({ length: count }, (_, i) => i + 1).filter((i) => table.reply(client(i % 7), i) !== undefined);
 
-test("of all clients' replies those executed first are forgotten, and what may have executed is not called new", () => {
+test("the oldest replies of all clients are forgotten first, and their requests never count as new", () => {
   const table = open();
   for (let seq = 1; seq <= 30; seq += 1) table.record(client(seq % 7), reply(seq, seq));
   expect(kept(table, 30)).toEqual([21, 22, 23, 24, 25, 26, 27, 28, 29, 30]);
@@ -51,7 +51,7 @@ test("a page from which a reply was forgotten is saved anew", () => {
   expect(table.takeDirty()).toEqual([1, 11]);
 });
 
-test("however many clients there are, what is kept of their replies has one bound", () => {
+test("the kept replies have one bound for any number of clients", () => {
   const replies = new KeptReplies();
   for (let number = 0; number < (3 * KEPT_BYTES_MAX) / 1_000_000; number += 1) {
     replies.add(queued(client(number), reply(1, number, 1_000_000)));

@@ -52,7 +52,7 @@ const cases: [string, Admission, string][] = [
   ["with the keys of another replica", admission(1, 1, identity(7, 102)), hostKey(1)],
   ["with its own old keys", admission(1, 1, identity(7, 101)), hostKey(1)],
 ];
-test.each(cases)("one that is %s is skipped", (_, made, key) => {
+test.each(cases)("an admission that is %s is skipped", (_, made, key) => {
   const { members, effects } = membership();
   expect(members.admit(made, key, 5)).toBe(false);
   expect([members.configuration, effects.length]).toEqual([0, 0]);
@@ -71,7 +71,7 @@ test("an identity is never revived, and each return takes longer", () => {
   expect(members.admit(admission(2, 1, identity(20)), hostKey(2), 29)).toBe(true);
 });
 
-test("who has another subsystem than the table says is a stranger until it is admitted", () => {
+test("a replica whose signer differs from the key table is no member until that signer is admitted", () => {
   const { members } = membership(identity(7));
   expect(members.ownSince).toBe(Number.POSITIVE_INFINITY);
   members.admit(admission(1, 1, identity(30)), hostKey(1), 5);

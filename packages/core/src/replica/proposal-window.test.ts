@@ -40,7 +40,7 @@ test("the queue is short again after the link has fallen to a tenth of its rate"
   expect(saturate((now) => (now < SECOND ? 4_000_000 : 400_000), 1_000).latency).toBeLessThan(SECOND / 2);
 });
 
-test("batches of which nothing is heard block the window for 30 s at most", () => {
+test("batches without any progress block the window for at most 30 s", () => {
   let now = 0;
   const window = new ProposalWindow({ now: () => now }, BYTES.length);
   for (const name of ["a", "b"]) window.onProposed(batchOf(name, BYTES.length));

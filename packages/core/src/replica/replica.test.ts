@@ -143,7 +143,7 @@ class Stage {
 const code = (reply: Reply | undefined): RefusalCode | undefined =>
   reply?.type === "refusal" ? reply.code : undefined;
 
-test("a request of one of our clients executes; asked again, it is answered from the table as our word", () => {
+test("a coordinator executes its client's request, and answers a repeat with a plain reply from the table", () => {
   const stage = new Stage();
   const client = clientOf("a");
   expect(stage.submit(client, 1)).toBeUndefined();
@@ -180,7 +180,7 @@ test("a client that had large results ordered together gets them all, though few
   );
 });
 
-test("requests are refused for a reason", () => {
+test("each refusal of a request names its reason", () => {
   const stage = new Stage({ clientsMax: 1, featureLevel: 2 });
   const client = clientOf("a");
   expect(code(stage.submit(client, 5, "a", false))).toBe(RefusalCode.BadSignature);
@@ -202,7 +202,7 @@ test("a full client table takes new clients, and an evicted client's request doe
   expect(stage.replica.status()).toMatchObject({ commands: 4, clients: 2 });
 });
 
-test("a client that has too much waiting must wait; the same request again is no more", () => {
+test("a client with too many waiting requests must wait, and a repeated request does not count twice", () => {
   const stage = new Stage({ pipeline: 2 });
   stage.orderer.mayPropose = false;
   const client = clientOf("a");
@@ -212,7 +212,7 @@ test("a client that has too much waiting must wait; the same request again is no
   expect(code(stage.submit(client, 3))).toBe(RefusalCode.Busy);
 });
 
-test("a client of another replica is told whose", () => {
+test("a client of another replica is told its coordinator", () => {
   const stage = new Stage();
   expect(stage.submit(clientOf("a", 2), 1)).toMatchObject({
     code: RefusalCode.NotCoordinator,
@@ -222,7 +222,7 @@ test("a client of another replica is told whose", () => {
   expect(stage.replica.coordinatorOf(clientOf("a", 2))).toBe(2);
 });
 
-test("where one replica coordinates all clients, everybody else says so", () => {
+test("where one replica coordinates all clients, the others redirect clients to it", () => {
   const other = new Stage({ soleCoordinator: 2 });
   expect(other.submit(clientOf("a"), 1)).toMatchObject({ code: RefusalCode.NotCoordinator, coordinator: 2 });
   const sole = new Stage({ soleCoordinator: SELF });

@@ -99,7 +99,7 @@ test("a loaded state seals to the root that it was saved under", () => {
   expect(other.seal(orderer(5)).root).toBe(root);
 });
 
-test("a state without its first pages, or of another shape than it says, is none", () => {
+test("a state that lacks its first pages or contradicts its declared shape is refused", () => {
   const saved = new ReplicatedState(digestOf, { clients: new Pages(1, 2), service: new Pages(10) });
   const pages = saved.seal(orderer(1)).pages.map(({ bytes }) => bytes);
   const state = new ReplicatedState(digestOf, { clients: new Pages(1, 2), service: new Pages() });

@@ -97,7 +97,7 @@ class Stage {
 
 const alice = clientOf("a", 0);
 
-test("what another one coordinates is expected of that one; the client is told", () => {
+test("a request for another coordinator is expected of that coordinator, and its client is redirected", () => {
   const stage = new Stage();
   stage.handler.submit(request(alice, 5));
   expect(stage.expected).toEqual([{ client: alice, timestamp: 5, coordinator: 0 }]);
@@ -107,7 +107,7 @@ test("what another one coordinates is expected of that one; the client is told",
   expect(stage.served).toEqual([{ client: alice, timestamp: 5 }]);
 });
 
-test("what we coordinate is expected only once its client asks again", () => {
+test("a coordinator expects its own client's request only once the client repeats it", () => {
   const stage = new Stage(SELF);
   stage.handler.submit(request(alice, 5));
   expect(stage.expected).toEqual([]);
@@ -150,7 +150,7 @@ test("an old primary hands over what it has not proposed", () => {
   expect(stage.handler.queuedRequests).toBe(0);
 });
 
-test("what a view change dropped is proposed again, unless it has executed", () => {
+test("a request that a view change dropped is proposed again, unless it has executed", () => {
   const stage = new Stage(SELF);
   const requests = [request(alice, 5), request(alice, 6)];
   for (const each of requests) stage.handler.submit(each);
@@ -165,7 +165,7 @@ test("what a view change dropped is proposed again, unless it has executed", () 
   expect(stage.forwarded).toEqual([{ to: 0, timestamp: 6 }]);
 });
 
-test("what a peer forwards counts only at its coordinator, once, and if its client signed it", () => {
+test("a forwarded request counts only at its coordinator, once, and with its client's signature", () => {
   const stage = new Stage(SELF);
   const forged = request(alice, 1);
   forged.valid = false;

@@ -18,7 +18,7 @@ function request(client: string, timestamp: number, bytes = 100): Request {
 const spell = (requests: readonly Request[]): string[] =>
   requests.map(({ client, timestamp }) => `${client[0]}${timestamp}`);
 
-test("a batch is the oldest requests", () => {
+test("a batch takes the oldest requests", () => {
   const queue = new RequestQueue(limits);
   for (const [client, timestamp] of [
     ["a", 1],
@@ -58,7 +58,7 @@ test("a client may have as many requests here as the pipeline is long", () => {
   expect(queue.add(request("a", 4), true)).toBe("taken");
 });
 
-test("when there is no room, whoever comes must wait", () => {
+test("a full queue takes no request of any client", () => {
   const queue = new RequestQueue({ ...limits, bytesMax: 1_000 });
   for (const client of ["a", "b"]) expect(queue.add(request(client, 1, 500), true)).toBe("taken");
   expect(queue.add(request("c", 1, 500), true)).toBe("busy");
@@ -103,7 +103,7 @@ test("adopting a client whose requests wait already takes none of them twice", (
   expect(spell(queue.take(any))).toEqual(["a1"]);
 });
 
-test("what may not be proposed here any more is kept for the day that it may", () => {
+test("requests that this replica may no longer propose are kept until it may again", () => {
   const queue = new RequestQueue(limits);
   queue.add(request("a", 1), true);
   expect(queue.take(() => false)).toEqual([]);
@@ -112,7 +112,7 @@ test("what may not be proposed here any more is kept for the day that it may", (
   expect(spell(queue.take(any))).toEqual(["a1"]);
 });
 
-test("what a batch did not execute goes first the next time, or makes room if it may not", () => {
+test("a request that its batch did not execute goes first in the next batch, or is dropped if it may not", () => {
   const queue = new RequestQueue({ ...limits, bytesMax: 450 });
   const [one, two, three] = [request("a", 1), request("b", 1), request("c", 1)];
   for (const each of [one, two, three]) queue.add(each, true);

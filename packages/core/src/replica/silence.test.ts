@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Silence } from "./silence.ts";
 
-test("who has sent no status for two whole periods is silent, and nobody is at the start", () => {
+test("a peer counts as silent after two whole periods without a status, and none does at the start", () => {
   const silence = new Silence([1, 2, 3]);
   const { silent } = silence;
   silence.onStatus(1);
@@ -28,7 +28,7 @@ test("a status ends it", () => {
   expect([...silent].sort()).toEqual([1, 2, 3]);
 });
 
-test("whom an instance has waited for in vain, no status takes out: it is alive, and does not do its part", () => {
+test("a peer that an instance has awaited in vain stays marked although it sends its status", () => {
   const silence = new Silence([1, 2, 3]);
   const { silent, unheard } = silence;
   silent.add(1);

@@ -140,7 +140,7 @@ test("every part of the state is in the root, and an anchor opens to the orderer
   expect(base().take().root).toBe(roots[0]?.root);
 });
 
-test("a checkpoint is of the state when it was begun, whatever is executed while it is hashed", () => {
+test("a checkpoint has the state of its start, although commands execute while it is hashed", () => {
   const stage = new Stage().put(0, 2_000, 1).answered(1, 1);
   const taking = stage.form.take(Uint8Array.of(7));
   const expected = new Stage().put(0, 2_000, 1).answered(1, 1).take().root;
@@ -188,7 +188,7 @@ test("the disk gets what has changed, and gives back the whole state after any n
   }
 });
 
-test("of an older checkpoint on the disk peers get what it was, for as long as it is kept", () => {
+test("peers get the original content of an older checkpoint for as long as the disk keeps it", () => {
   const stage = new Stage().put(0, 1_000, 1).answered(1, 1);
   const { root } = stage.take();
   const then = stage.pages;
@@ -205,7 +205,7 @@ test("of an older checkpoint on the disk peers get what it was, for as long as i
   expect(stage.restarted().take().root).toBe(stage.take().root);
 });
 
-test("what has changed goes to the disk between checkpoints too, once it is much, and the digest is the same", () => {
+test("many changes are written to the disk between checkpoints, and the digest stays the same", () => {
   const [stage, other] = [new Stage(), new Stage()];
   const value = new Uint8Array(100_000);
   for (let round = 0; round < 3; round += 1) {

@@ -121,7 +121,7 @@ test("collections are ordered maps, and a command that throws changes nothing, w
   );
 });
 
-test("what is deleted leaves nothing, and thousands of keys are as few", () => {
+test("deleted entries leave no data, also with thousands of keys", () => {
   const service = store.create();
   const tree = inTree(service);
   const keys = Array.from({ length: 5_000 }, (_, i) => `${(i * 7_919) % 5_000}`.padStart(5, "0"));
@@ -136,7 +136,7 @@ test("what is deleted leaves nothing, and thousands of keys are as few", () => {
   expect([...tree.entries()]).toHaveLength(2); // The head of the index, and its one empty leaf.
 });
 
-test("a command may change what it goes through: what is gone does not come, and nothing comes twice", () => {
+test("an iteration over a changing collection skips deleted entries and repeats none", () => {
   for (const reverse of [false, true]) {
     const service = store.create();
     const keys = Array.from({ length: 300 }, (_, i) => String(1_000 + i));
@@ -147,7 +147,7 @@ test("a command may change what it goes through: what is gone does not come, and
   }
 });
 
-test("limits, and what is no key or no value, are told in words and change nothing", () => {
+test("an exceeded limit or an invalid key or value throws a message, and changes nothing", () => {
   const service = store.create();
   const tree = inTree(service);
   const run = (set: unknown, value: unknown) => () => ask(service, "run", { steps: [{ set, value }] });

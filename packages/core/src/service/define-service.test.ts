@@ -111,7 +111,7 @@ test.each([
   expect(() => service.apply(utf8(operation))).toThrow(MalformedOperation);
 });
 
-test("a command is no query, and an operation has a limit", () => {
+test("a command cannot be called as a query, and an operation above the size limit is refused", () => {
   const service = counter.create();
   expect(() => service.query(counter.command("add", { by: 2 }))).toThrow(MalformedOperation);
   expect(() => service.query(counter.query("cheat"))).toThrow("a query does not change the state");

@@ -15,7 +15,7 @@ function thrownBy(run: () => unknown): unknown {
   throw new Error("it throws nothing");
 }
 
-test("the text of a service's own errors is told, shortened and as UTF-8 can spell it", () => {
+test("the text of a service's own error is shortened and made valid UTF-8", () => {
   expect(failureText(new Error("a has too little"))).toBe("a has too little");
   expect(failureText(new Rejected("a has too little"))).toBe("a has too little");
   expect(failureText("a has too little")).toBe("a has too little");
@@ -24,7 +24,7 @@ test("the text of a service's own errors is told, shortened and as UTF-8 can spe
   expect(failureText(new Error("\ud83d"))).toBe("\uFFFD");
 });
 
-test("what differs between versions of the runtime is not told: replicas would disagree", () => {
+test("error texts that differ between versions of Node are left out", () => {
   const account: { readonly balance?: { readonly amount: number } } = {};
   expect(failureText(thrownBy(() => (account.balance as { readonly amount: number }).amount))).toBe(
     "the service threw a TypeError",
@@ -33,7 +33,7 @@ test("what differs between versions of the runtime is not told: replicas would d
   expect(failureText(Object.assign(new Error("words of a library"), { code: "ERR_INVALID_STATE" }))).toBe("");
 });
 
-test("what cannot be looked at has no text", () => {
+test("a thrown value that cannot be inspected has no text", () => {
   const error = new Error("x");
   Object.defineProperty(error, "message", { get: () => JSON.parse("{") });
   for (const thrown of [undefined, null, 7, {}, error]) expect(failureText(thrown)).toBe("");

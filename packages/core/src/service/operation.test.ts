@@ -15,7 +15,7 @@ test("commands and queries keep their kind and their body", () => {
   expect(encodeOperation(OperationKind.Command, Uint8Array.of(9))).toEqual(Uint8Array.of(0, 9));
 });
 
-test("nothing, and any other first byte, is no operation", () => {
+test("empty bytes and an unknown first byte decode to no operation", () => {
   expect(decodeOperation(new Uint8Array(0))).toBeNull();
   for (let kind = 2; kind < 256; kind += 1) expect(decodeOperation(Uint8Array.of(kind, 1))).toBeNull();
 });

@@ -38,7 +38,7 @@ function play(map: PagedMap, twin: Map<string, Uint8Array>, step: Change): void 
 const pagesOf = (map: PagedMap): Uint8Array[] =>
   Array.from({ length: map.pageCount }, (_, index) => map.page(index).slice());
 
-test("is a map, whatever the number of pages", () => {
+test("a paged map behaves like a Map with any number of pages", () => {
   fc.assert(
     fc.property(history, pageCount, (steps, count) => {
       const map = new PagedMap({ pageCount: count });

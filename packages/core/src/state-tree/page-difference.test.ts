@@ -33,7 +33,7 @@ test("a page comes back from any other one and the difference to it", () => {
   );
 });
 
-test("a difference is about as long as what is new, and there is none that is longer than it may be", () => {
+test("a page's difference is about as long as the new bytes, and is omitted above its limit", () => {
   const filled = [1, 3, 5, 7, 9, 11].map((of) => ({ of, bytes: 500 }));
   const base = filled.reduce(changed, EMPTY_PAGE);
   const one = changed(base, { of: 4, bytes: 500 });

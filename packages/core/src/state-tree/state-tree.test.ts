@@ -83,7 +83,7 @@ test("is a map", () => {
   );
 });
 
-test("what it looks like is a function of its entries, not of how they came about", () => {
+test("the tree's shape depends on its entries, and not on the order of changes", () => {
   fc.assert(
     fc.property(history, fc.constantFrom(digestOf, crowded), (steps, hashing) => {
       const [nodes, others] = [cold(hashing), cold(hashing)];

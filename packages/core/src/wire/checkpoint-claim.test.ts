@@ -19,7 +19,7 @@ test.each([
   },
 );
 
-test("what is voted for otherwise is about no checkpoint", () => {
+test("the claim of another kind of vote is not read as a checkpoint's", () => {
   for (const length of [0, 40, 46]) {
     expect(checkpointOf({ type: "vote", instance: 0, message: new Uint8Array(length) })).toBeNull();
   }

@@ -144,7 +144,7 @@ function promises<T>(
     expect(Buffer.compare(encode(item), input)).toBe(0);
   };
 
-  test("what is written is read", () => {
+  test("an encoded message decodes to the same message", () => {
     fc.assert(
       fc.property(made, (item) => {
         expect(decode(encode(item))).toStrictEqual(item);
@@ -153,7 +153,7 @@ function promises<T>(
     );
   });
 
-  test("cut anywhere, or with a byte more, it is refused", () => {
+  test("a truncated message, or one with an extra byte, is refused", () => {
     const property = fc.property(made, u8, (item, more) => {
       const whole = encode(item);
       for (let length = 0; length < whole.length; length += 1) refuses(whole.subarray(0, length));
@@ -162,7 +162,7 @@ function promises<T>(
     fc.assert(property, { numRuns: 30 });
   });
 
-  test("changed anywhere, it is refused or the only spelling of something else", () => {
+  test("changed bytes are refused, or are the canonical encoding of another message", () => {
     const change = record({ at: fc.nat(1_000_000), to: fc.oneof(fc.nat(3), u8), remove: fc.nat(2) });
     const property = fc.property(made, fc.array(change, { minLength: 1, maxLength: 3 }), (item, changes) => {
       const changed = [...encode(item)];

@@ -100,7 +100,7 @@ test("a digest is its bytes, and nothing of another length", () => {
   expect(() => toDigest(new Uint8Array(33))).toThrow(DecodeError);
 });
 
-test("what is copied out of a Buffer is a copy", () => {
+test("bytes that are copied from a Buffer share no memory with it", () => {
   const source = Buffer.from([1, 2, 3]);
   const copy = new Reader(source).raw(3).slice();
   source.fill(0);

@@ -28,7 +28,7 @@ test("each configuration has the identities that were admitted up to it, and the
   expect(roster.of(1)).toMatchObject({ admissions: 2, seq: 40 });
 });
 
-test("identities that are too old are forgotten, and that is known", () => {
+test("the roster drops identities that are too old, and reports them as forgotten", () => {
   let roster = GENESIS_ROSTER;
   for (let epoch = 1; epoch <= 6; epoch += 1) roster = roster.admit(0, subsystem(epoch), epoch);
   expect(epochs(roster, 0)).toEqual([undefined, undefined, undefined, 3, 4, 5, 6, undefined]);

@@ -167,7 +167,7 @@ describe.each(both)("%s", (_, backend) => {
     expect(results.map((result) => result !== undefined)).toEqual([true, ...bad.map(() => false)]);
   });
 
-  test("a batch finds exactly the false ones, whatever the keys", async () => {
+  test("batch verification finds exactly the invalid signatures, with any keys", async () => {
     const otherKey = keyOf(backend, other);
     const shape = fc.array(fc.record({ byOther: fc.boolean(), lie: fc.boolean() }), {
       minLength: 1,

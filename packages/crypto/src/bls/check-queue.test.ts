@@ -28,7 +28,7 @@ function controlled(): { backend: BlsBackend; batches: number[][]; end: (failure
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test("what comes in one turn goes out at once, what comes meanwhile goes out together, in order", async () => {
+test("checks of one turn start at once, and those that arrive meanwhile start together, in order", async () => {
   const { backend, batches, end } = controlled();
   const queue = new CheckQueue(backend, 1);
   const answers = [1, 2].map((mark) => queue.check(item(mark)));

@@ -38,7 +38,7 @@ test("the same signers give the same certificate, whatever the order of their sh
   expect(await scheme.verify([{ statement: Uint8Array.of(9), certificate }])).toEqual([false]);
 });
 
-test("who sent a bad share is named, and enough good ones make a certificate all the same", async () => {
+test("the sender of a bad share is named, and enough good shares still make a certificate", async () => {
   const scheme = await open();
   const bad = shareOf(1, Uint8Array.of(7));
   const combined = await scheme.combine(statement, [shareOf(0), bad, shareOf(2), shareOf(3)]);

@@ -103,7 +103,7 @@ test("a call that no frame can hold is spread over several, and many calls are a
   await client.close();
 });
 
-test("who breaks the protocol is disconnected, and the server goes on", async () => {
+test("a client that breaks the protocol is disconnected, and the server goes on", async () => {
   for (const bytes of [
     Uint8Array.of(0, 0, 0, 0),
     Uint8Array.of(255, 255, 255, 255),
@@ -118,7 +118,7 @@ test("who breaks the protocol is disconnected, and the server goes on", async ()
   await client.close();
 });
 
-test("when the signer goes, all that is unanswered is rejected, and so is what comes after", async () => {
+test("when the signer disconnects, pending and later requests are rejected", async () => {
   const client = await connectSigner();
   hold = new Promise(() => {});
   const pending = [client.certify([ask("a")]), client.certify([ask("b")])];

@@ -24,7 +24,7 @@ const COSTS: Costs = {
   },
 };
 
-test("what a lone frame costs is a price of the loop's rounds, and of clients, who are alone", () => {
+test("the cost of a single frame is charged to the loop's rounds and to clients", () => {
   const prices = priceList(parseProfile(modernProfile(COSTS, "a machine")), true);
   expect(prices.rounds).toEqual({ wake: 50, read: 6, flush: 7, sync: 8 });
   expect(prices.sign.beside.ofBytes(0)).toBe(10 + 1 + 7);

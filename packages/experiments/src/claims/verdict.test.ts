@@ -198,7 +198,7 @@ test("ratios, inequalities and ranks", () => {
   expect(verdicts.get("A3")?.verdict).toBe("pass");
 });
 
-test("what is missing is named, and what is there is measured all the same", () => {
+test("a verdict names the missing records, and still measures the present ones", () => {
   const verdicts = judge(sweeps(even, ["single-pbft", "single-linear-hybster", "dqpbft", "destiny"]));
   expect(verdicts.get("B5")).toMatchObject({ verdict: "pass", measured: [{ value: 1 }] });
   expect(verdicts.get("B9")).toMatchObject({
@@ -237,7 +237,7 @@ test("protocols whose large clusters are costly may be missing: the others are c
   expect(verdicts.get("S7")?.verdict).toBe("not yet");
 });
 
-test("Figure 10: who gains, who does not, and who comes back", () => {
+test("the verdicts on Figure 10 say which protocols gain and which recover", () => {
   const verdicts = judge({ fig10: timelines(["dqpbft", "rcc", "mirbft-static"]) });
   for (const id of ["T1", "T2", "T3", "T4", "T5", "T6"])
     expect([id, verdicts.get(id)?.verdict]).toEqual([id, "pass"]);

@@ -33,7 +33,7 @@ const [course] = timelineCourses({ ...FIG10.quick, protocols: ["destiny"] });
 const [scenario] = course?.next(() => undefined) ?? [];
 const withSeed = (seed: number) => ({ ...fakeResult(scenario as never, () => 1).scenario, seed });
 
-test("a process is used again, until it has grown too large, and tells how far it is", async () => {
+test("a worker process reports its progress, and is reused until it has grown too large", async () => {
   const processes = new Processes(entry);
   try {
     const shares: number[] = [];

@@ -45,7 +45,7 @@ function counting(): { run: RunScenario; made: Scenario[] } {
   return { run, made };
 }
 
-test("records, page and drawings are written, and what is recorded is not run again", async () => {
+test("a figure writes its records, page and drawings, and repeats no recorded run", async () => {
   const first = counting();
   const { records, report } = await runFigure(options(first.run));
   expect(records).toBe(first.made.length);
@@ -131,7 +131,7 @@ test("a figure runs on another network, and says which", async () => {
   }
 });
 
-test("what a figure beside it has recorded with the same sources is taken", async () => {
+test("a figure reuses another figure's records of the same sources", async () => {
   const beside = join(folder, "fig8");
   await runFigure(options(counting().run, { folder: beside }));
   const again = counting();

@@ -41,7 +41,7 @@ function only<T>(items: readonly T[]): T {
   return item;
 }
 
-test("protocols that the catalogue lacks are passed over", () => {
+test("protocols that the catalogue lacks are skipped", () => {
   expect(sweepCourses(SPECIFICATION).map(({ protocol }) => protocol)).toEqual(["destiny", "single-pbft"]);
 });
 

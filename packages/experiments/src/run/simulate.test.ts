@@ -75,7 +75,7 @@ test("an open loop counts from when a request was due", () => {
   expect(latencyMs.p50).toBeGreaterThan(50);
 });
 
-test("a replica that crashes is missed by nobody; more load comes when it is told to", () => {
+test("a simulation goes on after a replica's crash, and raises the load at the given time", () => {
   const crash = { type: "crash", at: 0, replicas: [3] } as const;
   const more = { type: "scale-load", at: 4 * SECOND, factor: 2, regions: ["eastus"] } as const;
   const { violations, timeline, regions } = simulate(

@@ -19,7 +19,7 @@ test("the knee is the lowest load with 97 % of the peak", () => {
   expect(kneeOf(SWEEP.filter(({ load }) => load !== 8))).toMatchObject({ load: 16 });
 });
 
-test("what has not settled is no peak, unless nothing has", () => {
+test("an unsettled run counts as the peak only if no run has settled", () => {
   const unsettled = { load: 64, throughput: 2000, latencyMs: 5000, settled: false };
   expect(peakOf([...SWEEP, unsettled])).toMatchObject({ load: 16 });
   expect(peakOf([unsettled])).toBe(unsettled);

@@ -99,7 +99,7 @@ test("on one machine ports are consecutive, and listened on where they are reach
   expect(listen.mesh).toEqual({ host: "127.0.0.1", port: 21_006 });
 });
 
-test("on many machines ports are the same; whoever reaches a replica may see how it is, and only its machine may write", async () => {
+test("on separate machines, replicas have equal ports, a public status port and a gateway on loopback", async () => {
   const many = await makeCluster({ hostTemplate: "replica-{i}.example.org", basePort: undefined });
   expect(many.genesis.replicas.map(({ mesh }) => `${mesh.host}:${mesh.port}`)).toEqual([
     "replica-0.example.org:7100",
@@ -141,7 +141,7 @@ test("DESTINY_PORT_RANGE says where free ports are searched, and a range that ca
   }
 });
 
-test("an empty volume takes a cluster, and stays the same folder: one that is mounted cannot be replaced", async () => {
+test("a cluster is created in an empty folder without replacing that folder, which may be a mount", async () => {
   const directory = join(mkdtempSync(join(tmpdir(), "destiny-volume-")), "data");
   mkdirSync(join(directory, "lost+found"), { recursive: true });
   const before = statSync(directory).ino;

@@ -43,7 +43,7 @@ test("an unknown setting is refused, at its place, with the one that was meant",
   expect(inner).toContain('unknown setting "historyBytes" (did you mean "historyBytesMax"?) in "inner"');
 });
 
-test("what is wrong is named, what it contains is not", () => {
+test("an error names the invalid field, and not its content", () => {
   expect(problemOf('{"logLevel":"info","secret":"TOPSECRET"}')).toMatch(/"secret": hex.*mend it/);
   expect(problemOf('{"logLevel":"info","secret":"TOPSECRET"}')).not.toContain("TOPSECRET");
   expect(problemOf('{"secret":"TOPSECRET')).not.toContain("TOPSECRET");
@@ -60,7 +60,7 @@ test("a missing file and a directory are the operator's errors", () => {
   expect(() => readJsonFile(tmpdir(), SCHEMA, "mend it")).toThrow(ConfigurationError);
 });
 
-test("nothing near is no suggestion", () => {
+test("a name without a similar one gets no suggestion", () => {
   expect(nearest("prot", ["port", "host"])).toBe("port");
   expect(nearest("zzzzzz", ["port", "host"])).toBeUndefined();
   expect(nearest("x".repeat(100_000), ["port"])).toBeUndefined();

@@ -86,7 +86,7 @@ test.each([
   expect(() => parseGenesis({ ...genesis, protocol, schemes })).toThrow(says);
 });
 
-test("so is one whose certificates fewer than all could make", () => {
+test("a genesis whose fast certificates need fewer than all replicas is refused", () => {
   const { fast } = genesis.schemes;
   const schemes = { ...genesis.schemes, fast: { ...fast, threshold: 3 } };
   expect(() => parseGenesis({ ...genesis, schemes })).toThrow(/schemes\.fast\.threshold is 3.*must be 4/);

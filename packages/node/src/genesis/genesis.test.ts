@@ -196,7 +196,7 @@ const WRONG: readonly [string, (copy: Mutable) => void, RegExp][] = [
   ["an admission that is none", (g) => (g.admission = { type: "some" }), /"admission\.type"/],
 ];
 
-test.each(WRONG)("%s is refused with what to do", (_name, change, says) => {
+test.each(WRONG)("%s is refused with advice", (_name, change, says) => {
   const broken = spoilt(change);
   expect(() => parseGenesis(broken)).toThrow(ConfigurationError);
   expect(() => parseGenesis(broken)).toThrow(says);
@@ -258,7 +258,7 @@ test("a signer that is not the genesis' is refused by what differs", () => {
   expect(() => checkSubsystem(genesis, 1, { ...description, instances: 3 })).toThrow(/number of instances/);
 });
 
-test("what clients are given is what the client library reads", () => {
+test("the client library reads the description that is written for clients", () => {
   const text = readFileSync(join(directory, "client.json"), "utf8");
   const description = parseClusterDescription(JSON.parse(text));
   expect(description.cluster).toBe(clusterOf(genesis));

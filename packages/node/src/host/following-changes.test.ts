@@ -103,7 +103,7 @@ test("listeners follow a move, except where the operator has chosen another addr
   });
 });
 
-test("a damaged handover is named", () => {
+test("the error for a damaged handover names it", () => {
   saveHandover(directory, 1, Uint8Array.of(1, 2, 3));
   expect(readHandovers(directory)).toEqual([Uint8Array.of(1, 2, 3)]);
   const path = join(directory, "epochs", "1.handover");

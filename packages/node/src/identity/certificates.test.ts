@@ -18,7 +18,7 @@ test("a certificate names its replica, its cluster and its hosts", async () => {
   expect(certificate.checkHost("r4.example.org")).toBeUndefined();
 });
 
-test("it belongs to its key, on P-256, can certify nobody and does not expire", async () => {
+test("a certificate matches its P-256 key, is no authority, and does not expire", async () => {
   const { certPem, keyPem } = await createReplicaCertificate(subject);
   const certificate = new X509Certificate(certPem);
   const key = createPrivateKey(keyPem);
@@ -55,7 +55,7 @@ test.each([
   await expect(createReplicaCertificate(wrong)).rejects.toThrow(ConfigurationError);
 });
 
-test("what is not PEM is the operator's error", () => {
+test("a text that is not PEM gives a configuration error", () => {
   expect(() => fingerprintOfPem("hello")).toThrow(ConfigurationError);
   expect(isFingerprint("AB".repeat(32))).toBe(false);
 });

@@ -32,7 +32,7 @@ test.runIf(hasIpv6)("and by IPv6", async () => {
   expect(await greet("::1", await listen(newServer(), { host: ANY_HOST, port: 0 }))).toBe("hello");
 });
 
-test("where there is no IPv6, IPv4 does", async () => {
+test("without IPv6, a server listens on IPv4", async () => {
   const server = newServer();
   const asked: unknown[] = [];
   const original = Server.prototype.listen;

@@ -99,7 +99,7 @@ test("a key open to others is one line and status 2", async () => {
   expect(stderr[0]).toContain("chmod 600");
 });
 
-test("what the start finds wrong with the configuration is status 2 as well, without a stack", async () => {
+test("a configuration error during the start gives status 2 and no stack", async () => {
   const start: StartFunction = () =>
     Promise.reject(new ConfigurationError("port 7 is in use: stop the other process"));
   const { code, stderr } = await run(["--config", folder], start);
@@ -138,7 +138,7 @@ test("a lost signer is logged by its message alone, and any other failure with i
   ]);
 });
 
-test("where no replica can run, it is refused with the way out", () => {
+test("an unsupported platform is refused with advice", () => {
   expect(() => checkPlatform("win32", "x64")).toThrow(/WSL 2/);
   expect(() => checkPlatform("linux", "arm")).toThrow(/64-bit/);
   for (const arch of ["x64", "arm64"]) for (const system of ["linux", "darwin"]) checkPlatform(system, arch);

@@ -31,7 +31,7 @@ describe("a cluster of three", () => {
     await Promise.all(replicas.map((replica) => replica.stop()));
   }, 30_000);
 
-  test("what is written through one gateway is read through the others", async () => {
+  test("a value that is written through one gateway is read through the others", async () => {
     const put = await fetch(url(0, "/kv/a"), { method: "PUT", body: "one" });
     expect(put.status).toBe(201);
     expect(await (await fetch(url(1, "/kv/a"))).text()).toBe("one");
@@ -109,7 +109,7 @@ describe("a cluster of three", () => {
     }, 15_000);
   }, 20_000);
 
-  test("the live report has the replica's own word, and what it knows of its peers", async () => {
+  test("the live report has the replica's own status and its view of its peers", async () => {
     const { replicas: reports } = (await (await fetch(url(1, "/live"))).json()) as LiveReport;
     expect(reports).toHaveLength(1);
     expect(reports[0]?.status).toMatchObject({ replica: 1, keyValue: true });

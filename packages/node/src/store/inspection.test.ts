@@ -11,7 +11,7 @@ import { inspectStore } from "./inspection.ts";
 import type { NodeTable } from "./state/node-table.ts";
 import { Store } from "./store.ts";
 
-test("every node of the state's tree is looked at, and what is missing or another one is named", async () => {
+test("an inspection reads every node of the state's tree, and names missing and wrong nodes", async () => {
   const dir = mkdtempSync(join(tmpdir(), "destiny-inspection-"));
   const options = { dir, cluster: "c".repeat(32), replica: 1, historyBytesMax: 1_000_000 };
   const store = await Store.open({ ...options, failed: () => expect.unreachable() });

@@ -25,7 +25,7 @@ const ACCOUNT = { key: Buffer.from("account"), value: Buffer.from("so many") };
 
 type Change = { readonly key: number; readonly bytes: number | null };
 
-test("whatever is put, replaced and removed, in one group or in many, the file is never called damaged", async () => {
+test("no sequence of puts and removals makes a sound file count as damaged", async () => {
   const groups = fc.array(group, { minLength: 1, maxLength: 25 });
   await fc.assert(fc.asyncProperty(groups, play), { seed: 1, numRuns: IS_FULL_RUN ? 60 : 15 });
 });

@@ -145,7 +145,7 @@ test("a second process is refused while the first lives, and let in when it was 
   await (await open()).close();
 });
 
-test("a disk that takes no more is a failure, said once, and nothing is durable after it", async () => {
+test("a full disk is reported once as a failure, and no later write becomes durable", async () => {
   const length = 30_000;
   const writer = startWriter(length, { limit: "-f 2048" });
   const code = await writer.exited;

@@ -78,7 +78,7 @@ test(
 );
 
 test(
-  "wherever the file is cut within what is in use, it is refused",
+  "a file that is truncated within its used part is refused",
   async () => {
     const nextToPages = [...Array(Math.floor(subject.used / PAGE_BYTES)).keys()].flatMap((page) => {
       return [-1, 0, 1].map((byte) => page * PAGE_BYTES + byte);
@@ -92,7 +92,7 @@ test(
   DAY_MILLIS,
 );
 
-test("what is reserved beyond may be cut", async () => {
+test("a file that is truncated in its reserved space opens", async () => {
   expect(await subject.cut(Math.ceil(subject.used / PAGE_BYTES) * PAGE_BYTES)).toBe("unharmed");
 });
 

@@ -58,7 +58,7 @@ function seqsIn(store: Store): number[] {
   return [...store.records()].map(({ key }) => key.seq);
 }
 
-test("what was durable is there after reopening, in key order, whatever the order of writing", async () => {
+test("durable records are read in key order after reopening, for any order of writing", async () => {
   const store = await open();
   const keys = [
     { instance: 0xffff, kind: 1, seq: 3 },

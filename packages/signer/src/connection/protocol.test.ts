@@ -60,7 +60,7 @@ test("every frame is read as it was written", () => {
   expect(decodeAttested(encodeAttested(attestation))).toEqual(attestation);
 });
 
-test("whatever bytes come, a decoder answers or throws DecodeError", () => {
+test("for any bytes, a decoder returns a value or throws DecodeError", () => {
   const frames = [
     encodeHello({ description, hasServed: false }),
     encodeCertify(requests),
@@ -89,7 +89,7 @@ test("whatever bytes come, a decoder answers or throws DecodeError", () => {
   );
 });
 
-test("what a host may not say is refused", () => {
+test("a host's invalid requests are refused", () => {
   const refused = (bytes: Uint8Array): void => expect(() => decodeHostFrame(bytes)).toThrow(DecodeError);
   refused(encodeHello({ description, hasServed: false }));
   refused(Uint8Array.of(...encodeCertify(requests), 0));

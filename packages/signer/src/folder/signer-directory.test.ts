@@ -81,7 +81,7 @@ test.each(["list", "multisig"] as const)(
   },
 );
 
-test("what is left of another signer is not touched, and a dealer's share cannot be drawn", () => {
+test("the remains of another signer are not overwritten, and a dealer's share cannot be drawn", () => {
   const birth = { cluster: "ab".repeat(32), replica: 1, instances: 4, scheme: "list" } as const;
   expect(bearSigner(directory, birth, cryptography)).toBe(false);
   expect(readSignerKey(directory)).toEqual(key);

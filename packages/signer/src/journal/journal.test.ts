@@ -89,7 +89,7 @@ function forgetNotes(): void {
   writeFileSync(guardPath, guard.fill(0, newest, newest + 22));
 }
 
-test("what was committed is there again, through any number of files", async () => {
+test("committed records are recovered across any number of files", async () => {
   const groups = [[1, 2], [3], [4, 5, 6], [7], [8, 9, 10, 11], [12], [13, 14]];
   (await write(groups, 5)).close();
   expect(remembered()).toEqual(groups.flat().map(entry));
@@ -101,7 +101,7 @@ test("a group that is larger than a file starts a larger file", async () => {
   expect(remembered()).toHaveLength(8);
 });
 
-test("cut or zeroed at any byte of the last record, it keeps the others and drops that one", async () => {
+test("a journal whose last record is truncated or zeroed at any byte drops only that record", async () => {
   const journal = await write([[1], [2]]);
   const guard = readFileSync(guardPath);
   await journal.commit([entry(3)]);
@@ -207,7 +207,7 @@ test("a guard with both slots damaged is refused", () => {
   expect(() => remembered()).toThrow(/anchor is damaged/);
 });
 
-test("a crash between a new file and the guard's knowing of it is no rollback", async () => {
+test("a crash after a new file is created and before the guard records it counts as no rollback", async () => {
   (await write([[1]])).close();
   const guard = readFileSync(guardPath);
   expect(remembered()).toHaveLength(1);

@@ -115,7 +115,7 @@ function driven(receive: (message: Pull) => void): Driven {
   } as unknown as Driven;
 }
 
-test("the loop has messages in their order, each at once; what they lead to leaves when the loop is done with them", () => {
+test("the loop handles messages in order, and their effects leave when it has finished them", () => {
   const { world, machine, answers, ask } = open();
   for (const first of [3, 5]) ask(first);
   world.run(LATENCY);
@@ -130,7 +130,7 @@ test("the loop has messages in their order, each at once; what they lead to leav
   ]);
 });
 
-test("what a worker looks at first enters the loop behind what came meanwhile", () => {
+test("a message that a worker checks first enters the loop after those that arrived meanwhile", () => {
   const { world, machine, ask } = open();
   for (const first of [2, 3]) ask(first);
   world.run(LATENCY + WORKER);
@@ -140,7 +140,7 @@ test("what a worker looks at first enters the loop behind what came meanwhile", 
   ]);
 });
 
-test("workers are asked when the loop comes to it, and their answer is an event of its own", () => {
+test("a job starts when the loop reaches it, and its result is a separate event", () => {
   const { world, machine, ask } = open();
   ask(1);
   world.run(LATENCY + 100);
@@ -151,7 +151,7 @@ test("workers are asked when the loop comes to it, and their answer is an event 
   ]);
 });
 
-test("what is under way at a machine that crashes never ends", () => {
+test("a crash cancels the machine's unfinished work", () => {
   const { world, machine, ask } = open();
   for (const first of [1, 2]) ask(first);
   world.run(LATENCY + 5);

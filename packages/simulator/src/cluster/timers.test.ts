@@ -35,7 +35,7 @@ test("a timer fires once, when it was last set to, sooner or later than before, 
   ]);
 });
 
-test("one that was cancelled can be set again, also for a time before that of then", () => {
+test("a cancelled timer can be set again, also for an earlier time", () => {
   const { engine, timers, fired } = open();
   timers.set(name(1), 100);
   timers.cancel(name(1));
@@ -65,7 +65,7 @@ test("those that run are counted, but for what never rests; clearing stops all o
   expect(engine.atRest).toBe(true);
 });
 
-test("whatever is set and cancelled, timers fire as a list of them would say", () => {
+test("timers fire like those of a simple list, for any sequence of setting and cancelling", () => {
   const { engine, timers, fired } = open();
   const random = new Random(2);
   const due = new Map<number, number>();

@@ -130,7 +130,7 @@ test("history may be limited", () => {
   expect(seqs(disk.history(0, 1, 5))).toEqual([3, 4, 5]);
 });
 
-test("what is retired is not recovered, but there for peers that come late", () => {
+test("retired records are not recovered, but are served to lagging peers", () => {
   const { engine, disk } = open();
   for (let seq = 1; seq <= 5; seq += 1) for (const instance of [0, 1]) disk.append(record(seq, instance));
   disk.retire([{ instance: 0, seq: 3 }]);
@@ -161,7 +161,7 @@ test("an image that is put back is all that there is, and later writes leave it 
   }
 });
 
-test("what is corrupt comes back as something else, wherever it is read", () => {
+test("a corrupted record has changed content in every kind of read", () => {
   const { engine, disk } = open();
   for (const seq of [1, 2]) disk.append(record(seq));
   disk.saveCheckpoint({ seq: 1, pages: [page(0, 7)], pageCount: 1, kept: [] });

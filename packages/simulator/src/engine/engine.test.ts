@@ -27,7 +27,7 @@ test("time stands still between events, and moves on to the end of a run", () =>
   expect(times).toEqual([10, 20, 30]);
 });
 
-test("what is scheduled for now happens after what already was", () => {
+test("an event for the present time runs after those that are already scheduled for it", () => {
   const engine = new Engine();
   const notes: string[] = [];
   engine.after(5, () => {
@@ -60,7 +60,7 @@ test("at rest is when all that is to come goes on for ever", () => {
   expect(notes).toEqual(["heartbeat", "work"]);
 });
 
-test("what is cancelled does not happen, and is not waited for; cancelling again or too late does nothing", () => {
+test("a cancelled event neither runs nor is awaited, and a second or late cancellation does nothing", () => {
   const engine = new Engine();
   const notes: string[] = [];
   const [one, two] = [new Noted(notes, "one"), new Noted(notes, "two")];

@@ -51,7 +51,7 @@ test("near or far, cancelled or not, things happen in the order of a stable sort
   expect(engine.atRest).toBe(true);
 });
 
-test("at one microsecond, what was scheduled from far away comes before what was scheduled from near", () => {
+test("of events at one microsecond, those that were scheduled long before run first", () => {
   const engine = new Engine();
   const happened: string[] = [];
   const at = 2 * HORIZON;
@@ -62,7 +62,7 @@ test("at one microsecond, what was scheduled from far away comes before what was
   expect(happened).toEqual(["far", "near"]);
 });
 
-test("what happens may be scheduled again, as the same object; what waits may not", () => {
+test("a running event may be scheduled again, and a waiting event may not", () => {
   const engine = new Engine();
   const times: number[] = [];
   class Recurring extends Occurrence {

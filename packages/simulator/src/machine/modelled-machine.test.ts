@@ -135,7 +135,7 @@ test("a message that finds the loop idle wakes it; one that finds it busy does n
   expect(take(1, 164)).toBe(164 + 2 * (50 + 4 + 5));
 });
 
-test("a flush per receiver and round, whatever the turns send", () => {
+test("each receiver costs one flush in a round, for any number of messages", () => {
   const each = machine(true, LONE);
   const broadcast: Effect = { type: "broadcast", instance: 0, message: vote() };
   const send: Effect = { type: "send", to: 2, instance: 0, message: vote() };

@@ -20,7 +20,7 @@ test("a pool gives the job that came first the processor that is free first", ()
   expect(pool.occupancy).toEqual({ busy: 24, waited: 3 + 8, jobs: 4 });
 });
 
-test("what is spread keeps every processor busy for its part", () => {
+test("divided work keeps every processor busy for its part", () => {
   const pool = new Pool(4);
   pool.spread(0, 20);
   expect(pool.serve(0, 1)).toBe(6);

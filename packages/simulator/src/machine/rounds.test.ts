@@ -22,7 +22,7 @@ test("each connection that is written to pays once per round, alone or with all 
   expect([each.reply(), each.reply()]).toEqual([1, 0]);
 });
 
-test("what comes while a round is under way is the next one", () => {
+test("work that arrives during a round forms the next round", () => {
   const each = rounds();
   const writes: number[] = [];
   for (const [now, start] of [

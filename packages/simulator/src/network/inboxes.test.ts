@@ -2,7 +2,7 @@ import { Random } from "@destiny/core/kernel/random";
 import { expect, test } from "vitest";
 import { Inboxes, SLICE } from "./inboxes.ts";
 
-test("each replica reads its items by time, then in the order of adding; what comes too late is first in the next slice", () => {
+test("each replica reads its items by time and then by insertion, and a late item comes first in the next slice", () => {
   const random = new Random(1);
   const inboxes = new Inboxes<number>(3);
   const added: [number, number][][] = [[], [], []];
@@ -24,7 +24,7 @@ test("each replica reads its items by time, then in the order of adding; what co
   expect(read).toEqual(added.map((own) => own.sort(([a], [b]) => a - b)));
 });
 
-test("what does not fit into a slice arrives at the start of the next", () => {
+test("an item that does not fit into a slice arrives at the start of the next", () => {
   const inboxes = new Inboxes<number>(1);
   for (let item = 0; item < 2 ** 20 + 2; item += 1) inboxes.add(0, 7, item);
   inboxes.close();

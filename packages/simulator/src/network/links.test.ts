@@ -71,7 +71,7 @@ test("without rates only distance counts", () => {
   expect([...arrivals.subarray(1)]).toEqual([10_000, 100, 10_000]);
 });
 
-test("what leaves is counted when it leaves, not when it is handed over", () => {
+test("sent bytes are counted when they leave, not when they are queued", () => {
   const traffic = new Traffic(4, { from: 5, to: 25 });
   const links = open(4, { traffic });
   for (let copy = 0; copy < 4; copy += 1) links.unicast(0, 1, KILOBYTE, 0);
@@ -95,7 +95,7 @@ test("interfaces and links have queues, and traffic knows how long things stood 
   expect([traffic.delivered, traffic.receivedBytes[3], traffic.linkWait[0]]).toEqual([0, 0, 0]);
 });
 
-test("what comes to one replica at once is handed over as fast as its interface takes it in, in its order", () => {
+test("simultaneous messages reach a replica in order, at its interface's rate", () => {
   const { engine, network, arrived } = line(open(6));
   for (const from of [1, 3, 5]) {
     network.send({ from, to: 0, instance: from, content: {} }, 2 * KILOBYTE);
@@ -143,7 +143,7 @@ test("clients sit in regions too, and have all the bandwidth they want", () => {
 });
 
 test.each([false, true])(
-  "a crash takes back what has not left the interface; what is sent after a restart waits for none of it (watched: %s)",
+  "a crash drops unsent messages, and they delay no message after the restart (watched: %s)",
   (isWatched) => {
     const { engine, network, arrived } = line(open(5));
     if (isWatched) network.watch(() => undefined);

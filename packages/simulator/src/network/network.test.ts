@@ -41,7 +41,7 @@ test("a link is first in, first out, whatever its latency does", () => {
   );
 });
 
-test("what is held arrives when the hold is lifted, and lets others pass", () => {
+test("a held message arrives when the hold is lifted, and lets others pass", () => {
   const { engine, network, arrived } = open(constantLatency(10));
   const hold = network.hold(({ instance }) => instance === 1);
   network.send(parcel(0, 1, 1));
@@ -52,7 +52,7 @@ test("what is held arrives when the hold is lifted, and lets others pass", () =>
   expect(arrived).toEqual(["0->1 #2 at 10", "0->1 #1 at 110"]);
 });
 
-test("what is dropped is lost for good, until the rule is lifted; watchers see it all", () => {
+test("a rule drops messages until it is lifted, and watchers see the dropped messages", () => {
   const { engine, network, arrived } = open(constantLatency(10));
   const seen: number[] = [];
   network.watch(({ instance }) => void seen.push(instance));

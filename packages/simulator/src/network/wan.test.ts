@@ -36,7 +36,7 @@ test("azure is the paper's: ten regions, the primary's first, half of 222 ms and
   expect([rates[3]?.[3], interfaceRate]).toEqual([6_000, 6_000]);
 });
 
-test("a uniform WAN is everywhere as far", () => {
+test("a uniform WAN has the same latency between all regions", () => {
   expect(openWan("uniform:30").delays).toEqual([[15_000]]);
 });
 
@@ -97,7 +97,7 @@ test.each([
   ["text.json", "rtt", "text.json is not JSON: line 1"],
   ["list.json", '{"regions":["a"]}', '"rttMs" must be a list of rows of milliseconds'],
   ["rates.json", '{"regions":["a"],"rttMs":[[1]],"bandwidth":{}}', '"bandwidth" needs "interfaceMbps"'],
-])("%s is refused, and it says why", (name, text, reason) => {
+])("%s is refused with the reason", (name, text, reason) => {
   const path = file(name, text);
   expect(() => openWan(path)).toThrow(ConfigurationError);
   expect(() => openWan(path)).toThrow(reason);

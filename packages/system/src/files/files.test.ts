@@ -60,14 +60,14 @@ test.each<[string | Uint8Array, string]>([
   ['{"a": True}', "line 1 has something that is no JSON"],
   [Buffer.from('{\n"a": "Zürich"}', "latin1"), "is not UTF-8: line 2 has a letter in another encoding"],
   [Buffer.from("PK\u0003\u0004\u0014\u0000\u00ff", "latin1"), "is a workbook or an archive"],
-])("what is not JSON is refused with file, line and cause: %j", (bytes, says) => {
+])("invalid JSON is refused with file, line and cause: %j", (bytes, says) => {
   const path = file(bytes);
   expect(() => readJson(path, "")).toThrow(ConfigurationError);
   expect(() => readJson(path, "")).toThrow(says);
   expect(() => readJson(path, "")).toThrow(path);
 });
 
-test("what another user may not read is not taken for missing", () => {
+test("an unreadable file of another user is not reported as missing", () => {
   const locked = join(folder, "locked");
   mkdirSync(locked);
   writeFileSync(join(locked, "client.json"), "{}");
@@ -85,7 +85,7 @@ test("what another user may not read is not taken for missing", () => {
   }
 });
 
-test("a file that is not there, a folder, and no word of what a file says", () => {
+test("errors name a missing file or a folder, and never quote a file's content", () => {
   expect(() => readText(join(folder, "none"), "make one")).toThrow(/none is missing: make one$/);
   mkdirSync(join(folder, "sub"));
   expect(() => readText(join(folder, "sub"), "")).toThrow(/sub is a folder/);

@@ -182,7 +182,7 @@ test("5: a replica left behind catches up without a checkpoint, from f + 1 equal
   expect(cluster.log(3)).toEqual(["a", "b", "c"]);
 });
 
-test("8: a new primary fetches the body of what others have prepared", () => {
+test("8: a new primary fetches the body of a value that others have prepared", () => {
   const cluster = four();
   cluster.drop(of(MessageKind.PbftCommit));
   cluster.drop(
@@ -199,7 +199,7 @@ test("8: a new primary fetches the body of what others have prepared", () => {
   for (const replica of cluster.others(0)) expect(cluster.log(replica)).toEqual(["a"]);
 });
 
-test("8: the body of what was prepared survives another proposal in its place and a restart", () => {
+test("8: a prepared value's body survives another proposal for its slot, and a restart", () => {
   const cluster = four();
   cluster.propose("a");
   cluster.settle();
@@ -286,7 +286,7 @@ test("7: nothing above the high watermark is accepted", () => {
   expect(cluster.proposals(1)).toEqual([]);
 });
 
-test("2: who a crash made forget the view changes that it had acknowledged gets the new primary's again, from it", () => {
+test("2: a replica that lost its acknowledged view changes in a crash gets them again from the new primary", () => {
   const cluster = four();
   cluster.drop(({ from, to }) => from < 2 && to > 1);
   cluster.drop((letter) => of(MessageKind.PbftNewView)(letter));

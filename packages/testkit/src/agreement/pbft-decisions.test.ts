@@ -66,7 +66,7 @@ test("one replica alone does not make a value prepared", () => {
 });
 
 // Something newer was prepared at two replicas; a liar shows what had been prepared before.
-test("what was prepared last is proposed again", () => {
+test("the value that was prepared last is proposed again", () => {
   const seen = [
     [LIE, 0],
     [TRUTH, 1],

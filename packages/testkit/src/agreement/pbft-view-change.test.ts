@@ -48,7 +48,7 @@ test.each(both)(
   },
 );
 
-test.each(both)("%s, n = %i: the primary is dead; what was prepared survives, holes are no-ops", (how, n) => {
+test.each(both)("%s, n = %i: after the primary's crash, prepared values survive and gaps become no-ops", (how, n) => {
   const cluster = open(how, n);
   cluster.drop(({ message }) => message.kind === MessageKind.PbftCommit);
   cluster.drop(
@@ -66,7 +66,7 @@ test.each(both)("%s, n = %i: the primary is dead; what was prepared survives, ho
   }
 });
 
-test.each(both)("%s, n = %i: f dead primaries in a row are passed over", (how, n) => {
+test.each(both)("%s, n = %i: f dead primaries in a row are skipped", (how, n) => {
   const cluster = open(how, n);
   const { f } = FaultModel.byzantine(n);
   cluster.propose("a");
@@ -87,7 +87,7 @@ test.each(both)("%s, n = %i: f dead primaries in a row are passed over", (how, n
   for (const replica of cluster.replicas) expect(cluster.log(replica)).toEqual(["a", "b", "c"]);
 });
 
-test.each(both)("%s, n = %i: all restart amid a view change, and it ends", (how, n) => {
+test.each(both)("%s, n = %i: a view change completes although all replicas restart during it", (how, n) => {
   const cluster = open(how, n);
   cluster.propose("a", "b");
   cluster.settle();

@@ -173,7 +173,7 @@ test("7: a proof of a view that is over decides", () => {
   expect(cluster.log(late)).toEqual(["a"]);
 });
 
-test("7: but its extension is nobody's word: a proof that has one is refused", () => {
+test("7: a proof with an extension is refused, because no replica has signed the extension", () => {
   const cluster = four();
   cluster.propose("a");
   cluster.settle();
@@ -183,7 +183,7 @@ test("7: but its extension is nobody's word: a proof that has one is refused", (
   expect(cluster.refusals(1)).toEqual([Misbehaviour.BadFrame]);
 });
 
-test("8: nobody votes for what it has only the header of", () => {
+test("8: no replica votes for a value of which it has only the header", () => {
   const cluster = four();
   cluster.crash(0);
   const header = proposal(cluster, "a").header();
@@ -209,7 +209,7 @@ test("1: an equivocating primary splits votes; no two replicas decide differentl
   }
 });
 
-test("3: what a replica has voted for it shows after a crash too, or a fast decision could be forgotten", () => {
+test("3: a replica reports its vote also after a crash, so that a fast decision survives", () => {
   const cluster = four();
   const collector = collectorOf(cluster);
   const [witness = 0] = cluster.others(0, collector);
@@ -232,7 +232,7 @@ test("3: what a replica has voted for it shows after a crash too, or a fast deci
   expect(newView.selections.map(({ digest }) => digest)).toEqual([digestOf(encodeUtf8("a"))]);
 });
 
-test("3: what a replica holds a prepare certificate for it shows after a crash too, or a slow decision could be forgotten", () => {
+test("3: a replica reports its prepare certificate also after a crash, so that a slow decision survives", () => {
   const cluster = four();
   const collector = collectorOf(cluster);
   const [late = 0, witness = 0] = cluster.others(0, collector);

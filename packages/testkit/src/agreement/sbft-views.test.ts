@@ -73,7 +73,7 @@ test.each([
   ["makes a no-op of it", { selections: [{ ...nothing, digest: NOOP }] }],
   ["puts another value in its place", { selections: [{ ...nothing, digest: digestOf(encodeUtf8("b")) }] }],
   ["shortens the probation", { extension: 1, selections: [{ ...nothing, digest: A }] }],
-])("11: every NewView that is accepted has what was decided: who %s is not followed", (_, changed) => {
+])("11: every accepted NewView has the decided value, and a primary that %s is not followed", (_, changed) => {
   const cluster = decidedByOne();
   const lie = opened(cluster, changed);
   for (const to of cluster.others(1)) {

@@ -60,7 +60,7 @@ test("H2, adversary (a): while the O-primary lives, what it alone was shown is p
   }
 });
 
-test("adversary (b): a batch shown to f + 1 and silence: it is decided without its coordinator", () => {
+test("adversary (b): a batch that a coordinator sends to f + 1 before falling silent is decided without it", () => {
   const cluster = openImpatient();
   const forger = new Forger(cluster, 3);
   forger.send(3, forger.batch([requestOf(cluster, 3, "shown to some")]), 0, 1, 2);

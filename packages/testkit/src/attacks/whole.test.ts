@@ -136,7 +136,7 @@ test("H36: the windows of all instances together fit into the memory of one mach
   expect(LIMITS.batchBytesMax).toBeLessThanOrEqual(2 ** 21);
 });
 
-test("adversary (o): a cluster that falls into two and comes together again goes on, and blames nobody for long", () => {
+test("adversary (o): a cluster goes on after a partition heals, and suspects no replica for long", () => {
   const parameters = { ...IMPATIENT, statusPeriod: SECOND };
   const cluster = Cluster.of("destiny", { n: 5, seed: 1, parameters, retryMicros: SECOND });
   for (let round = 0; round < 3; round += 1) {

@@ -61,7 +61,7 @@ test("whom the proof did not reach is shown it again, and follows", () => {
   expect(scene.views).toEqual([1, 1, 1]);
 });
 
-test("what proves nothing ends no view", () => {
+test("an invalid proof of a contradiction ends no view", () => {
   const scene = new Scene("single-pbft", 4);
   const { cluster, forger } = scene;
   const [one, other] = [scene.proposal("one"), scene.proposal("other")];

@@ -25,7 +25,7 @@ test.each([
   ["destiny", 3],
   ["destiny", 5],
   ["dqhybster", 3],
-])("%s, n = %i: whoever is admitted again votes again, without a word from the operator", (name, n) => {
+])("%s, n = %i: a readmitted replica votes again without the operator", (name, n) => {
   const cluster = clusterOf(name, n);
   cluster.submit(0, "before");
   cluster.run(SECOND);

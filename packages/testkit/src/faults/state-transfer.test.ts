@@ -192,7 +192,7 @@ function tell(scene: Scene, replica: ReplicaId, treeFrom: number): void {
   scene.cluster.restart(replica);
 }
 
-test("a cluster takes up the tree: replicas are told one after the other, and agree on all states before and after", () => {
+test("replicas that are switched to the tree one at a time agree on all states before and after", () => {
   const scene = new Scene("destiny", 5, FLAT);
   const { cluster } = scene;
   const treeFrom = 100;
@@ -216,7 +216,7 @@ test("a cluster takes up the tree: replicas are told one after the other, and ag
   expect(scene.accused).toEqual([]);
 });
 
-test("replicas that are told after the slot make the tree of their numbered pages", () => {
+test("replicas that are switched after the slot build the tree from their numbered pages", () => {
   const scene = new Scene("destiny", 5, FLAT);
   const { cluster } = scene;
   const { network } = cluster.world;
@@ -389,7 +389,7 @@ test.each(DIFFERENT)("$name: a source that vanishes when almost all has come is 
   expect(bytesOf(scene.received(StatePages))).toBeLessThan(2.1 * bytes); // Not all over again.
 });
 
-test("with f silent sources, and one correct holder only, it still ends", () => {
+test("a transfer completes with f silent sources and only one correct holder", () => {
   const scene = new Scene("destiny", 5).outrun();
   const holder = 2;
   scene.cluster.drop(

@@ -91,7 +91,7 @@ test.each([
   "dqpbft",
   "single-sbft",
   "dqsbft",
-])("nobody complains while all work, loaded or idle, nor of what just takes its time: %s", (name) => {
+])("no replica complains in a working cluster, whether loaded, idle or slow: %s", (name) => {
   const cluster = Cluster.of(name, { n: 4, seed: 1, retryMicros: SECOND / 2 });
   for (let i = 0; i < 40; i += 1) {
     cluster.submit(i % 4, `command ${i}`);
@@ -102,7 +102,7 @@ test.each([
   expect(viewsOf(cluster)).toEqual([0, 0, 0, 0]);
 });
 
-test("one replica that waits in vain complains alone: nobody leaves, and it stops once it is served", () => {
+test("one replica's complaint ends no view, and stops once that replica is served", () => {
   const cluster = clusterOf(5);
   const away = cluster.world.network.drop(({ from, to }) => from >= 5 && to !== 4);
   cluster.drop(({ message }) => message.kind === MessageKind.Forward);
@@ -153,7 +153,7 @@ test("H24: what was said of an earlier view, or long ago, unseats nobody", () =>
   expect(viewsOf(cluster)).toEqual([1, 1, 1]);
 });
 
-test("a complaint in another's name is none", () => {
+test("a complaint in another replica's name does not count", () => {
   const cluster = clusterOf(3);
   const { instance, view, decided, signature } = complaintOf(cluster, 2, 0);
   for (const signer of [0, 1, 2, 3]) {

@@ -142,7 +142,7 @@ function decideWithNew(scenario: Scenario): void {
   }
 }
 
-test("what the old identity decided with a laggard, the new one cannot hide from the others", () => {
+test("a new identity cannot hide a decision that the old identity made with a lagging replica", () => {
   const { scenario, admission } = admit();
   decideWithOld(scenario, admission);
   decideWithNew(scenario);

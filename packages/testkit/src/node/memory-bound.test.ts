@@ -13,7 +13,7 @@ const parameters = defaultParameters(5);
 const load = { n: 5, parameters, limits, clients: 0, serviceBytes: 0 };
 const bound = memoryBound(load);
 
-test("what may be kept more of raises the bound by at least as much", () => {
+test("raising a limit raises the memory bound by at least as much", () => {
   const { disseminationWindow, orderWindow, intakeBytesMax } = parameters;
   const more = (changes: Partial<typeof parameters>): number =>
     memoryBound({ ...load, parameters: { ...parameters, ...changes } }) - bound;

@@ -37,14 +37,14 @@ function identity(signer: ReplicaId, claim: UniqueClaim, certificate: Uint8Array
   return { type: "identity", signer, claim, certificate };
 }
 
-test("2: a Prepare is its primary's, a Commit anybody else's, whoever they come from", () => {
+test("2: a Prepare needs the primary's signature and a Commit that of a backup, from any sender", () => {
   const fields = { kind: MessageKind.Prepare, ...slot, value: null, evidence: [], share: NOTHING };
   const prepare = new Proposal({ ...fields, certificate: PREPARE });
   expect(checks(address(5), prepare)).toEqual([identity(0, prepareClaim(3, slot), PREPARE)]);
   expect(checks(address(5), commitOf(4))).toEqual([identity(4, commitClaim(3, slot), signature(4))]);
 });
 
-test("12: a primary has no Commit beside its Prepare, and who is no replica has none at all", () => {
+test("12: a Commit of the primary or of an unknown replica is refused", () => {
   expect(checks(address(5), commitOf(0))).toBeNull();
   expect(checks(address(5), commitOf(5))).toBeNull();
   const unsigned = new Vote({ kind: MessageKind.HybsterCommit, ...slot, share: Uint8Array.of(1) });
@@ -76,13 +76,13 @@ test("head: at n = 4 a quorum is three, f + 1 is not enough", () => {
   expect(checks(home, certificateOf(0, 1))).toHaveLength(3);
 });
 
-test("10.1: who speaks in a configuration that is not known here cannot be said yet", () => {
+test("10.1: the check of a message of an unknown configuration is postponed", () => {
   const view = sameViewIn(slot.view, 1, 5);
   expect(checks(address(5), new Vote({ ...commitOf(4), view }))).toBe(LATER);
   expect(checks(address(5), new Certificate({ ...certificateOf(1, 4), view }))).toBe(LATER);
 });
 
-test("messages of other protocols, and what is no proof, are refused; questions need no proof", () => {
+test("messages of other protocols and malformed proofs are refused, and requests need no proof", () => {
   const broken = new Certificate({ ...certificateOf(1, 4), aggregate: new Uint8Array(48) });
   expect(checks(address(5), broken)).toBeNull();
   const linear = new Certificate({ ...certificateOf(1, 4), kind: MessageKind.Commit });

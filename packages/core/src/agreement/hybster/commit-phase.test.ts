@@ -155,7 +155,7 @@ test("4: a draft that is not certified decides nothing", () => {
   expect(stage.committed).toHaveLength(1);
 });
 
-test("4: what is decided in a view of others is decided here: an earlier one, and one that is not entered", () => {
+test("4: a replica accepts decisions of an earlier view, and of a view that it has not entered", () => {
   for (const [view, position] of [
     [0, "earlier"],
     [2, "proposal"],
@@ -179,7 +179,7 @@ test("3: Commits of two views are never added up", () => {
   expect(stage.committed).toMatchObject([{ view: 2 }]);
 });
 
-test("3: a Prepare of one view is none of another", () => {
+test("3: a Prepare of one view does not count in another", () => {
   const stage = new Stage(3, 0, 1);
   stage.slot.earlier = prepare(0);
   stage.vote(commit(2, 1));
@@ -223,7 +223,7 @@ test("a Commit below the window is late, one above it makes us follow", () => {
   expect(stage.slots.find(1)).toBeUndefined();
 });
 
-test("whoever pulls gets the Prepare and our Commit, or what decides", () => {
+test("a pull is answered with the Prepare and the own Commit, or with the certificate", () => {
   const stage = new Stage(3, 2);
   expect(stage.phase.answer(1, stage.slot, true)).toBe(0);
   expect(stage.sent()).toEqual([]);
@@ -237,7 +237,7 @@ test("whoever pulls gets the Prepare and our Commit, or what decides", () => {
   expect(stage.sent()).toEqual(["1: proposal", "1: certificate"]);
 });
 
-test("what a waiting slot gets: our own word again, and questions to more and more", () => {
+test("for a waiting slot, a replica repeats its own message and asks more peers each time", () => {
   const backup = new Stage(9, 2);
   backup.phase.help(backup.slot, 1);
   expect(backup.sent()).toEqual(["0: pull", "1: pull"]);

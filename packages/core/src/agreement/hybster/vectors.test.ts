@@ -52,7 +52,7 @@ test("every kind of Hybster's has a vector", () => {
   expect(ours.every((kind) => kinds.has(kind))).toBe(true);
 });
 
-test("a certificate holds its proof, and what is none is no proof", () => {
+test("a certificate decodes to its proof, and malformed bytes decode to no proof", () => {
   expect(proofOf(certificate)).toEqual(proof);
   const { aggregate } = certificate;
   for (let length = 0; length < aggregate.length; length += 1) {

@@ -14,7 +14,7 @@ const SHORT = 1024;
 const signing = { instance: 0, hash: () => DIGEST };
 const slots = Array.from({ length: WINDOW }, (_, seq) => ({ view: 0, seq, digest: DIGEST, certificate }));
 
-test("what is signed of a view change is short, however many slots are prepared", () => {
+test("the signed claim of a view change stays short with any number of prepared slots", () => {
   const votes = Array.from({ length: (2 * N) / 3 }, (_, signer) => ({ signer, signature: certificate }));
   const prepared = slots.map((slot) => new PreparedCertificate({ ...slot, extension: 0, votes }));
   const fields = { view: 1, sender: 0, anchor: null, preprepared: [], count: 0, signature: certificate };
@@ -22,7 +22,7 @@ test("what is signed of a view change is short, however many slots are prepared"
   expect(message.length).toBeLessThan(SHORT);
 });
 
-test("what is signed of a new view is short, however many slots it proposes again", () => {
+test("the signed claim of a new view stays short with any number of proposals", () => {
   const fields = { view: 1, changes: [], anchor: null, count: 0, extension: 0, signature: certificate };
   const { message } = newViewClaim(signing, new PbftNewView({ ...fields, selections: slots }));
   expect(message.length).toBeLessThan(SHORT);

@@ -140,7 +140,7 @@ const families = [4, 5, 6, 7, 10].flatMap((n) =>
 );
 
 test.each(families)(
-  "n = %i, %s: what may have been committed is all that any view change admits",
+  "n = %i, %s: every view change admits only the value that may have been committed",
   (n, how) => {
     let committed = 0;
     for (let seed = 1; seed <= 120; seed += 1) {
@@ -192,7 +192,7 @@ const held = (digest: Digest, view: View): Memory => ({
   preprepared: new Map([[digest, view]]),
 });
 
-test("fewer than a quorum decide nothing", () => {
+test("fewer view changes than a quorum select no value", () => {
   expect(
     decide(
       [0, 1].map((sender) => change(sender, 1, empty())),
@@ -201,7 +201,7 @@ test("fewer than a quorum decide nothing", () => {
   ).toBeNull();
 });
 
-test("A2: what one replica alone says was prepared needs a correct witness; it waits for a fourth view change", () => {
+test("A2: a value that only one replica reports as prepared waits for a fourth view change as a witness", () => {
   const changes = [change(0, 1, held("d", 0)), change(1, 1, empty()), change(2, 1, empty())];
   expect(decide(changes, four)).toBeNull();
   expect(decide([...changes, change(3, 1, empty())], four)?.candidates).toEqual([[NOOP]]);

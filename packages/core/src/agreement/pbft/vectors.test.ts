@@ -104,13 +104,13 @@ const samples: Record<string, Message> = {
 
 pinFrames(new URL("vectors.json", import.meta.url), samples);
 
-test("every kind of PBFT's has a vector", () => {
+test("every kind of PBFT message has a test vector", () => {
   const kinds = new Set(Object.values(samples).map(({ kind }) => kind));
   const ours = kindsWhere(() => true).filter((kind) => kind >= MessageKind.PrePrepare && kind <= 47);
   expect([...kinds].sort()).toEqual([...ours].sort());
 });
 
-test("what a piece of evidence is made of comes back, and rubbish is none", () => {
+test("evidence decodes to its parts, and malformed bytes are refused", () => {
   expect(decodeStatements(evidence)).toEqual([statement]);
   const rubbish = new Certificate({ ...evidence, aggregate: bytes(11, 1) });
   expect(decodeStatements(rubbish)).toBeNull();

@@ -96,7 +96,7 @@ test.each([
   [6, 1],
   [7, 0],
   [9, 1],
-])("7, n = %i, c = %i: what is decided in one view is decided in no other way in a later one", (n, c) => {
+])("7, n = %i, c = %i: no later view decides another value for a decided slot", (n, c) => {
   const faults = FaultModel.byzantine(n, c);
   let decisions = 0;
   for (let seed = 1; seed <= 4_000; seed += 1) {

@@ -33,7 +33,7 @@ test("nothing that can have been decided leaves the slot free", () => {
   expect(chosen({ fast: [1, A] }, { fast: [1, B] }, {})).toBeNull();
 });
 
-test("so many votes that a fast quorum may stand behind them count, and no fewer", () => {
+test("votes count only if there are enough of them for a possible fast quorum", () => {
   expect(chosen({ fast: [0, A] }, { fast: [0, A] }, {})).toBe(A);
   expect(chosen({ fast: [0, A] }, {}, {})).toBeNull();
 });
@@ -57,7 +57,7 @@ test("a single vote of a high view lifts no others: the last one that is needed 
   expect(chosen({ slow: [2, A], fast: [3, B] }, { fast: [9, B] }, { fast: [1, B] })).toBe(B);
 });
 
-test("it does not depend on the order of the view changes", () => {
+test("the chosen value does not depend on the order of the view changes", () => {
   const random = new Random(5);
   for (let round = 0; round < 300; round += 1) {
     const reports = [0, 1, 2].map(() => {
@@ -128,7 +128,7 @@ function played(random: Random): Outcome {
   return { decision: quickly ?? (slowly ? (certified ?? null) : null), reports };
 }
 
-test("what was decided is chosen, whichever view changes come, whatever a liar shows", () => {
+test("a decided value is chosen from any set of view changes, also with a lying replica", () => {
   const random = new Random(11);
   let decisions = 0;
   for (let round = 0; round < 2_000; round += 1) {

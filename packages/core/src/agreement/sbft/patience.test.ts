@@ -4,7 +4,7 @@ import { MISSES_MAX, Patience, patienceOf, TICKS_MAX } from "./patience.ts";
 const asked = (patience: Patience, times: number): readonly boolean[] =>
   Array.from({ length: times }, () => patience.waits());
 
-test("who has not missed the fast path often enough waits for it", () => {
+test("a collector waits for the fast path until it has missed that path often enough", () => {
   const patience = new Patience();
   for (let i = 1; i < MISSES_MAX; i += 1) patience.onSlowDecision();
   expect(asked(patience, 20).every((waits) => waits)).toBe(true);
@@ -28,7 +28,7 @@ test("one slot that is decided fast ends that, and begins the count anew", () =>
   expect(patience.waits()).toBe(true);
 });
 
-test("it waits longer where all shares come just after it gave up, and less where they do not come", () => {
+test("a collector waits longer if all shares arrive just too late, and less if they never arrive", () => {
   const patience = new Patience();
   expect(patience.ticks).toBe(1);
   for (let i = 0; i < 10; i += 1) patience.doubleWait();
@@ -39,7 +39,7 @@ test("it waits longer where all shares come just after it gave up, and less wher
   expect(patience.ticks).toBe(1);
 });
 
-test("what one instance of a replica has waited for in vain, its others do not wait for; another replica finds out by itself", () => {
+test("the instances of one replica share their record of missing peers, and other replicas do not", () => {
   const [one, other] = [new Set<number>(), new Set<number>()];
   for (let i = 0; i < MISSES_MAX; i += 1) patienceOf(one).onSlowDecision();
   expect(patienceOf(one).waits()).toBe(false);

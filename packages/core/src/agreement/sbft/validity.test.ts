@@ -23,7 +23,7 @@ function isValid(...slots: readonly SlotReport[]): boolean {
   );
 }
 
-test("what a correct replica sends is valid", () => {
+test("the view change of a correct replica is valid", () => {
   expect(isValid()).toBe(true);
   expect(isValid(report(1, 0, 2), report(2, null, 1), report(8, 2))).toBe(true);
 });
@@ -35,7 +35,7 @@ test("slots are in order, each once, and in the window", () => {
   expect(isValid(report(9, 0))).toBe(false);
 });
 
-test("what it speaks of is of views before the one that it asks for", () => {
+test("a view change may report only views before the one that it asks for", () => {
   expect(isValid(report(1, 3))).toBe(false);
   expect(isValid(report(1, null, 3))).toBe(false);
 });

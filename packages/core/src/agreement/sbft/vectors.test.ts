@@ -60,7 +60,7 @@ const samples: Record<string, Message> = {
 
 pinFrames(new URL("vectors.json", import.meta.url), samples);
 
-test("every kind of SBFT's has a vector", () => {
+test("every kind of SBFT message has a test vector", () => {
   const kinds = new Set(Object.values(samples).map(({ kind }) => kind));
   const ours = kindsWhere(() => true).filter((kind) => kind >= MessageKind.SbftShare && kind <= 79);
   expect([...kinds].sort()).toEqual([...ours].sort());
@@ -71,7 +71,7 @@ test("a slot of which nothing is reported has no spelling", () => {
   expect(() => decodeFrame(encodeFrame(0, nothing), hash)).toThrow(DecodeError);
 });
 
-test("a view change's name is that of its content, whatever signature it has", () => {
+test("a view change's digest depends on its content, and not on its signature", () => {
   expect(viewChange.signed(bytes(9, 1)).digest).toBe(viewChange.digest);
   expect(SbftViewChange.of({ ...viewChange, count: 3 }, hash).digest).not.toBe(viewChange.digest);
 });

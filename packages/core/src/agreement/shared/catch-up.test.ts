@@ -112,11 +112,11 @@ test("a slot is helped from the second tick on, until it is delivered, and then 
   expect(stage.said()).toEqual(["no timer"]);
 });
 
-test("another timer is none of its business", () => {
+test("catch-up ignores other timers", () => {
   expect(new Stage(1).catchUp.onTimer(PULL_TIMER + 1)).toBe(false);
 });
 
-test("a range is asked of one peer after the other, never of itself, in the end of all for less, and then given up", () => {
+test("a range is requested from each peer in turn, then a part of it from all, and is then abandoned", () => {
   const stage = new Stage(1);
   stage.catchUp.pursue(100);
   const asked = Array.from({ length: 2 * N + 1 }, () => stage.expire());

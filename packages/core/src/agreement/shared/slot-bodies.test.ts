@@ -21,7 +21,7 @@ test.each([
   expect(slot.bodies.size).toBe(BODIES_PER_SLOT);
 });
 
-test("what was decided stays, whatever comes", () => {
+test("a decided body is never replaced", () => {
   const linear = new LinearSlot(1);
   linear.commit = { digest: "0" } as NonNullable<typeof linear.commit>;
   const pbft = new PbftSlot(1, false);

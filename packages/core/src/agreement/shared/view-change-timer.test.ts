@@ -34,7 +34,7 @@ test.each([3, 5, 64, 301, 1023])(
   },
 );
 
-test("a round of all primaries is tried in bearable time all the same", () => {
+test("the timeouts for a round of all primaries stay bounded", () => {
   expect(timeOf(5, 5)).toBeLessThan(64 * 1_000_000);
 });
 

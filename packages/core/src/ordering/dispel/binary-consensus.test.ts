@@ -76,13 +76,13 @@ describe("binary consensus", () => {
     );
   });
 
-  test("where nobody has it, it is left out, with a faulty replica silent too", () => {
+  test("a batch that no replica has is left out, also while a faulty replica is silent", () => {
     const group = start([ZERO, ZERO, ZERO]);
     group.run();
     expect(group.decisions).toEqual([ZERO, ZERO, ZERO]);
   });
 
-  test("9: what a faulty replica supports and nobody proposed stops no round", () => {
+  test("9: a faulty replica's support for a value that nobody proposed stops no round", () => {
     const group = start([ONE, ONE, ONE]);
     for (const member of [0, 1, 2]) {
       group.members[member]?.onVote(3, { type: "support", round: 1, values: ZERO });

@@ -46,12 +46,12 @@ const samples: Record<string, Message> = {
 
 pinFrames(new URL("vectors.json", import.meta.url), samples);
 
-test("every kind of Dispel's has a vector", () => {
+test("every kind of Dispel message has a test vector", () => {
   const kinds = new Set(Object.values(samples).map(({ kind }) => kind));
   expect([...kinds].sort()).toEqual(Object.keys(DISPEL_MESSAGES).map(Number).sort());
 });
 
-test("a batch's name tells its epoch and its proposer", () => {
+test("a batch's digest depends on its epoch and its proposer", () => {
   expect(DispelBatch.of({ ...batch, epoch: 1 }, hash).digest).not.toBe(batch.digest);
   expect(DispelBatch.of({ ...batch, proposer: 1 }, hash).digest).not.toBe(batch.digest);
 });

@@ -39,7 +39,7 @@ const authenticator = new Authenticator(
 /** As it comes off the wire: nobody has looked at a signature in it. */
 const received = (value: Value): Body => new Body({ value: Value.of(value.bytes.slice(), digestOf) });
 
-test("signatures of clients in a value that comes alone are checked like those in a proposal: it may be executed", () => {
+test("clients' signatures in a fetched value are checked like those in a proposal", () => {
   const fields = { client: CLIENT, timestamp: 1, operations: [Uint8Array.of(0)] };
   const request = Request.create(fields, digestOf, () => SIGNATURE);
   const batch = received(encodeBatch([request], digestOf));

@@ -38,7 +38,7 @@ test("a quiet time as long as a pause halves the next one, until no timer runs",
   expect(delays()).toEqual([100]);
 });
 
-test("what is disturbed in that time does not count as quiet", () => {
+test("a period with a disturbance does not count as quiet", () => {
   backOff.start();
   backOff.onTimer();
   delays();

@@ -20,7 +20,7 @@ test("a draft's place is taken by its certified header", () => {
   ).toEqual([certified, { instance: 0, message: ready }]);
 });
 
-test("what was never certified is not sent: nobody could take the message that holds it", () => {
+test("a draft that was never certified is not sent", () => {
   expect(completeEvidence([certified, draft], () => undefined)).toEqual([]);
   expect(completeEvidence([certified], () => undefined)).toEqual([certified]);
 });

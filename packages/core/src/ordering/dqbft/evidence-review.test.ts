@@ -30,7 +30,7 @@ function header(instance: number, view: number, extension: number, seq = 20): Ev
   return { instance, message: new Proposal({ ...fields, ...empty }) };
 }
 
-test("a header that belies its own view's NewView accuses the D-primary of that view, and nobody else (4.3)", () => {
+test("a header that contradicts its view's NewView accuses only that view's D-primary (4.3)", () => {
   around.d(1).enter(2, 0, 10, 26);
   review.onJudged([header(1, 2, 0)]);
   expect(accused).toEqual([[1, 2]]);
@@ -38,7 +38,7 @@ test("a header that belies its own view's NewView accuses the D-primary of that 
   expect(accused.at(-1)).toEqual([0, 0]);
 });
 
-test("what a newer view's NewView says is not known here yet: its header's claim is taken", () => {
+test("the claim of a header is accepted while the NewView of its newer view is unknown", () => {
   review.onJudged([header(1, 2, 7)]);
   expect([accused, shown]).toEqual([[], []]);
 });

@@ -26,7 +26,7 @@ test("a client that moves is expected of its new coordinator alone", () => {
   expect([1, 2].map((coordinator) => expectations.hasAnyFor(coordinator))).toEqual([false, true]);
 });
 
-test("what is served is expected no more, unless a later request is", () => {
+test("a served request is no longer expected, but a later request of its client is", () => {
   const expectations = new Expectations(3);
   expectations.expect(request("a", 4), 1);
   expectations.expect(request("a", 6), 1);
@@ -37,7 +37,7 @@ test("what is served is expected no more, unless a later request is", () => {
   expect(expectations.served("b".repeat(32), 9)).toBeNull();
 });
 
-test("it is bounded: a coordinator's clients beyond the limit are timed when they ask again", () => {
+test("expectations are bounded, and clients beyond the limit are timed when they ask again", () => {
   const expectations = new Expectations(3);
   for (let i = 0; i < 5_000; i += 1) {
     expectations.expect({ ...request("a", 1), client: `client ${i}` } as unknown as Request, 1);

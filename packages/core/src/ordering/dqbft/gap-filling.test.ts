@@ -81,7 +81,7 @@ test("one replica's Need brings no fill, f + 1 claims do, up to the lowest of th
   expect(around.d(SELF).nextSlot).toBe(4);
 });
 
-test("a Need of what a checkpoint covers is answered with that", () => {
+test("a Need for a slot that a checkpoint covers is answered with that checkpoint", () => {
   const empty = new Uint8Array(0);
   const proof = new CheckpointProof({ seq: 4, root: "r".repeat(32), aggregate: empty });
   const anchor = new Anchor({ proof, part: empty, pageCount: 1, path: [] });
@@ -98,7 +98,7 @@ test("Needs of no instance, and of others' primaries, are ignored", () => {
   expect(around.order.pursued).toEqual([]);
 });
 
-test("who waits for a slot tells its primary, with how far the order is", () => {
+test("a replica that waits for a slot tells the slot's primary how far the order is", () => {
   order(1, 3);
   around.d(1).decided = 1;
   fill.ask(1);

@@ -81,7 +81,7 @@ test("an assignment needs its client's signature and no evidence; two of one cli
   expect(judge([assign("a", true), assign("a", true)], [])).toBe(Verdict.Fault);
 });
 
-test("bytes that are no list are a fault, the empty list is none", () => {
+test("a malformed list is a fault, and an empty list is not", () => {
   expect(judgeOrder(Value.of(Uint8Array.of(1, 2, 3), digestOf), [], limits)).toBe(Verdict.Fault);
   expect(judge([], [])).toBe(Verdict.Accept);
 });

@@ -20,7 +20,7 @@ test("H35: a D-instance whose slots stay open while others decide many is slow, 
   expect([0, 1, 2, 3].map((instance) => lagDetector.isSlow(instance))).toEqual([true, false, false, false]);
 });
 
-test("it stays so while its slots are late again and again, and ends with good work", () => {
+test("a D-instance stays slow while its slots are late, and recovers when they are on time", () => {
   const lagDetector = new LagDetector(4);
   for (let seq = 1; seq <= 20; seq += 1) {
     lagDetector.onHeader(0, seq);
@@ -44,7 +44,7 @@ test("one loaded D-instance is not slow, whatever its pipeline", () => {
   expect(lagDetector.isSlow(0)).toBe(false);
 });
 
-test("what a view change drops is forgotten", () => {
+test("the lag detector forgets slots that a view change drops", () => {
   const lagDetector = new LagDetector(4);
   lagDetector.onHeader(0, 1);
   others(lagDetector, 20);

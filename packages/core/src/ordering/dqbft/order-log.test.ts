@@ -52,7 +52,7 @@ test("a decision that differs from what was accepted counts", () => {
   expect([log.next(1), log.owed(1)]).toEqual([1, 0]);
 });
 
-test("it says of whose slots the forecast has changed, also where a gap is closed and where a view begins", () => {
+test("the order log names the instances whose forecast has changed, also after a closed gap or a new view", () => {
   const log = new OrderLog(limits);
   log.accept(2, list(ref(2, 1)));
   expect(log.takeMoved()).toEqual([]);
@@ -73,7 +73,7 @@ test("H21: no more than b references of one D-instance count in one slot", () =>
   expect([log.next(1), log.owed(1)]).toEqual([4, 3]);
 });
 
-test("a transferred state takes the place of what it covers, and of nothing above", () => {
+test("a transferred state replaces the slots that it covers, and none above", () => {
   const log = new OrderLog(limits);
   log.accept(4, list(ref(1, 9)));
   log.restore({ executed: 3, cut: [0, 8, 2] });

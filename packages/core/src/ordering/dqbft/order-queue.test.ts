@@ -95,7 +95,7 @@ test("round robin over the D-instances, b references each, the own one not privi
   expect(stage.take()).toEqual(["1:3"]);
 });
 
-test("a gap is waited for: what lies above it cannot execute", () => {
+test("slots above a gap are not ordered until the gap closes", () => {
   const stage = new Stage();
   stage.offer(0, 2, 3);
   expect(stage.queue.available()).toBe(0);
@@ -111,7 +111,7 @@ test("H9: no more than qOpt references whose dissemination is not proven", () =>
   expect(stage.take()).toEqual(["0:5"]);
 });
 
-test("what is proven needs no header, is exempt from qOpt and from probation (4.2, H33)", () => {
+test("a slot with proven dissemination needs no header, and is exempt from qOpt and probation (4.2, H33)", () => {
   const stage = new Stage({ referencesPerInstanceMax: 6, entriesMax: 8 });
   stage.decided[0] = 6;
   expect(stage.take()).toEqual(["0:1", "0:2", "0:3", "0:4", "0:5", "0:6"]);
@@ -182,7 +182,7 @@ test("an assignment that executed is forgotten, whoever proposed it", () => {
   expect(stage.take()).toEqual(["assign x4"]);
 });
 
-test("after a view change of the O-instance, what is not accepted any more is proposed again", () => {
+test("after a view change of the O-instance, entries that are no longer accepted are proposed again", () => {
   const stage = new Stage();
   stage.assignments.offer(assign("x", 1));
   stage.assignments.offer(assign("y", 2));
@@ -202,7 +202,7 @@ test("assignments never make a value larger than B_O", () => {
   expect([stage.take(), stage.take()]).toEqual([["assign x1"], ["assign y1"]]);
 });
 
-test("what waits is bounded, whatever clients ask for", () => {
+test("the order queue stays bounded under any requests of clients", () => {
   const stage = new Stage({ assignmentsMax: 2000, entriesMax: 4000 });
   for (let i = 0; i < 1500; i += 1) stage.assignments.offer(assign(`client ${i}`, 1));
   expect(stage.queue.available()).toBe(1024);

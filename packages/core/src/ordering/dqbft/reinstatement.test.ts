@@ -61,7 +61,7 @@ test("a replica whose D-instance is in a foreign view asks for it back, less and
   expect(around.sent()).toEqual([]);
 });
 
-test("its own word is one of the f + 1: the others may be f correct ones and f that are silent", () => {
+test("the home's own confirmation counts among the f + 1", () => {
   around.d(SELF).enter(1, 3);
   reinstatement.onView(SELF);
   sign();
@@ -71,13 +71,13 @@ test("its own word is one of the f + 1: the others may be f correct ones and f t
   expect(around.d(SELF).suspected.at(-1)).toBe(5);
 });
 
-test("a replica at home does not ask", () => {
+test("a replica that leads its own instance asks for no reinstatement", () => {
   around.d(SELF).enter(10, SELF);
   reinstatement.onView(SELF);
   expect(around.sent()).toEqual([]);
 });
 
-test("who asks is asked whether it is well, and gets a signed word for the next view of its own (H25: no traffic needed)", () => {
+test("a home that asks is challenged, and gets a signed confirmation for its next view (H25: no traffic needed)", () => {
   around.d(1).enter(7, 3);
   reinstatement.onRejoin(1, new Rejoin({ nonce: 9 }));
   expect(around.sent()).toEqual([[1, new Challenge({ nonce: 1 })]]);
@@ -87,7 +87,7 @@ test("who asks is asked whether it is well, and gets a signed word for the next 
   expect(around.d(1).suspected).toEqual([]);
 });
 
-test("a D-instance that is between views is not given back: its home's request is heard in the next view", () => {
+test("a D-instance between views is not given back until the next view has begun", () => {
   around.d(1).enter(6, 2);
   reinstatement.onRejoin(1, new Rejoin({ nonce: 1 }));
   around.d(1).suspect(7);
@@ -130,7 +130,7 @@ test("an answer that nobody asked for, or that is behind the last checkpoint, co
   expect(around.effects.filter(({ type }) => type === "certify")).toEqual([]);
 });
 
-test("who is at home gets nothing", () => {
+test("a replica that already leads its instance gets no confirmation", () => {
   reinstatement.onRejoin(1, new Rejoin({ nonce: 1 }));
   expect(around.sent()).toEqual([]);
 });
@@ -140,7 +140,7 @@ test("a Challenge is answered, whoever sends it", () => {
   expect(around.sent()).toEqual([[4, new Health({ nonce: 77, executed: 40 })]]);
 });
 
-test("f + 1 equal words: shown to all, then the views between are skipped (3.2.5)", () => {
+test("f + 1 equal confirmations are sent to all, and the views in between are skipped (3.2.5)", () => {
   around.d(1).enter(2, 3);
   reinstatement.onReinstate(vote(0));
   reinstatement.onReinstate(vote(0));
@@ -157,7 +157,7 @@ test("f + 1 equal words: shown to all, then the views between are skipped (3.2.5
   ]);
 });
 
-test("words are shown once, although an instance that may not vote cannot leave its view", () => {
+test("confirmations are sent once, although an instance that may not vote cannot leave its view", () => {
   around.d(1).enter(2, 3);
   for (const signer of [0, 3, 1]) reinstatement.onReinstate(vote(signer));
   around.d(1).enter(2, 3);
@@ -168,7 +168,7 @@ test("words are shown once, although an instance that may not vote cannot leave 
   expect(around.d(1).suspected).toEqual([5, 10]);
 });
 
-test("words for foreign views, past views and instances that do not exist are void", () => {
+test("confirmations for another replica's views, past views and unknown instances are ignored", () => {
   around.d(1).enter(5, 1);
   for (const signer of [0, 1, 3, 4]) {
     for (const [view, instance] of [
@@ -234,7 +234,7 @@ test("H16: one that opens no view waits anew once a substitute has opened one, h
   expect(asked()).toBe(true);
 });
 
-test("in a large cluster words are passed on to a few, each of whom does the same", () => {
+test("in a large cluster, each replica passes confirmations on to a few others", () => {
   const many = FaultModel.hybrid(101);
   around = new FakeSurroundings(many);
   reinstatement = new Reinstatement({

@@ -117,7 +117,7 @@ test("a tick passes on a bounded number of headers", () => {
   expect(new Set(around.sent().map(([, message]) => JSON.stringify(message))).size).toBeLessThanOrEqual(64);
 });
 
-test("a relay tells of a slot, whose batch is pulled from whoever passed it on, once a period", () => {
+test("the batch of a relayed header is pulled from the relaying peer, once in a period", () => {
   relays.onRelay(5, new HeaderRelay(1, header(2)));
   relays.onRelay(6, new HeaderRelay(1, header(2)));
   expect(around.sent()).toEqual([[5, new Pull(2, 2, true)]]);
@@ -128,7 +128,7 @@ test("a relay tells of a slot, whose batch is pulled from whoever passed it on, 
   expect(around.sent()).toEqual([]);
 });
 
-test("what belongs to a view that has ended is passed on no more", () => {
+test("headers of an ended view are no longer relayed", () => {
   accept(1, 1);
   relays.onTimer();
   headers.clear(1);

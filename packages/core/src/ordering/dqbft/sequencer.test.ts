@@ -69,7 +69,7 @@ test("an O-slot waits for those before it", () => {
   expect(stage.done).toEqual(["1.0 of 0", "2.0 of 0"]);
 });
 
-test("blocked in the middle of a slot, it says for what, and resumes there", () => {
+test("a sequencer that is blocked within a slot names the missing batch, and resumes there", () => {
   const stage = new Stage();
   stage.order(ref(0, 1), assign(1), ref(1, 1), ref(0, 2));
   stage.disseminate(0, 1, 2);
@@ -117,7 +117,7 @@ test("H21: beyond b nothing of a D-instance is waited for, so that no slot can o
   expect(stage.sequencer.executed).toBe(1);
 });
 
-test("an empty list is a slot like any other, and so is one that did not parse", () => {
+test("an empty or malformed list takes a slot like any other", () => {
   const stage = new Stage();
   stage.order();
   stage.sequencer.onOrdered(2, new OrderList([], false));
@@ -168,7 +168,7 @@ test("a snapshot restored goes on where it was taken, with checkpoints at the sa
   expect(other.checkpoints).toEqual([6]);
 });
 
-test("what executed before is not kept when it comes again", () => {
+test("a slot that arrives again after its execution is not kept", () => {
   const stage = new Stage();
   stage.order(ref(0, 1));
   stage.disseminate(0, 1);
@@ -179,7 +179,7 @@ test("what executed before is not kept when it comes again", () => {
   expect(stage.done).toHaveLength(1);
 });
 
-test("a state restored while running drops what it covers, and what a slot had begun", () => {
+test("restoring a state drops the slots that it covers, and a partly executed slot", () => {
   const stage = new Stage();
   stage.disseminate(0, 1, 3, 4);
   stage.order(ref(0, 1), ref(1, 1));
@@ -192,7 +192,7 @@ test("a state restored while running drops what it covers, and what a slot had b
   expect(stage.sequencer.cut).toEqual([4, 1, 0]);
 });
 
-test("a snapshot of another cluster size, or with more bytes, is none", () => {
+test("a snapshot of another cluster size or with extra bytes is refused", () => {
   const snapshot = new Stage().sequencer.snapshot();
   expect(() => decodePart(snapshot.subarray(0, snapshot.length - 6), 3)).toThrow(DecodeError);
   expect(() => decodePart(Uint8Array.of(...snapshot, 0), 3)).toThrow(DecodeError);

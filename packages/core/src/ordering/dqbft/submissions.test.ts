@@ -6,7 +6,7 @@ import { Submissions } from "./submissions.ts";
 const value = (byte: number): Value =>
   Value.of(Uint8Array.of(byte), (bytes) => hash("sha256", bytes, "binary"));
 
-test("what is decided as proposed is done with", () => {
+test("a batch that is decided as proposed is no longer tracked", () => {
   const submissions = new Submissions();
   submissions.add(1, value(1));
   expect(submissions.decided(1, value(1))).toBeNull();

@@ -216,7 +216,7 @@ function requestOf(home: ReplicaId, timestamp = 1): Request {
 
 const batch = (...requests: Request[]): Value => encodeBatch(requests, digestOf);
 
-test("4: who has nothing to propose fills its slots before those that others have proposed in", () => {
+test("4: an idle leader fills its slots that precede other leaders' proposals", () => {
   const stage = new Stage();
   stage.propose();
   expect(stage.agreement.proposed).toBe(0);
@@ -245,7 +245,7 @@ test("4: in the last round of a turn all slots are filled: somebody may have non
   expect(stage.agreement.proposed).toBe(16);
 });
 
-test("3: nobody proposes in a turn before everything of the one before is executed", () => {
+test("3: no leader proposes in a turn before the previous turn has executed", () => {
   const stage = new Stage();
   const values = Array.from({ length: 6 }, (_, i) => batch(requestOf(0, i + 1)));
   stage.propose(values);
@@ -284,7 +284,7 @@ test("3: when a turn ends, clients belong to the next leader", () => {
   expect(stage.orderer.routing.coordinatorOf(client, 0)).toBe(3);
 });
 
-test("5: who leaves its slot empty holds up the epoch: the others end it, and doubt that replica", () => {
+test("5: if a leader leaves its slot empty, the others end the epoch and suspect that leader", () => {
   const stage = new Stage();
   stage.agreement.see(3, NOOP);
   stage.agreement.commit(NOOP);
@@ -296,7 +296,7 @@ test("5: who leaves its slot empty holds up the epoch: the others end it, and do
   expect([1, 2, 3].map((replica) => stage.suspected(replica))).toEqual([true, false, false]);
 });
 
-test("5: so does who leaves the last slot of a turn empty, though nobody knows that it exists", () => {
+test("5: a leader that leaves the last slot of a turn empty ends the epoch too", () => {
   const stage = new Stage();
   stage.decide(TURN - 1);
   stage.pass(12);
@@ -321,7 +321,7 @@ test("5: an owner that does not propose a command is doubted, unless it waits fo
   }
 });
 
-test("5: two proposals of a leader for one slot end the epoch, and it is doubted", () => {
+test("5: a leader with two proposals for one slot ends the epoch, and is suspected", () => {
   const stage = new Stage();
   const [first, second] = [
     stage.agreement.proposal(2, NOOP),
@@ -335,7 +335,7 @@ test("5: two proposals of a leader for one slot end the epoch, and it is doubted
   expect(stage.suspected(1)).toBe(true);
 });
 
-test("5: what this replica proposed above the new epoch's first slots is proposed again", () => {
+test("5: own proposals above the new epoch's first slots are proposed again", () => {
   const stage = new Stage();
   stage.propose([batch(requestOf(0, 1)), batch(requestOf(0, 2))]);
   stage.decide(1);

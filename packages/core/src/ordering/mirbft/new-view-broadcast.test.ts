@@ -65,7 +65,7 @@ test("5: of two NewViews of one epoch a replica supports the first, after a rest
   expect(restarted.said()).toEqual([]);
 });
 
-test("5: what was said may have been lost: it is said again until the epoch has begun", () => {
+test("5: the messages of the broadcast are repeated until the epoch has begun", () => {
   const stage = new Stage();
   stage.newViews.isAgreed(1, ONE);
   stage.said();

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SuspectedLeaders } from "./suspected-leaders.ts";
 
-test("5: who held up an epoch is doubted for two turns, and for twice as many each further time", () => {
+test("5: a leader that stalled an epoch is suspected for two turns, and twice as long each further time", () => {
   const suspected = new SuspectedLeaders(0, 1, new Set());
   suspected.onLate(3, 17);
   expect(suspected.has(3, 0)).toBe(false);
@@ -12,7 +12,7 @@ test("5: who held up an epoch is doubted for two turns, and for twice as many ea
   expect([2, 5, 6].map((turn) => suspected.has(3, turn))).toEqual([true, true, false]);
 });
 
-test("5: who was late and has delivered is not doubted", () => {
+test("5: a late leader that has delivered is not suspected", () => {
   const suspected = new SuspectedLeaders(0, 1, new Set());
   suspected.onLate(3, 17);
   suspected.onDone(17);

@@ -42,7 +42,7 @@ test("prime.md 5: each row of a matrix must be signed by its replica, and is che
   expect(signers(checks(context, 4, proposal))).toEqual([0, 0, 1, 3]);
 });
 
-test("what is for another instance, or of nobody, is refused", () => {
+test("a message for another instance or from an unknown replica is refused", () => {
   const batch = PrimeBatch.of(
     { coordinator: 2, number: 1, value: Value.of(bytes(0, 0), hash), assignments: [] },
     hash,

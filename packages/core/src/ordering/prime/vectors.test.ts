@@ -42,12 +42,12 @@ const samples: Record<string, Message> = {
 
 pinFrames(new URL("vectors.json", import.meta.url), samples);
 
-test("every kind of Prime's has a vector", () => {
+test("every kind of Prime message has a test vector", () => {
   const kinds = new Set(Object.values(samples).map(({ kind }) => kind));
   expect([...kinds].sort()).toEqual(Object.keys(PRIME_MESSAGES).map(Number).sort());
 });
 
-test("a batch's name tells whose it is, and its number", () => {
+test("a batch's digest depends on its owner and its number", () => {
   expect(PrimeBatch.of({ ...batch, number: 1 }, hash).digest).not.toBe(batch.digest);
   expect(PrimeBatch.of({ ...batch, coordinator: 1 }, hash).digest).not.toBe(batch.digest);
   expect(PrimeBatch.of({ ...batch, assignments: [] }, hash).digest).not.toBe(batch.digest);

@@ -206,7 +206,7 @@ const batch = (...timestamps: number[]): Value =>
 
 const FULL = 9;
 
-test("a request that the primary never proposes is its fault; what it lacks is sent to it first", () => {
+test("a request is forwarded to the primary, which is suspected if it never proposes the request", () => {
   const stage = new Stage();
   stage.orderer.routing.expect(request(5), 1);
   stage.pass(5);
@@ -319,7 +319,7 @@ test("a replica that is behind blames nobody", () => {
   expect(stage.complaints).toEqual([]);
 });
 
-test("what a view change drops, overwrites or moves elsewhere comes back to who proposed it; what executes does not", () => {
+test("a batch that a view change drops, overwrites or moves returns to its proposer, and an executed batch does not", () => {
   const stage = new Stage();
   const kept = batch(1);
   stage.propose(kept);
@@ -343,7 +343,7 @@ test("what a view change drops, overwrites or moves elsewhere comes back to who 
   expect(moved.dropped).toEqual([4]); // The replica forgets it if it has executed: it is not its coordinator any more.
 });
 
-test("what a transferred state covers is no longer under way", () => {
+test("batches that a transferred state covers are no longer in flight", () => {
   const stage = new Stage();
   stage.propose(batch(1));
   stage.propose(batch(2));

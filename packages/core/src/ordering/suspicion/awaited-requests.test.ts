@@ -42,7 +42,7 @@ test("a request is waited for until a proposal has it, or a later one of its cli
   }
 });
 
-test("what a proposal of this view has already is not waited for", () => {
+test("a request in a proposal of this view is not awaited", () => {
   const { awaited, running } = new Stage();
   awaited.onProposed(of(5));
   awaited.expect("a", 5);
@@ -72,7 +72,7 @@ test("a request that has executed, or a forged one, does not restart the wait", 
   expect(starts).toEqual(["a"]);
 });
 
-test("what was served is not waited for, what came later is", () => {
+test("a served request is not awaited, and a later one is", () => {
   const { awaited, running } = new Stage();
   awaited.expect("a", 5);
   awaited.expect("a", 7);
@@ -99,7 +99,7 @@ test("an earlier batch's turn says nothing of a later one that is under way", ()
   expect([...running]).toEqual([]);
 });
 
-test("in a new view proposals of the old one are gone, and what executed is not waited for", () => {
+test("a new view forgets the old view's proposals, and awaits no executed request", () => {
   const { awaited, running } = new Stage();
   awaited.expect("a", 5);
   awaited.expect("b", 1);

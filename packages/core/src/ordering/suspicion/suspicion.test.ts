@@ -135,7 +135,7 @@ test("a wait that lasts its full length makes this replica complain, once signed
   expect(stage.suspected).toEqual([]);
 });
 
-test("what comes in time stops its wait, and starting again while it runs changes nothing", () => {
+test("timely progress stops a wait, and starting a running wait again changes nothing", () => {
   const stage = new Stage();
   stage.watch.start(Duty.Proposal, "early");
   stage.watch.start(Duty.Proposal, "late");
@@ -163,7 +163,7 @@ test("at rest no timer runs: none at first, none once nothing is waited for and 
   expect(stage.timing).toBe(false);
 });
 
-test("a complaint is said again before others forget it, for as long as its reason lasts", () => {
+test("a complaint is repeated before it expires, for as long as its reason lasts", () => {
   const stage = new Stage();
   stage.watch.start(Duty.Fill, 3);
   stage.pass(FULL);
@@ -284,7 +284,7 @@ test("while the instance changes its view nothing is timed; in the view that it 
   expect(stage.said.map(({ view }) => view)).toEqual([1]);
 });
 
-test("who is on its way to a view says again and again that it has left the one before: others may lack just that", () => {
+test("a replica between views repeats its complaint about the view that it has left", () => {
   const stage = new Stage(5);
   for (const signer of [1, 2, 3]) stage.complain(signer, 0);
   stage.takeSigners();
@@ -294,7 +294,7 @@ test("who is on its way to a view says again and again that it has left the one 
   expect(new Set(own.map(({ view }) => view))).toEqual(new Set([0]));
 });
 
-test("whoever complains about a later view has left this one: it counts, and the lowest view is left", () => {
+test("a complaint about a later view counts for the present one, and the lowest view is left", () => {
   const stage = new Stage(5);
   stage.complain(1, 3);
   stage.complain(2, 1);
@@ -371,7 +371,7 @@ test("H22: the lowest undecided slot up to the highest known is timed, present o
   expect(whole.timing).toBe(false);
 });
 
-test("a replica that is behind accuses nobody: the time does not count; it believes others all the same", () => {
+test("a lagging replica makes no complaints of its own, but counts those of others", () => {
   const stage = new Stage(3);
   stage.watch.start(Duty.Decision, 1);
   stage.pass(FULL - 3);
@@ -429,7 +429,7 @@ test("a grace ends sooner than a suspicion", () => {
   expect(stage.takeSigners()).toEqual([0]);
 });
 
-test("what is timed at once is bounded", () => {
+test("the number of simultaneous waits is bounded", () => {
   const stage = new Stage();
   for (let key = 0; key < ITEMS_MAX + 10; key += 1) stage.watch.start(Duty.Proposal, key);
   for (let key = 0; key < ITEMS_MAX; key += 1) stage.watch.stop(Duty.Proposal, key);
@@ -478,7 +478,7 @@ test("views whose primaries are down are skipped together with the one that fail
   expect(stage.suspected).toEqual([3, 4]);
 });
 
-test("replicas that differ on who is down leave for the first view whose primary somebody believes in", () => {
+test("replicas that disagree on who is down move to the first view whose primary one of them considers alive", () => {
   const stage = new Stage();
   stage.unheard.add(1).add(2);
   stage.watch.start(Duty.Proposal, "client");
@@ -489,7 +489,7 @@ test("replicas that differ on who is down leave for the first view whose primary
   expect(stage.suspected).toEqual([1]);
 });
 
-test("who hears nothing of more than f replicas is cut off itself, and skips nobody", () => {
+test("a replica that hears nothing from more than f peers skips no primary", () => {
   const stage = new Stage();
   stage.unheard.add(1).add(2).add(3);
   stage.watch.start(Duty.Proposal, "client");

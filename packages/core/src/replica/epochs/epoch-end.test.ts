@@ -71,7 +71,7 @@ test("a member waits for missing proofs of execution, but only until the timer e
   expect(stage.types).toEqual(["certify"]);
 });
 
-test("a handover takes f + 1 valid shares of the same subject, and is told once", () => {
+test("a handover needs f + 1 valid shares of the same subject, and is announced once", () => {
   const stage = new Stage();
   const own = stage.sign();
   stage.end.onShare(1, new HandoverShare({ subject: "o".repeat(32), share: BYTES }));

@@ -24,7 +24,7 @@ function takeAll(gathering: Gathering, state: ModelState, chunks: readonly Chunk
 
 const first = (chunks: readonly Chunk[]): Chunk => chunks[0] ?? { pieces: [] };
 
-test("small pages come together, large ones in pieces, and nothing that is known or empty is asked for", () => {
+test("small pages are fetched together, large ones in pieces, and known or empty pages not at all", () => {
   const pages = [...pagesOf(3, 200_000), new Uint8Array(CHUNK_BYTES_MAX * 2 + 5).fill(7), new Uint8Array(0)];
   const state = new ModelState(digestOf, 8, pages);
   const gathering = new Gathering(digestOf);
@@ -79,7 +79,7 @@ test("a large page that one source sent wrong is that one's fault", () => {
   expect(gathering.complete).toBe(false);
 });
 
-test("one that does not fit together from several is then sent by one alone, until that one fails or is found out", () => {
+test("a page whose pieces from several sources do not fit is fetched from one source, until that source fails or lies", () => {
   const state = new ModelState(digestOf, 8, [new Uint8Array(CHUNK_BYTES_MAX + 9).fill(7)]);
   const gathering = new Gathering(digestOf);
   const [a, b] = gathering.aim(manifestOf(state), nothing) as [Chunk, Chunk];
@@ -103,7 +103,7 @@ test("one that does not fit together from several is then sent by one alone, unt
   expect(gathering.complete).toBe(true);
 });
 
-test("what has come serves for a newer state, as far as that is the same, and the rest is let go", () => {
+test("fetched pages are reused for a newer state if they are unchanged, and are dropped otherwise", () => {
   const old = new ModelState(digestOf, 8, [
     ...pagesOf(4, 300_000),
     new Uint8Array(CHUNK_BYTES_MAX + 9).fill(7),

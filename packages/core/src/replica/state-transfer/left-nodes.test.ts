@@ -63,7 +63,7 @@ function fetch(disk: ModelDisk, source: Source, root: Branch, most = Number.POSI
   return { bytes, entries: [...tree.entries()].length, written: collecting.written };
 }
 
-test("a transfer goes on after a restart: what had come is kept, also for a newer state", () => {
+test("a transfer keeps its fetched nodes across a restart, also for a newer state", () => {
   const source = new Source().put(0, 40_000, 1);
   const root = source.sealed();
   const whole = fetch(new ModelDisk(), source, root);

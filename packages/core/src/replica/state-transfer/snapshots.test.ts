@@ -85,7 +85,7 @@ test("digests are sent from memory, each subtree with its path, and pages are as
   expect(stage.fetch(1, 8)).toEqual([{ type: "serve-state", request }]);
 });
 
-test("what no page has is not asked of the disk", () => {
+test("a request for bytes outside every page does not read the disk", () => {
   const stage = new Stage();
   stage.save(8);
   const report = [{ type: "report", peer: 1, reason: Misbehaviour.NotForUs }];
@@ -98,7 +98,7 @@ test("what no page has is not asked of the disk", () => {
   for (const first of [1, DIGESTS_MAX]) expect(stage.fetch(1, 8, { first, pieces: [] })).toEqual(report);
 });
 
-test("the newest stable checkpoint stays until the next one is stable, and so do those that may be", () => {
+test("the newest stable checkpoint and those that may become stable are kept until the next one is stable", () => {
   const stage = new Stage();
   expect(stage.save(8)).toEqual([]);
   stage.stabilise(8);
@@ -129,7 +129,7 @@ test("the one that is being fetched stays for as long as somebody asks for it", 
   expect(stage.serves(1, 8)).toBe(false);
 });
 
-test("nobody keeps one for ever, and who waited for its turn has it before who had it last", () => {
+test("a peer's pin on a checkpoint expires, and a waiting peer goes before the last holder", () => {
   const stage = new Stage();
   stage.save(8);
   stage.stabilise(8);
@@ -150,7 +150,7 @@ test("nobody keeps one for ever, and who waited for its turn has it before who h
   expect(stage.keeps(16)).toBe(true);
 });
 
-test("who moves on to a newer one takes its pin along, if nobody else uses the old one", () => {
+test("a peer's pin moves to a newer checkpoint if no other peer uses the old one", () => {
   const stage = new Stage();
   stage.save(8);
   stage.stabilise(8);
@@ -165,7 +165,7 @@ test("who moves on to a newer one takes its pin along, if nobody else uses the o
   expect([8, 16].map((seq) => stage.keeps(seq))).toEqual([false, true]);
 });
 
-test("who asks for what is not here is told so, and offered what is, which then waits for it", () => {
+test("a peer that asks for a missing checkpoint is offered an available one, which is then kept for it", () => {
   const stage = new Stage();
   stage.save(8);
   const declined = stage.fetch(1, 4);

@@ -21,7 +21,7 @@ test("a few at a time are turned to, and asked for more once they have shown tha
   expect(sources.ready).toHaveLength(2);
 });
 
-test("who does not have it makes room for the next, and is turned to again later", () => {
+test("a source that lacks the state gives way to the next, and is asked again later", () => {
   const sources = new Sources(0, 3);
   const [a, b] = sources.activate(0) as [Source, Source];
   sources.decline(a, 0);
@@ -32,7 +32,7 @@ test("who does not have it makes room for the next, and is turned to again later
   expect(ids(sources.activate(5))).toEqual([1, 2]);
 });
 
-test("who fails rests, ever longer, and is given more time; a quick answer makes up for it", () => {
+test("a failing source gets longer pauses and timeouts, which a quick answer reduces", () => {
   const sources = new Sources(0, 2);
   const [source] = sources.activate(0) as [Source];
   const { timeoutTicks } = source;
@@ -48,7 +48,7 @@ test("who fails rests, ever longer, and is given more time; a quick answer makes
   expect(source.timeoutTicks).toBe(timeoutTicks);
 });
 
-test("who lied is not asked again, unless all did: then it must have been us", () => {
+test("a source that lied is not asked again, unless all sources seem to have lied", () => {
   const sources = new Sources(1, 3);
   const [a, b] = sources.activate(0) as [Source, Source];
   sources.exclude(a);
@@ -58,7 +58,7 @@ test("who lied is not asked again, unless all did: then it must have been us", (
   expect(ids(sources.activate(100))).toEqual([0, 2]);
 });
 
-test("for another state all are turned to anew, but who failed rests on", () => {
+test("for another state all sources are asked anew, but a failed source keeps its pause", () => {
   const sources = new Sources(0, 3);
   const [a, b] = sources.activate(0) as [Source, Source];
   sources.recordAnswer(a, 1);

@@ -121,7 +121,7 @@ test.each([
   expect(stage.transfer.progress).toBeNull();
 });
 
-test("what we have is not fetched; if we have all of it, digests are enough", () => {
+test("pages that the replica has are not fetched, and an equal state needs only digests", () => {
   const stage = new Stage(small);
   stage.own = small;
   stage.transfer.start();
@@ -143,7 +143,7 @@ test("nothing is fetched that is not ahead of us, and the transfer ends when log
   expect(stage.installed).toEqual([]);
 });
 
-test("work is shared by several sources, and what one does not send is asked of another", () => {
+test("several sources share a transfer, and pages that one withholds are requested from another", () => {
   const stage = new Stage(large);
   stage.transfer.start();
   const sources = new Set<number>();
@@ -162,7 +162,7 @@ test("work is shared by several sources, and what one does not send is asked of 
   stage.expectInstalled(large);
 });
 
-test("a late answer is as good as any other, and one that nobody asked for is none", () => {
+test("a late answer is accepted, and an unrequested answer is not", () => {
   const stage = new Stage(small, 2);
   stage.transfer.start();
   const [first] = stage.asked() as [Asked];
@@ -197,7 +197,7 @@ test("a liar is named, and not asked again while there is anybody else", () => {
   stage.expectInstalled(small);
 });
 
-test("if nobody has the state, a newer one is aimed at, and what has come serves for that", () => {
+test("if no source has the state, the transfer turns to a newer one and reuses the fetched pages", () => {
   const stage = new Stage(large, 3);
   stage.transfer.start();
   for (const asked of stage.asked()) stage.answer(asked);

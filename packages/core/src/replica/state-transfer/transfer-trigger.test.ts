@@ -35,7 +35,7 @@ test("when they do not help for some periods, the state is fetched", () => {
   expect(trigger.isUrgent(11, anchorAt(16))).toBe(false);
 });
 
-test("rest is no lag", () => {
+test("an idle replica does not count as lagging", () => {
   const trigger = new TransferTrigger(32);
   for (let i = 0; i < 10; i += 1) trigger.tick(16, anchorAt(16));
   expect(trigger.isUrgent(16, anchorAt(24))).toBe(false);

@@ -93,7 +93,7 @@ test("a whole tree comes from its root down, in requests of bounded size", () =>
   expect(numbers.has(collecting.root.id)).toBe(true);
 });
 
-test("what is ours already does not come: three changes of five thousand are three pages and the way to them", () => {
+test("three changes among five thousand entries fetch only three pages and their paths", () => {
   const tree = treeOf(5_000);
   const own = sealed(tree);
   for (const i of [7, 77, 777]) tree.put(key(i), new Uint8Array(200).fill(i + 1));
@@ -116,7 +116,7 @@ test("every place of a tree that has come has a node of its own, those without e
   expect(new Set(ids).size).toBe(ids.length);
 });
 
-test("what has come of an older state serves for a newer one", () => {
+test("nodes that were fetched for an older state are reused for a newer one", () => {
   const tree = treeOf(12_000);
   const old = sealed(tree);
   const first = new TreeCollecting({ anchor: anchorOf(old), nodes, own: null, before: null });
@@ -160,7 +160,7 @@ test("a wrong node is its sender's fault, and nothing of it counts", () => {
   expect(contentOf(tree.root)).toEqual(contentOf(root));
 });
 
-test("who asks for nodes that there are not, or for more than a request may, gets nothing", () => {
+test("a request for unknown nodes or for too many gets nothing", () => {
   const root = sealed(treeOf(3_000, 1_000));
   const asking = (places: FetchNodes["places"]): StatePages | null =>
     answer(root, new FetchNodes({ seq: 8, ticket: 1, places }));

@@ -17,7 +17,7 @@ test.each(["", "1", "2.0-beta", "Größe 😀", " \r\t"])("a tag for %j leaves t
 });
 
 test.each(["", "\n", "\r\n", "\r\n    ", "      ", "\r", "\r\t ", "\r\t\r\r\r\r"])(
-  "%j is no tag",
+  "%j is not read as a version tag",
   (space) => {
     const bytes = encodeUtf8(`[]${space}`);
     expect([versionOf(bytes), withoutVersion(bytes)]).toEqual([undefined, bytes]);

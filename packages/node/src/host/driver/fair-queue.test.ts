@@ -33,13 +33,13 @@ test("frames of one peer keep their order", () => {
   expect(texts).toEqual(Array.from({ length: 5_000 }, (_, i) => `${i}`));
 });
 
-test("it is cost that is shared: of dear frames fewer are taken", () => {
+test("the queue shares by cost, so it takes fewer of the expensive frames", () => {
   const queue = new FairQueue();
   for (let i = 0; i < 20; i += 1) for (const peer of [1, 2]) queue.push(peer, frame("x"));
   expect(taken(queue, 12, (from) => (from === 1 ? 5 : 1))).toBe("122222122222");
 });
 
-test("who had nothing to do has saved nothing up, and owes nothing", () => {
+test("an idle peer gains neither credit nor debt", () => {
   const queue = new FairQueue();
   for (let i = 0; i < 100; i += 1) queue.push(1, frame("x"));
   taken(queue, 50);
@@ -47,7 +47,7 @@ test("who had nothing to do has saved nothing up, and owes nothing", () => {
   expect(taken(queue, 8)).toMatch(/^2?(12){3}/);
 });
 
-test("who may not be served is passed over, and keeps its turn", () => {
+test("a peer that may not be served is skipped, and keeps its turn", () => {
   const queue = new FairQueue();
   for (const peer of [1, 1, 2]) queue.push(peer, frame("x"));
   expect(queue.take(new Set([1]))?.from).toBe(2);

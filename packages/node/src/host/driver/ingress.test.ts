@@ -59,7 +59,7 @@ async function settle({ done, asked }: Witness): Promise<void> {
   }
 }
 
-test("of one peer few checks are under way at a time, so that another's come soon", async () => {
+test("one peer has few checks in flight, so that another peer's checks start soon", async () => {
   const witness = open(CHECKS);
   for (let i = 0; i < 1_000; i += 1) witness.ingress.onFrame(FLOODER, FRAME);
   await settle(witness);
@@ -80,7 +80,7 @@ test("all that waits is verified and handed on in the end", async () => {
   expect(witness.done.length).toBe(200);
 });
 
-test("of what needs no check, or is junk, another peer's is looked at next, whatever waits", async () => {
+test("peers take turns also for messages that need no check or are malformed", async () => {
   for (const frame of [FRAME, Buffer.from("junk")]) {
     const witness = open(0);
     for (let i = 0; i < 50_000; i += 1) witness.ingress.onFrame(FLOODER, frame);
@@ -112,7 +112,7 @@ test("once closed nothing is handed on", async () => {
   expect(witness.done).toEqual([]);
 });
 
-test("what is not worth its checks is not checked, and keeps nobody paused", async () => {
+test("a needless message is not checked, and keeps no peer paused", async () => {
   const witness = open(CHECKS, (from) => from !== FLOODER);
   for (const peer of [FLOODER, CORRECT]) witness.ingress.onFrame(peer, FRAME);
   await settle(witness);

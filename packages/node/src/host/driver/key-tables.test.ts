@@ -42,7 +42,7 @@ test("a claim is certified by the identity of the configuration that it names, w
   expect(replacedWith).toEqual([[[1, key(22)]], [[1, key(23)]]]);
 });
 
-test("what names no view may be of any identity that the replica has had: it counts once all the same", () => {
+test("a claim without a view may come from any identity of a replica, and counts once", () => {
   const { tables: known } = tables();
   const epochs = (): number[] => known.identitiesOf(1, statement).map(({ bootEpoch }) => bootEpoch);
   expect(epochs()).toEqual([1]);

@@ -27,7 +27,7 @@ test("a replica is crowded when its event loop is busy nearly all the time, unti
   expect(it.crowded(0.5, 0.9)).toBe(false);
 });
 
-test("it is not crowded if it only waits for a processor, or if other threads use one", () => {
+test("a replica is not overloaded if it only waits for a processor, or if other threads use one", () => {
   expect(replica().crowded(0.95, 0.5)).toBe(false);
   expect(replica().crowded(0.5, 1.8)).toBe(false);
 });

@@ -25,7 +25,7 @@ function storeOf(liveRecords: number): Parameters<typeof originOf>[1] {
   return { statistics: () => ({ ...nothing, liveRecords }), loadCheckpoint: () => undefined };
 }
 
-test("a signer that was never started is told from one that is missing", () => {
+test("a signer that was never started is distinguished from a missing one", () => {
   expect(pastOfSigner(configuration.signerDirectory)).toBe("never-started");
   rmSync(join(configuration.signerDirectory, "journal"));
   expect(pastOfSigner(configuration.signerDirectory)).toBe("missing");

@@ -108,7 +108,7 @@ test("a genesis that only claims the cluster's identity is refused", async () =>
   await expect(read(bytesOf(claimed, small))).rejects.toThrow("hand-written");
 });
 
-test("a survivor's word counts only with the signature of that replica", async () => {
+test("a survivor's export is accepted only with that replica's signature", async () => {
   const word = { replica: 1, service: Buffer.from("null"), signature: new Uint8Array(0) };
   const unsigned = { ...header, anchor: null, word };
   const key = openEd25519().keyFromSeed(Buffer.from(bed.replicas[1]?.secrets.hostSeed ?? "", "hex"));

@@ -203,7 +203,7 @@ test("an export waits for its share while the links are saturated, and ends when
   await fetched;
 });
 
-test("a former administrator gets nothing", async () => {
+test("a former administrator gets no export", async () => {
   const scene = await Scene.open();
   await scene.checkpoint(128, 1);
   const replica = present(scene.bed.replicas[0], "a replica");

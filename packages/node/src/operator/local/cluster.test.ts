@@ -16,7 +16,7 @@ function logOf(text: string): string {
   return path;
 }
 
-test("the last line of a log is told in plain words, stack traces apart", () => {
+test("the last line of a log is shown as plain text, without stack traces", () => {
   expect(lastLineOf(logOf("one\ndestiny: port 7 is in use\n\n"))).toBe("port 7 is in use");
   expect(lastLineOf(logOf('{"level":"fatal","msg":"the replica failed"}\n'))).toContain("the replica failed");
   expect(lastLineOf(logOf('{"err":{"message":"the disk is full"},"msg":"the replica failed"}\n'))).toBe(

@@ -28,7 +28,7 @@ test.each([
   Object.assign(new Error("MDB_INVALID: File is not an LMDB file"), { code: -30_793 }),
   new DamagedRecordError("its checksum does not match", null),
   Object.assign(new RangeError("out of range"), { code: "ERR_OUT_OF_RANGE" }),
-])("what the file itself makes impossible is damage: %s", (error) => {
+])("an error that the file's content causes counts as damage: %s", (error) => {
   expect(openingError("/store", error).message).toMatch(/is damaged: .*Move the directory aside/);
 });
 

@@ -65,7 +65,7 @@ test("a node can be read at once, and after a restart if a checkpoint has it", a
   expect(DataFile.check(dataPath(crashed))).toBe(true);
 });
 
-test("what a checkpoint has dropped stays for as long as an earlier one is kept that has it", async () => {
+test("a node that a checkpoint has dropped stays while an earlier kept checkpoint has it", async () => {
   const store = await open(newFolder());
   for (let id = 1; id <= 4; id += 1) store.nodes.write(id, node(id));
   await save(store, 1, { end: 5, dropped: [] });
@@ -110,7 +110,7 @@ test("checkpoints that follow each other quickly wait for the nodes' file, and t
   await store.close();
 });
 
-test("nodes of any length come back, and what is deleted makes room for others", async () => {
+test("nodes of any length are read back, and deleted nodes make room for others", async () => {
   const dir = newFolder();
   const store = await open(dir);
   const lengths = [1, 300, 2_048, 2_049, 4_032, 4_088, 4_089, 70_000, 524_288];
@@ -154,7 +154,7 @@ test("short nodes fill what long ones leave of their blocks", async () => {
   await store.close();
 });
 
-test("what a state that was being fetched left below a later checkpoint is known after a crash", async () => {
+test("nodes that an unfinished transfer left below a later checkpoint are found after a crash", async () => {
   const dir = newFolder();
   const store = await open(dir);
   for (let id = 1; id <= 9; id += 1) store.nodes.write(id, node(id));

@@ -32,7 +32,7 @@ test("every checkpoint has its own version of each page", () => {
   expect(versions.find(table(3), 0)).toBeUndefined();
 });
 
-test("what no checkpoint needs any more goes, once", () => {
+test("a page version that no checkpoint needs is deleted once", () => {
   const versions = history();
   expect(pruned(versions, table(4), table(8), table(12))).toEqual([]);
   expect(pruned(versions, table(4), table(12))).toEqual(["1@8"]);
@@ -48,7 +48,7 @@ test("pages that a smaller state does not have go, unless an earlier one is kept
   expect(versions.find(table(20), 2)).toBeUndefined();
 });
 
-test("what an earlier process left is known again", () => {
+test("the page versions of an earlier process are found after a restart", () => {
   const versions = new PageVersions();
   for (const seq of [4, 8]) versions.restore(1, seq);
   expect(versions.find(table(8), 1)).toBe(8);

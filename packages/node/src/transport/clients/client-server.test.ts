@@ -117,7 +117,7 @@ function request(timestamp: number, bytes = 10, client: string = ALICE): Request
   return Request.create(fields, digestOf, () => new Uint8Array(64));
 }
 
-test("clients share a connection, and only those that said hello over it", async () => {
+test("a connection serves several clients, but only those that sent a hello on it", async () => {
   const bed = await open();
   const carol = "c".repeat(32);
   const guest = await new Guest(bed).hello().hello(carol).welcome();
@@ -238,7 +238,7 @@ test.each<[string, (guest: Guest) => void, number, ClientFault]>([
     RefusalCode.Malformed,
     "frame-length",
   ],
-])("%s instead of a hello is refused in words", async (_name, act, code, fault) => {
+])("%s instead of a hello is refused with a reason", async (_name, act, code, fault) => {
   const bed = await open();
   const guest = new Guest(bed);
   await once(guest.socket, "secureConnect");
@@ -258,7 +258,7 @@ test.each<[string, (guest: Guest) => void, ClientFault]>([
   ],
   ["a frame above the limit", (guest) => guest.socket.write(Uint8Array.of(0, 0, 0x20, 0)), "frame-length"],
   ["a length of 2^32 - 1", (guest) => guest.socket.write(Uint8Array.of(255, 255, 255, 255)), "frame-length"],
-])("%s closes the connection, counted", async (_name, act, fault) => {
+])("%s closes the connection, and is counted", async (_name, act, fault) => {
   const bed = await open();
   const guest = await new Guest(bed).hello().welcome();
   act(guest);
@@ -288,7 +288,7 @@ test("the largest request fits, byte by byte too", async () => {
   await until(() => bed.submitted.length === 2);
 });
 
-test("what is under way is bounded: reading goes on when the owner is done", async () => {
+test("the server stops reading at the limit of pending requests, and resumes when they are handled", async () => {
   const release: (() => void)[] = [];
   let count = 0;
   const bed = await open(
@@ -357,7 +357,7 @@ test("TLS 1.2 and other protocols are refused", async () => {
   expect(bed.faults).toEqual(["handshake", "handshake", "handshake"]);
 });
 
-test("no session is resumed", async () => {
+test("the server resumes no TLS session", async () => {
   const bed = await open();
   const guest = new Guest(bed);
   const sessions: Buffer[] = [];
@@ -374,7 +374,7 @@ test("a key of another certificate is the operator's error", async () => {
   await expect(open({}, { keyPem: other.keyPem })).rejects.toThrow(/the key does not fit the certificate/);
 });
 
-test("closing ends all connections", async () => {
+test("closing the server ends all connections", async () => {
   const bed = await open();
   const guest = await new Guest(bed).hello().welcome();
   await bed.server.close();

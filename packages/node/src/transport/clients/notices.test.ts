@@ -70,13 +70,13 @@ test("a client learns which of its timestamps have passed, before its welcome an
   expect(told).toEqual([notice]);
 });
 
-test("a crowded replica says so to its clients without being asked", async () => {
+test("an overloaded replica notifies its clients unasked", async () => {
   notice = { ...usual, crowded: true };
   await until(() => told.length === 3);
   expect(told).toEqual([usual, "up", notice]);
 });
 
-test("a client's link that is cut without a word is given up at both ends, and comes back with the network", async () => {
+test("a client's link that is cut silently closes at both ends, and reopens when the network returns", async () => {
   await new Promise((resolve) => setTimeout(resolve, 2_500)); // Nobody says anything but heartbeats.
   expect([told, faults]).toEqual([[notice, "up"], []]);
   cable.cut = true;

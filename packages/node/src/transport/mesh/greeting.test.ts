@@ -31,6 +31,6 @@ test.each([
   ["handshake", { alpnProtocol: false }],
   ["certificate", { getPeerX509Certificate: (): X509Certificate | undefined => undefined }],
   ["certificate", { getPeerX509Certificate: () => new X509Certificate(other ?? "") }],
-] as const)("nobody, for a fault of %s", (fault, changes) => {
+] as const)("a connection identifies no peer after a fault of %s", (fault, changes) => {
   expect(identify(socketWith(changes), pins)).toBe(fault);
 });

@@ -13,7 +13,7 @@ afterEach(() => bed.close());
 
 const pause = (millis: number) => new Promise((resolve) => setTimeout(resolve, millis));
 
-test("a link that is cut without a word is given up at both ends, and comes back with the network", async () => {
+test("a link that is cut silently closes at both ends, and reopens when the network returns", async () => {
   const zero = await bed.open(0, HEARTBEATS);
   const cable = await new Cable(zero.mesh.port).open();
   bed.ports.set(0, cable.port);

@@ -9,7 +9,7 @@ test("a hello survives its encoding, which is as long as it says", () => {
   expect(decodeHello(bytes)).toEqual(hello);
 });
 
-test("truncated at every byte, too long, or with another magic it is none", () => {
+test("a hello that is truncated, too long or has another magic number is refused", () => {
   const bytes = encodeHello(hello);
   for (let length = 0; length < bytes.length; length += 1)
     expect(decodeHello(bytes.subarray(0, length))).toBeUndefined();

@@ -83,12 +83,12 @@ test.each([
   await expectRefusal(zero, socket, 1, fault);
 });
 
-test("a lower id that dials is refused: it is for us to dial it", async () => {
+test("a connection from a replica with a lower id is refused, because the higher id dials", async () => {
   const two = await bed.open(2, { redialMinMillis: 100_000, redialMaxMillis: 100_000 });
   await expectRefusal(two, (await secure(bed.dial(2, certificates[1]))) as Socket, 1, "direction");
 });
 
-test("where another replica, or a stranger, answers for the one dialled, there is no link", async () => {
+test("no link opens if another replica or a stranger answers at the dialled address", async () => {
   for (const impostor of [certificates[2], stranger]) {
     const server = createTlsServer({
       ...{ cert: impostor?.certPem, key: impostor?.keyPem, requestCert: true, rejectUnauthorized: false },
@@ -136,7 +136,7 @@ test("TLS 1.2, and a client without our ALPN, are refused", async () => {
   expect(zero.links).toEqual([]);
 });
 
-test("what a link agrees on is TLS 1.3 with AES-128-GCM", async () => {
+test("a link negotiates TLS 1.3 with AES-128-GCM", async () => {
   await bed.open(0);
   const socket = await bed.greet(0, 1);
   expect([socket.getProtocol(), socket.getCipher().name]).toEqual(["TLSv1.3", "TLS_AES_128_GCM_SHA256"]);
@@ -242,7 +242,7 @@ test("the total is capped too, and live links do not count", async () => {
   expect(anew.destroyed).toBe(false);
 });
 
-test("a peer that never reads costs a bounded queue, holds up nobody and may come back", async () => {
+test("a peer that never reads costs a bounded queue, delays no other peer, and may reconnect", async () => {
   const limits = { frameBytesMax: 1 << 20, backlogBytesMax: 4 << 20, stallTimeoutMillis: 400 };
   const zero = await bed.open(0, limits);
   const lazy = await bed.greet(0, 1);

@@ -29,7 +29,7 @@ test("a large frame is not copied", () => {
   expect(queue.length).toBe(0);
 });
 
-test("the bound holds, headers and the cost of a frame included, and what was taken makes room", () => {
+test("the queue's bound includes headers and each frame's overhead, and taken frames make room", () => {
   const queue = new SendQueue(30 + 2 * FRAME_COST_BYTES);
   expect(queue.push(new Uint8Array(20))).toBe(true);
   expect(queue.push(new Uint8Array(3))).toBe(false);

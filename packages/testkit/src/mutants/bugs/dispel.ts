@@ -53,7 +53,7 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     file: `${FOLDER}/round-votes.ts`,
     find: "if ((values & ~valid) !== 0) continue;",
     replace: "void valid;",
-    test: [CONSENSUS_TEST, "9: what a faulty replica supports"],
+    test: [CONSENSUS_TEST, "9: a faulty replica's support for a value"],
   },
   "dispel-suggestion-ignored": {
     title: "does not follow the round's coordinator",

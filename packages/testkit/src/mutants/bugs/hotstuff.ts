@@ -42,7 +42,7 @@ export const HOTSTUFF_BUGS: readonly PlantedBug[] = plant("chained-hotstuff", 4,
     source: "hotstuff.md 4",
     file: VOTER,
     find: "for (const block of blocks.reverse()) this.#options.port.persist(block.view, block);",
-    test: [CLUSTER, "what was answered outlives a crash of all replicas at once"],
+    test: [CLUSTER, "answered commands survive a crash of all replicas"],
   },
   "hotstuff-fetched-not-durable": {
     title: "writes only the block that it votes for, and not those before it that it had to fetch",

@@ -59,7 +59,7 @@ export const HYBSTER_BUGS: readonly PlantedBug[] = plant("single-hybster", 3, {
     file: CHECKS,
     find: "return [identity(signed.signer, commitClaim(address.instance, vote), signed.signature)];",
     replace: "return [];",
-    test: [CHECKS_TEST, "2: a Prepare is its primary's, a Commit anybody else's"],
+    test: [CHECKS_TEST, "2: a Prepare needs the primary's signature and"],
   },
   "hybster-primary-commits": {
     title:
@@ -68,7 +68,7 @@ export const HYBSTER_BUGS: readonly PlantedBug[] = plant("single-hybster", 3, {
     file: CHECKS,
     find: "return replica < address.faults.n && replica !== primaryOf(address, view);",
     replace: "return replica < address.faults.n && view >= 0;",
-    test: [CHECKS_TEST, "12: a primary has no Commit beside its Prepare"],
+    test: [CHECKS_TEST, "12: a Commit of the primary or of"],
   },
   "hybster-signer-twice": {
     title: "takes a certificate in which one backup's Commit stands twice",

@@ -14,7 +14,7 @@ export const MIRBFT_BUGS: readonly PlantedBug[] = plant("mirbft", 4, {
     file: SCHEDULE,
     find: "return this.#agreement.mayPropose && this.#agreement.nextSlot <= this.#turns.lastOf(this.turn);",
     replace: "return this.#agreement.mayPropose;",
-    test: [ORDERER_TEST, "3: nobody proposes in a turn before"],
+    test: [ORDERER_TEST, "3: no leader proposes in a turn before"],
   },
   "mirbft-foreign-buckets": {
     title: "votes for commands of clients that belong to another leader",
@@ -45,7 +45,7 @@ export const MIRBFT_BUGS: readonly PlantedBug[] = plant("mirbft", 4, {
     file: ORDERER,
     find: "this.#execution.drop((seq) => seq > maximum);",
     replace: "this.#execution.drop((seq) => seq < 0 * maximum);",
-    test: [ORDERER_TEST, "5: what this replica proposed above"],
+    test: [ORDERER_TEST, "5: own proposals above the new epoch's first"],
   },
   "mirbft-no-return": {
     title: "a replica that was down once never leads again",

@@ -56,7 +56,7 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     file: DECIDE,
     find: "compatible.length >= faults.quorum &&",
     replace: "compatible.length >= 1 &&",
-    test: [PBFT_DECISIONS, "what was prepared last is proposed again"],
+    test: [PBFT_DECISIONS, "the value that was prepared last is proposed"],
   },
   "pbft-unproven-noop": {
     title: "fills a slot with a no-op though somebody may have committed there",

@@ -24,7 +24,7 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     source: "hybster.md 14, re-admission with a base in g",
     file: `${TRUSTED}/validity.ts`,
     find: "if (viewChange.base < validityRules.oldestBase(viewChange.sender, viewChange.to)) return false;",
-    test: [TWO_IDENTITIES, "what the old identity decided"],
+    test: [TWO_IDENTITIES, "a new identity cannot hide a decision that"],
   },
   "readmission-by-order-number": {
     title: "keys change where the admission stands in the order, whatever view a certificate is of",

@@ -75,7 +75,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: ANCHORS,
     find: "for (const seq of this.#openings.keys()) if (seq <= anchor.seq) newest = Math.max(newest, seq);",
     replace: "for (const seq of this.#openings.keys()) newest = Math.max(newest, seq);",
-    test: ["packages/core/src/replica/anchors.test.ts", "an anchor of a peer covers"],
+    test: ["packages/core/src/replica/anchors.test.ts", "a peer's anchor covers the earlier own checkpoints"],
   },
   "checkpoint-share-lost": {
     title:
@@ -84,7 +84,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CHECKPOINTS,
     find: "      if (checkpoint.age <= 1) continue;",
     replace: "      if (checkpoint.age >= 1) continue;",
-    test: ["packages/core/src/replica/checkpoints.test.ts", "the fallback"],
+    test: ["packages/core/src/replica/checkpoints.test.ts", "if a collector withholds the proof, the share"],
     protocol: "single-linear-hybster",
   },
   "checkpoint-collectors-differ": {
@@ -102,7 +102,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "linear-hybster.md 5; paper 4.3.2",
     file: PROOFS,
     find: "if (entry.age > 1)\n        this.#sendToNextCollector(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));",
-    test: [PROOFS_TEST, "the fallback"],
+    test: [PROOFS_TEST, "if a collector withholds the proof, the share"],
   },
   "proof-of-other-result": {
     title: "takes a proof of execution from a collector for another result than its own",
@@ -124,7 +124,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "S11",
     file: REPLIES,
     find: "if (kept.request !== request.digest) return RefusalCode.TimestampUsed;",
-    test: ["packages/core/src/replica/replica.test.ts", "requests are refused for a reason"],
+    test: ["packages/core/src/replica/replica.test.ts", "each refusal of a request names its reason"],
   },
   "status-for-status": {
     title: "answers a peer's status with its own",

@@ -85,14 +85,14 @@ export const SBFT_BUGS: readonly PlantedBug[] = plant("single-sbft", 4, {
     source: "sbft.md 3, persist",
     file: VOTING,
     find: "context.port.persist(slot.seq, vote);",
-    test: [ATTACKS, "3: what a replica has voted for it shows after a crash"],
+    test: [ATTACKS, "3: a replica reports its vote also after"],
   },
   "sbft-prepare-not-durable": {
     title: "forgets in a crash its prepare certificates: a slow decision may be forgotten",
     source: "sbft.md 3, persist",
     file: VOTING,
     find: "this.#instance.context.port.persist(slot.seq, prepare);",
-    test: [ATTACKS, "3: what a replica holds a prepare certificate for"],
+    test: [ATTACKS, "3: a replica reports its prepare certificate also"],
   },
   "sbft-waits-for-all": {
     title: "waits for the shares of all for ever: one silent replica stops every slot",
@@ -134,7 +134,7 @@ export const SBFT_BUGS: readonly PlantedBug[] = plant("single-sbft", 4, {
     find: "if (proposal.value === null) return this.#onHeader(from, slot, proposal);",
     replace:
       "if (proposal.value === null) { this.#rules.onAccepted(slot, proposal); return this.#onHeader(from, slot, proposal); }",
-    test: [ATTACKS, "8: nobody votes for what it has only the header of"],
+    test: [ATTACKS, "8: no replica votes for a value of"],
   },
   "sbft-old-proof-dropped": {
     title: "takes proofs of its own view alone: what was decided before stays unknown",

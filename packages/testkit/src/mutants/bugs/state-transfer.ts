@@ -57,7 +57,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "dqbft.md 5, a checkpoint is of the state after its slot",
     file: TREE,
     find: "if (page.owner !== this.#owner) return pageBytes.hasBytesAt(bytes, start, value);",
-    test: ["packages/core/src/replica/tree-form.test.ts", "a checkpoint is of the state"],
+    test: ["packages/core/src/replica/tree-form.test.ts", "a checkpoint has the state of its start"],
   },
   "disk-believed": {
     title: "believes what the disk gives back of the state's tree",
@@ -118,6 +118,6 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: SEQUENCER,
     find: "    this.#entriesDone = 0;\n    for (const seq",
     replace: "    for (const seq",
-    test: ["packages/core/src/ordering/dqbft/sequencer.test.ts", "a state restored while running"],
+    test: ["packages/core/src/ordering/dqbft/sequencer.test.ts", "restoring a state drops the slots that it"],
   },
 });

@@ -51,7 +51,7 @@ function spelt(pool: readonly Proposal[], named: readonly number[]): Uint8Array 
   return out.u32(0).u48(0).u48(0).bytes(certificate).finish();
 }
 
-test("what all ViewChanges of a NewView list is sent once", () => {
+test("entries that all ViewChanges of a NewView list are encoded once", () => {
   const size = (senders: number): number => encodeFrame(0, newView(senders, 100)).length;
   expect(size(10) - size(9)).toBeLessThan(800);
   expect(decodeFrame(encodeFrame(0, newView(3, 100)), hash).message).toStrictEqual(newView(3, 100));

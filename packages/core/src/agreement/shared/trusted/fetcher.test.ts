@@ -52,7 +52,7 @@ test("values are asked for a few at a time, the next as soon as one is here", ()
   expect(fetcher.isFetching).toBe(false);
 });
 
-test("who serves is not given up, who does not is", () => {
+test("the fetcher keeps a peer that answers, and leaves one that does not", () => {
   const { fetcher, asked } = open();
   want(
     fetcher,
@@ -71,7 +71,7 @@ test("who serves is not given up, who does not is", () => {
   expect(fetcher.isFetching).toBe(false);
 });
 
-test("what was not asked for is not wanted, and what is not wanted any more is not asked for", () => {
+test("the fetcher refuses unrequested values, and stops requesting those that are no longer wanted", () => {
   const { fetcher, asked } = open();
   expect(fetcher.onBodyReceived(digest(1))).toEqual([]);
   want(fetcher, [1, 2], 1);

@@ -89,7 +89,7 @@ test("certificates name the configuration, and departures its key table", () => 
   expect(new Set(tables).size).toBe(3);
 });
 
-test("what is of a configuration that is not known here is neither right nor wrong", () => {
+test("a message of an unknown configuration is neither accepted nor refused", () => {
   const address = addressOf({ configuration: 0, executed: 0 });
   const prepareCheck = () => ({ type: "later" }) as const;
   const ack = new NewViewAck({ view: first, digest: hash(none), sender: 1, certificate: none });

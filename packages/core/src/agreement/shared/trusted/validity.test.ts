@@ -308,7 +308,7 @@ describe("what a new primary must open its view with (hybster.md 6.4)", () => {
     expect(whole.standing.count).toBe(2); // The highest base counts, not what one of them says.
   });
 
-  test("without probation view changes are counted all the same", () => {
+  test("view changes are counted also without probation", () => {
     const none = { ...validityRules, probation: () => 0 };
     const known = new Map<View, Base>([[2, baseOf(none, opened)]]);
     expect(outcomeOf(none, 4, [leavingTwo({ to: 4 })], known).standing).toEqual({
