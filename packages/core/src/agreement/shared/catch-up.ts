@@ -1,3 +1,4 @@
+import { pullPause } from "./pull-pause.ts";
 import type { Port } from "../../effects/port.ts";
 import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
@@ -390,18 +391,4 @@ export function sendProposal(port: Port, to: ReplicaId, proposal: Proposal | nul
   if (proposal === null || proposal.value === null || proposal.certificate.length === 0) return 0;
   port.send(to, proposal);
   return proposal.value.bytes.length;
-}
-
-/** Maximum number of times that the retry delay doubles. */
-const DOUBLINGS_MAX = 4;
-
-/** The retry delay: the pull delay, doubled for each consecutive failed attempt, up to a bound, and at least what the links need. */
-export function pullPause(
-  { parameters, transit }: Pick<AgreementContext, "parameters" | "transit">,
-  failedAttempts: number,
-): Micros {
-  return Math.max(
-    parameters.pullDelay * 2 ** Math.min(failedAttempts, DOUBLINGS_MAX),
-    transit?.retryDelay ?? 0,
-  );
 }

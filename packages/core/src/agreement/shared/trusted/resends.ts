@@ -1,6 +1,6 @@
 import type { TimerId } from "../../../kernel/ids.ts";
 import type { AgreementContext } from "../../agreement.ts";
-import { pullPause } from "../catch-up.ts";
+import { pullPause } from "../pull-pause.ts";
 import { TrustedTimer } from "../timers.ts";
 
 /**

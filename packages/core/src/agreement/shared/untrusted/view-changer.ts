@@ -3,7 +3,7 @@ import { invariant } from "../../../kernel/invariant.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { FetchNewView } from "../../../wire/catch-up.ts";
 import type { Value } from "../../../wire/value.ts";
-import { pullPause } from "../catch-up.ts";
+import { pullPause } from "../pull-pause.ts";
 import { UntrustedTimer } from "../timers.ts";
 import { ViewChangeTimer } from "../view-change-timer.ts";
 import { ChangeStore, type ChangeWithDigest } from "./change-store.ts";
