@@ -150,20 +150,17 @@ test("a command whose reader closes the output ends quietly, and completes its f
   expect(readdirSync(temporary)).toEqual([]);
 });
 
-test.runIf(isSampled(1))(
-  "up names a port that is taken, and cites no log in a deleted folder",
-  async () => {
-    const other = createServer().listen(0, "127.0.0.1");
-    await once(other, "listening");
-    const { port } = other.address() as AddressInfo;
-    const up = await destiny("up", "--replicas", "3", "--http", String(port));
-    other.close();
-    expect(up.code).toBe(2);
-    expect(up.stderr).toMatch(
-      / cannot listen on .* \(EADDRINUSE\): give another --http.* \(--keep keeps the logs\)\n$/,
-    );
-  },
-);
+test.runIf(isSampled(1))("up names a port that is taken, and cites no log in a deleted folder", async () => {
+  const other = createServer().listen(0, "127.0.0.1");
+  await once(other, "listening");
+  const { port } = other.address() as AddressInfo;
+  const up = await destiny("up", "--replicas", "3", "--http", String(port));
+  other.close();
+  expect(up.code).toBe(2);
+  expect(up.stderr).toMatch(
+    / cannot listen on .* \(EADDRINUSE\): give another --http.* \(--keep keeps the logs\)\n$/,
+  );
+});
 
 test.each([
   ["21.7.3", 2],

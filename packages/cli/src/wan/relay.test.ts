@@ -58,9 +58,12 @@ test("the caller itself dials a target that has no route", async () => {
   socket.destroy();
 });
 
-test.each(["no JSON\n", "x".repeat(2_000)])("the relay closes a connection that begins with invalid bytes (%#)", async (text) => {
-  const socket = connect(await portOf(createRelay(async () => null)), HOST).on("error", () => undefined);
-  socket.resume().write(text);
-  await new Promise((closed) => socket.once("close", closed));
-  expect(socket.bytesRead).toBe(0);
-});
+test.each(["no JSON\n", "x".repeat(2_000)])(
+  "the relay closes a connection that begins with invalid bytes (%#)",
+  async (text) => {
+    const socket = connect(await portOf(createRelay(async () => null)), HOST).on("error", () => undefined);
+    socket.resume().write(text);
+    await new Promise((closed) => socket.once("close", closed));
+    expect(socket.bytesRead).toBe(0);
+  },
+);

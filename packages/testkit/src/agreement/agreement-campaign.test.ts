@@ -14,13 +14,16 @@ test.each([
   [hybster, 3],
   [hybster, 4],
   [hybster, 5],
-] as const)("$0.name, n = $1: each slot decides one value under suspicions, losses and crashes", (protocol, n) => {
-  for (const { seed, cluster } of randomRuns(protocol, FaultModel.hybrid(n), RUNS)) {
-    // A collector whose checkpoint is old refuses shares: nobody's fault.
-    const reasons = cluster.world.reports.map(({ reason }) => reason);
-    expect(
-      reasons.filter((reason) => reason !== Misbehaviour.OutsideWatermarks),
-      `seed ${seed}`,
-    ).toEqual([]);
-  }
-});
+] as const)(
+  "$0.name, n = $1: each slot decides one value under suspicions, losses and crashes",
+  (protocol, n) => {
+    for (const { seed, cluster } of randomRuns(protocol, FaultModel.hybrid(n), RUNS)) {
+      // A collector whose checkpoint is old refuses shares: nobody's fault.
+      const reasons = cluster.world.reports.map(({ reason }) => reason);
+      expect(
+        reasons.filter((reason) => reason !== Misbehaviour.OutsideWatermarks),
+        `seed ${seed}`,
+      ).toEqual([]);
+    }
+  },
+);

@@ -48,23 +48,26 @@ test.each(both)(
   },
 );
 
-test.each(both)("%s, n = %i: after the primary's crash, prepared values survive and gaps become no-ops", (how, n) => {
-  const cluster = open(how, n);
-  cluster.drop(({ message }) => message.kind === MessageKind.PbftCommit);
-  cluster.drop(
-    ({ message }) => message.kind === MessageKind.PrePrepare && "seq" in message && message.seq === 2,
-  );
-  cluster.propose("a", "b", "c");
-  cluster.run(100_000);
-  cluster.crash(0);
-  cluster.heal();
-  suspectAll(cluster, 1, [0]);
-  cluster.run(20_000_000);
-  for (const replica of cluster.others(0)) {
-    expect(cluster.agreement(replica).active).toBe(true);
-    expect(cluster.log(replica)).toEqual(["a", "", "c"]);
-  }
-});
+test.each(both)(
+  "%s, n = %i: after the primary's crash, prepared values survive and gaps become no-ops",
+  (how, n) => {
+    const cluster = open(how, n);
+    cluster.drop(({ message }) => message.kind === MessageKind.PbftCommit);
+    cluster.drop(
+      ({ message }) => message.kind === MessageKind.PrePrepare && "seq" in message && message.seq === 2,
+    );
+    cluster.propose("a", "b", "c");
+    cluster.run(100_000);
+    cluster.crash(0);
+    cluster.heal();
+    suspectAll(cluster, 1, [0]);
+    cluster.run(20_000_000);
+    for (const replica of cluster.others(0)) {
+      expect(cluster.agreement(replica).active).toBe(true);
+      expect(cluster.log(replica)).toEqual(["a", "", "c"]);
+    }
+  },
+);
 
 test.each(both)("%s, n = %i: f dead primaries in a row are skipped", (how, n) => {
   const cluster = open(how, n);

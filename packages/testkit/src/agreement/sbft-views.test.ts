@@ -73,18 +73,21 @@ test.each([
   ["makes a no-op of it", { selections: [{ ...nothing, digest: NOOP }] }],
   ["puts another value in its place", { selections: [{ ...nothing, digest: digestOf(encodeUtf8("b")) }] }],
   ["shortens the probation", { extension: 1, selections: [{ ...nothing, digest: A }] }],
-])("11: every accepted NewView has the decided value, and a primary that %s is not followed", (_, changed) => {
-  const cluster = decidedByOne();
-  const lie = opened(cluster, changed);
-  for (const to of cluster.others(1)) {
-    cluster.act(to, (agreement) => agreement.receive(1, lie));
-    expect(cluster.agreement(to).active, `replica ${to}`).toBe(false);
-  }
-  cluster.heal();
-  cluster.run(60 * SECOND);
-  expect(cluster.conflicts).toEqual([]);
-  for (const replica of cluster.replicas) expect(cluster.log(replica)).toEqual(["a"]);
-});
+])(
+  "11: every accepted NewView has the decided value, and a primary that %s is not followed",
+  (_, changed) => {
+    const cluster = decidedByOne();
+    const lie = opened(cluster, changed);
+    for (const to of cluster.others(1)) {
+      cluster.act(to, (agreement) => agreement.receive(1, lie));
+      expect(cluster.agreement(to).active, `replica ${to}`).toBe(false);
+    }
+    cluster.heal();
+    cluster.run(60 * SECOND);
+    expect(cluster.conflicts).toEqual([]);
+    for (const replica of cluster.replicas) expect(cluster.log(replica)).toEqual(["a"]);
+  },
+);
 
 test("4: a NewView on more view changes than n - f is refused, as is one on fewer", () => {
   const cluster = decidedByOne();

@@ -1,10 +1,10 @@
-import { pullPause } from "./pull-pause.ts";
 import type { Port } from "../../effects/port.ts";
-import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import type { SlotRing } from "../../kernel/slot-ring.ts";
 import { Arrival, type Transit } from "../../kernel/transit.ts";
 import { type Proposal, Pull } from "../../wire/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
+import { pullPause } from "./pull-pause.ts";
 import { PULL_TIMER } from "./timers.ts";
 
 /** Maximum number of slots in one Pull and in its answer. */

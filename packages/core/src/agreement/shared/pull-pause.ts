@@ -1,4 +1,4 @@
-import type { Micros, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import type { Micros } from "../../kernel/ids.ts";
 import type { AgreementContext } from "../agreement.ts";
 
 /** Maximum number of times that the retry delay doubles. */

@@ -68,7 +68,10 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: BLAME,
     find: "const behind = this.#options.behind();",
     replace: "const behind = this.#options.behind() && this.#isTimerSet;",
-    test: ["packages/core/src/ordering/suspicion/suspicion.test.ts", "a lagging replica makes no complaints of its"],
+    test: [
+      "packages/core/src/ordering/suspicion/suspicion.test.ts",
+      "a lagging replica makes no complaints of its",
+    ],
   },
   "decisions-untimed": {
     title: "waits for ever for a slot that is proposed and never decided",
@@ -167,7 +170,10 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: REINSTATEMENT,
     find: "if (instance >= n || view % n !== 0 || view <= this.#newestView(instance)) return;",
     replace: "if (instance >= n || view <= this.#newestView(instance)) return;",
-    test: [`${DQBFT_FOLDER}/reinstatement.test.ts`, "confirmations for another replica's views, past views and"],
+    test: [
+      `${DQBFT_FOLDER}/reinstatement.test.ts`,
+      "confirmations for another replica's views, past views and",
+    ],
   },
   "reinstated-between-views": {
     title: "gives a D-instance back that is between views: those who could open one are skipped",

@@ -102,7 +102,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "linear-hybster.md 5; paper 4.3.2",
     file: PROOFS,
     find: "if (entry.age > 1)\n        this.#sendToNextCollector(entry, new ExecSig({ seq, entry: index, root: execution.root, share }));",
-    test: [PROOFS_TEST, "if a collector withholds the proof, the share"],
+    test: [PROOFS_TEST, "the fallback"],
   },
   "proof-of-other-result": {
     title: "takes a proof of execution from a collector for another result than its own",
