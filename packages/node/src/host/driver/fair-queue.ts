@@ -29,6 +29,13 @@ export class FairQueue {
     return this.#length;
   }
 
+  /** Whether frames of more than half of the peers wait. Faulty peers alone cannot cause that. */
+  get hasFramesOfMostPeers(): boolean {
+    let lead = 0;
+    for (const { head, frames } of this.#queues.values()) lead += head < frames.length ? 1 : -1;
+    return lead > 0;
+  }
+
   push(from: ReplicaId, frame: Uint8Array): void {
     let line = this.#queues.get(from);
     if (line === undefined) {

@@ -3,7 +3,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Check } from "@destiny/core/wire/check";
 import { Pull } from "@destiny/core/wire/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import { FrameCache } from "./frames.ts";
 import { Ingress, UNVERIFIED_BYTES_MAX } from "./ingress.ts";
@@ -134,4 +134,40 @@ test("while the replica is behind with its own work messages wait, and all are h
   witness.ingress.wake();
   await settle(witness);
   expect(witness.done.length).toBe(11);
+});
+
+/** An ingress with 1,000 waiting frames of each of `senders`, on a clock by which a frame takes 1 ms. */
+function openWithBacklog(senders: readonly ReplicaId[]): Witness & { readonly clock: { millis: number } } {
+  const clock = { millis: 0 };
+  const spy = vi.spyOn(performance, "now").mockImplementation(() => clock.millis);
+  const witness = open(0, () => ++clock.millis > 0);
+  onTestFinished(() => {
+    witness.ingress.close();
+    spy.mockRestore();
+  });
+  witness.ingress.onFrame(CORRECT, FRAME);
+  for (const from of senders) for (let i = 0; i < 1_000; i += 1) witness.ingress.onFrame(from, FRAME);
+  return { ...witness, clock };
+}
+
+test.each([
+  [0, 3],
+  [20, 41],
+  [5_000, 101],
+])("after a sync of %i ms, the next turn handles %i waiting frames of 1 ms", async (syncMillis, frames) => {
+  const { clock, done } = openWithBacklog([FLOODER]);
+  await turn();
+  done.length = 0;
+  clock.millis += syncMillis;
+  await turn();
+  expect(done.length).toBe(frames);
+});
+
+test.each([
+  ["one", false, [FLOODER]],
+  ["both", true, [FLOODER, CORRECT]],
+])("with waiting frames of %s of two peers, isBacklogged is %s", async (_, expected, senders) => {
+  const { ingress } = openWithBacklog(senders);
+  await turn();
+  expect(ingress.isBacklogged).toBe(expected);
 });

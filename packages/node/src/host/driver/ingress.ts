@@ -21,6 +21,11 @@ const CHECKS_MAX = 128;
 /** Time spent on frames before yielding to the event loop, in milliseconds. */
 const TURN_MILLIS = 2;
 /**
+ * While frames are left over, a slice is this many times as long as the rest of the turn, up to this time.
+ * Otherwise a turn with a slow sync would handle fewer frames than arrive during that sync.
+ */
+const BACKLOG_SLICE = { factor: 2, millisMax: 100 };
+/**
  * Fair-queuing costs, in bytes: the fixed cost of a frame, and the cost of a signature check (up to 50 us).
  */
 const FRAME_COST = 2_048;
@@ -77,10 +82,17 @@ export class Ingress {
   readonly #timer = new SampledTimer();
   /** Whether frames wait until the replica has caught up. */
   #waitsForReplica = false;
+  /** When the last slice ended, if it left frames over. */
+  #interruptedAt: number | null = null;
   #closed = false;
 
   constructor(options: IngressOptions) {
     this.#options = options;
+  }
+
+  /** Whether the last slice was too short for the frames of most peers. The next turn then has a slice. */
+  get isBacklogged(): boolean {
+    return this.#interruptedAt !== null && this.#queue.hasFramesOfMostPeers;
   }
 
   /** Queues a frame, and pauses a peer with too many unverified bytes. Never throws for malformed input. */
@@ -108,15 +120,21 @@ export class Ingress {
 
   /** Processes frames for one time slice, after all pending network input has been queued. */
   #processSlice(): void {
+    const start = performance.now();
+    const share = BACKLOG_SLICE.factor * (start - (this.#interruptedAt ?? start));
+    const end = start + Math.max(TURN_MILLIS, Math.min(share, BACKLOG_SLICE.millisMax));
+    this.#interruptedAt = null;
     this.#waitsForReplica = this.#options.behind();
     if (this.#waitsForReplica) return;
-    const end = performance.now() + TURN_MILLIS;
     while (!this.#closed) {
       const next = this.#queue.take(this.#busyPeers);
       if (next === null) return;
       this.#processFrame(next.from, next.frame);
       if (this.#queue.length === 0) return;
-      if (performance.now() > end) return this.#slice.schedule();
+      const now = performance.now();
+      if (now <= end) continue;
+      this.#interruptedAt = now;
+      return this.#slice.schedule();
     }
   }
 

@@ -141,7 +141,10 @@ export class ReplicaDriver<R extends Driven> {
     });
     this.#log = new MessageLog(store, this.#frames, options.separateCertificates, options.hash);
     this.#pages = new PageReader(store);
-    this.#timers = new Timers((instance, timer) => this.#step(() => this.replica.expire(instance, timer)));
+    this.#timers = new Timers(
+      (instance, timer) => this.#step(() => this.replica.expire(instance, timer)),
+      () => this.#ingress.isBacklogged,
+    );
     this.#jobs = new JobRunner({
       ...options.jobs,
       recorder: options.recorder,

@@ -75,3 +75,29 @@ test("a timer that is cancelled in the turn that has set it uses no timer of Nod
   await nextTurn();
   expect(spy).not.toHaveBeenCalled();
 });
+
+test("a due timer waits for a backlog of input, which can cancel it", async () => {
+  const fired: number[] = [];
+  let turns = 0;
+  timers = new Timers(
+    (_, timer) => fired.push(timer),
+    () => {
+      turns += 1;
+      if (turns === 2) timers.cancel(0, 1);
+      return turns < 2;
+    },
+  );
+  timers.set(0, 1, MILLI);
+  timers.set(0, 2, MILLI);
+  await vi.waitUntil(() => fired.length > 0);
+  expect(fired).toEqual([2]);
+});
+
+test("a timer fires after a second if the backlog of input never ends", async () => {
+  const start = performance.now();
+  await new Promise((resolve) => {
+    timers = new Timers(resolve, () => true);
+    timers.set(0, 1, MILLI);
+  });
+  expect(performance.now() - start).toBeGreaterThan(990);
+});

@@ -5,6 +5,8 @@ import { Phase, TurnTask } from "@destiny/system/time/turn";
 const TIMERS_PER_INSTANCE = 65_536;
 /** Node's timers count whole milliseconds, so they may fire this much early. */
 const EARLY_MILLIS = 1;
+/** The longest time for which a due timer waits for a backlog of input, which may hold the awaited message. */
+const POSTPONED_MILLIS_MAX = 1_000;
 
 /**
  * The core's timers, measured in this process's running time. Setting a timer again restarts it; a cancelled
@@ -16,14 +18,16 @@ const EARLY_MILLIS = 1;
  */
 export class Timers {
   readonly #fire: (instance: InstanceId, timer: TimerId) => void;
+  readonly #hasBacklog: () => boolean;
   readonly #deadlines = new Map<number, number>();
   readonly #expiry = new TurnTask(Phase.Timers, () => this.#fireDueTimers());
   readonly #arming = new TurnTask(Phase.Alarm, () => this.#setAlarm());
   #alarm: NodeJS.Timeout | undefined;
   #alarmAt = Number.POSITIVE_INFINITY;
 
-  constructor(fire: (instance: InstanceId, timer: TimerId) => void) {
+  constructor(fire: (instance: InstanceId, timer: TimerId) => void, hasBacklog: () => boolean = () => false) {
     this.#fire = fire;
+    this.#hasBacklog = hasBacklog;
   }
 
   set(instance: InstanceId, timer: TimerId, delay: Micros): void {
@@ -57,6 +61,7 @@ export class Timers {
   /** Fires the timers that are due, in the order of their deadlines. */
   #fireDueTimers(): void {
     const now = runningMillis();
+    if (now - this.#alarmAt < POSTPONED_MILLIS_MAX && this.#hasBacklog()) return this.#expiry.schedule();
     const reached = this.#alarmAt - now <= EARLY_MILLIS ? Math.max(now, this.#alarmAt) : now;
     const due: [key: number, deadline: number][] = [];
     for (const entry of this.#deadlines) if (entry[1] <= reached) due.push(entry);
