@@ -1,10 +1,9 @@
 import { availableParallelism } from "node:os";
 import type { MaybePromise } from "@destiny/system/time/maybe-promise";
+import { TimeSlices } from "@destiny/system/time/time-slices";
 import { Thread } from "../threads/thread.ts";
 import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Signed } from "./ed25519.ts";
 
-/** Time spent verifying signatures before yielding to the event loop, in milliseconds. */
-const SLICE_MILLIS = 2;
 /**
  * Signatures that are verified at once in one turn of the event loop, without and with a worker thread. The first
  * number takes about as long as a slice. Further signatures are queued.
@@ -34,13 +33,14 @@ interface QueuedSignature {
 
 /**
  * Verifies signatures without blocking the event loop for long. The first signatures of a turn are verified at once.
- * Further ones are taken from a FIFO queue and verified inline in slices of 2 ms, or in a worker thread if one is
+ * Further ones are taken from a FIFO queue and verified inline in time slices, or in a worker thread if one is
  * enabled and more than a few wait. Callers must bound the length of the queue.
  */
 export class SignatureVerifier {
   readonly #ed25519: Ed25519;
   readonly #thread: Thread<PackedSigned, Uint8Array> | undefined;
   readonly #waiting: QueuedSignature[] = [];
+  readonly #sliceTime = new TimeSlices();
   readonly #atOnceMax: number;
   #atOnceCount = 0;
   #scheduled = false;
@@ -116,12 +116,12 @@ export class SignatureVerifier {
   };
 
   #verifySlice(): void {
-    const end = performance.now() + SLICE_MILLIS;
+    this.#sliceTime.begin();
     let done = 0;
     for (const { signed, resolve } of this.#waiting) {
       resolve(this.#ed25519.verify(signed));
       done += 1;
-      if (done % INLINE_MAX === 0 && performance.now() > end) break;
+      if (done % INLINE_MAX === 0 && done < this.#waiting.length && this.#sliceTime.interrupts()) break;
     }
     this.#waiting.splice(0, done);
   }

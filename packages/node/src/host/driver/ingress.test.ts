@@ -152,9 +152,9 @@ function openWithBacklog(senders: readonly ReplicaId[]): Witness & { readonly cl
 
 test.each([
   [0, 3],
-  [20, 41],
+  [20.25, 41],
   [5_000, 101],
-])("after a sync of %i ms, the next turn handles %i waiting frames of 1 ms", async (syncMillis, frames) => {
+])("after a sync of %d ms, the next turn handles %i waiting frames of 1 ms", async (syncMillis, frames) => {
   const { clock, done } = openWithBacklog([FLOODER]);
   await turn();
   done.length = 0;

@@ -1,4 +1,3 @@
-import { performance } from "node:perf_hooks";
 import { decodeFrame } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -7,6 +6,7 @@ import type { Message } from "@destiny/core/wire/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { Hash } from "@destiny/core/wire/value";
 import { applyVerdicts, type Verdicts } from "@destiny/core/wire/verdicts";
+import { TimeSlices } from "@destiny/system/time/time-slices";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import { SampledTimer, secondsSince } from "../../observability/sampled-timer.ts";
@@ -18,13 +18,6 @@ import type { Verifier } from "./verifier.ts";
 export const UNVERIFIED_BYTES_MAX = 16_777_216;
 /** Number of pending checks of one peer at which its further frames wait. Other peers are not affected. */
 const CHECKS_MAX = 128;
-/** Time spent on frames before yielding to the event loop, in milliseconds. */
-const TURN_MILLIS = 2;
-/**
- * While frames are left over, a slice is this many times as long as the rest of the turn, up to this time.
- * Otherwise a turn with a slow sync would handle fewer frames than arrive during that sync.
- */
-const BACKLOG_SLICE = { factor: 2, millisMax: 100 };
 /**
  * Fair-queuing costs, in bytes: the fixed cost of a frame, and the cost of a signature check (up to 50 us).
  */
@@ -77,13 +70,12 @@ export class Ingress {
   readonly #loads = new Map<ReplicaId, PeerLoad>();
   readonly #queue = new FairQueue();
   readonly #slice = new TurnTask(Phase.Input, () => this.#processSlice());
+  readonly #sliceTime = new TimeSlices();
   /** The peers whose frames wait because too many of their checks are pending. */
   readonly #busyPeers = new Set<ReplicaId>();
   readonly #timer = new SampledTimer();
   /** Whether frames wait until the replica has caught up. */
   #waitsForReplica = false;
-  /** When the last slice ended, if it left frames over. */
-  #interruptedAt: number | null = null;
   #closed = false;
 
   constructor(options: IngressOptions) {
@@ -92,7 +84,7 @@ export class Ingress {
 
   /** Whether the last slice was too short for the frames of most peers. The next turn then has a slice. */
   get isBacklogged(): boolean {
-    return this.#interruptedAt !== null && this.#queue.hasFramesOfMostPeers;
+    return this.#sliceTime.wasInterrupted && this.#queue.hasFramesOfMostPeers;
   }
 
   /** Queues a frame, and pauses a peer with too many unverified bytes. Never throws for malformed input. */
@@ -120,10 +112,7 @@ export class Ingress {
 
   /** Processes frames for one time slice, after all pending network input has been queued. */
   #processSlice(): void {
-    const start = performance.now();
-    const share = BACKLOG_SLICE.factor * (start - (this.#interruptedAt ?? start));
-    const end = start + Math.max(TURN_MILLIS, Math.min(share, BACKLOG_SLICE.millisMax));
-    this.#interruptedAt = null;
+    this.#sliceTime.begin();
     this.#waitsForReplica = this.#options.behind();
     if (this.#waitsForReplica) return;
     while (!this.#closed) {
@@ -131,10 +120,7 @@ export class Ingress {
       if (next === null) return;
       this.#processFrame(next.from, next.frame);
       if (this.#queue.length === 0) return;
-      const now = performance.now();
-      if (now <= end) continue;
-      this.#interruptedAt = now;
-      return this.#slice.schedule();
+      if (this.#sliceTime.interrupts()) return this.#slice.schedule();
     }
   }
 
