@@ -21,9 +21,11 @@ export function isWellFormed(text: string): boolean {
  * get the same bytes.
  */
 export function encodeUtf8(text: string): Uint8Array {
-  const ascii = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i += 1) {
-    const unit = text.charCodeAt(i);
+  // V8 has many kinds of string. Once it has seen several here, each lookup of a member of `text` is slow.
+  const { length } = text;
+  const ascii = new Uint8Array(length);
+  for (let i = 0; i < length; i += 1) {
+    const unit = String.prototype.charCodeAt.call(text, i);
     if (unit > 0x7f) return encodeNonAscii(text);
     ascii[i] = unit;
   }

@@ -11,11 +11,32 @@ export function freezeBuiltIns(replaced: Iterable<object>): void {
   // Node 20 has no such member until a library sets it.
   if (!("prepareStackTrace" in Error)) Reflect.set(Error, "prepareStackTrace", undefined);
   for (const object of new Set([...replaced, ...listBuiltIns()])) {
-    for (const key of Reflect.ownKeys(object))
-      Object.defineProperty(object, key, fixedDescriptor(object, key));
-    // `Object.freeze` on the prototype of objects or arrays would make V8 fill all arrays five times slower.
-    Object.preventExtensions(object);
+    freeze(object);
+    restoreFastAccess(object);
   }
+}
+
+/**
+ * Uses `Object.freeze` where it can. Redefining a `constructor` or an iterator, even with the same value, ends
+ * V8's fast paths for that class.
+ */
+function freeze(object: object): void {
+  // `Object.freeze` on the prototype of objects or arrays would make V8 fill all arrays five times slower.
+  const isByMember = object === Object.prototype || object === Array.prototype || object === Error;
+  for (const key of Reflect.ownKeys(object)) {
+    if (isByMember || isOftenShadowed(object, key))
+      Object.defineProperty(object, key, fixedDescriptor(object, key));
+  }
+  if (isByMember) Object.preventExtensions(object);
+  else Object.freeze(object);
+}
+
+/**
+ * After a member is redefined or deleted, V8 keeps the object as a hash table, and no longer inlines functions
+ * such as `Math.min`. Enumerating an object that inherits from it undoes that.
+ */
+export function restoreFastAccess(object: object): void {
+  for (const _ in Object.create(object)) return;
 }
 
 function fixedDescriptor(owner: object, key: PropertyKey): PropertyDescriptor {

@@ -1,6 +1,6 @@
 import { freezeClass } from "@destiny/core/service/freeze-class";
 import { isPortableScope } from "../built-ins/command-scope.ts";
-import { shadowableAccessor } from "../built-ins/freeze-built-ins.ts";
+import { restoreFastAccess, shadowableAccessor } from "../built-ins/freeze-built-ins.ts";
 import { ITERATOR_PROTOTYPE } from "../built-ins/list-built-ins.ts";
 import {
   ITERATOR_FUNCTIONS,
@@ -98,6 +98,7 @@ export function installPortableBuiltIns(): () => void {
   ];
   return () => {
     for (const restore of restorers) restore();
+    restoreFastAccess(Math);
   };
 }
 
