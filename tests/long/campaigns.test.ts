@@ -2,7 +2,8 @@ import { IS_FULL_RUN, isAlwaysTested, isTested, TESTED_PROTOCOLS } from "@destin
 import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
 
-const HANG_MILLIS = 900_000;
+/** In CI a campaign has the lowest priority, and may wait for all tests of clusters. */
+const HANG_MILLIS = 3_000_000;
 const LARGER_SEEDS = IS_FULL_RUN ? 10 : 2;
 
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */

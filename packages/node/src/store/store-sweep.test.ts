@@ -18,8 +18,8 @@ const SAMPLE_STRIDE = IS_FULL_RUN ? 1 : 11;
 const OPENINGS_MAX = 4_000;
 const NIGHTLY = process.env["DESTINY_NIGHTLY"] !== undefined;
 const NIGHT_MILLIS = 6 * 3_600_000;
-/** For hangs only: it is 40 s of processor time, on a machine that may be busy. */
-const DAY_MILLIS = 600_000;
+/** For hangs only: it is 40 s of processor time, at the lowest priority on a busy machine. */
+const DAY_MILLIS = 3_000_000;
 
 const SWEEPER = `
   import { DamageSubject } from ${JSON.stringify(new URL("../../../testkit/src/node/damage-subject.ts", import.meta.url).href)};
@@ -92,7 +92,7 @@ test(
   DAY_MILLIS,
 );
 
-test("a file that is truncated in its reserved space opens", async () => {
+test("a file that is truncated in its reserved space opens", { timeout: DAY_MILLIS }, async () => {
   expect(await subject.cut(Math.ceil(subject.used / PAGE_BYTES) * PAGE_BYTES)).toBe("unharmed");
 });
 
