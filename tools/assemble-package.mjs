@@ -17,7 +17,7 @@ function run(program, ...args) {
 }
 
 function compile() {
-  if (!existsSync(join(root, "node_modules/typescript"))) {
+  if (!existsSync(join(root, "node_modules/typescript-native"))) {
     process.stderr.write("destiny: installing what builds the package (npm ci)\n");
     run("npm", "ci", "--include=dev", "--no-audit", "--no-fund");
   }

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-const compiler = fileURLToPath(new URL("../node_modules/typescript/bin/tsc", import.meta.url));
+const compiler = fileURLToPath(new URL("../node_modules/typescript-native/bin/tsc", import.meta.url));
 const bundler = fileURLToPath(new URL("./compile.mjs", import.meta.url));
 const page = fileURLToPath(new URL("../packages/page/build.mjs", import.meta.url));
 const viewer = fileURLToPath(new URL("../packages/viewer/build.mjs", import.meta.url));

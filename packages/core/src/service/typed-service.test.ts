@@ -128,19 +128,14 @@ test.each<[string, object, (state: Free) => Free]>([
 });
 
 test("async functions are refused by the types and from level 3 on, and fail as before in an old cluster", () => {
+  const commands = {
+    add: async () => {
+      throw new Error("too little");
+    },
+  };
+  const queries = { sum: async (state: { readonly sum: number }) => state.sum };
   // @ts-expect-error commands and queries must not be async
-  const till = defineService({
-    name: "till",
-    initial: () => ({ sum: 0 }),
-    commands: {
-      add: async (_state) => {
-        throw new Error("too little");
-      },
-    },
-    queries: {
-      sum: async (state) => state.sum,
-    },
-  });
+  const till = defineService({ name: "till", initial: () => ({ sum: 0 }), commands, queries });
   const refused = (): unknown => till.create().state.setFeatureLevel?.(3);
   expect(refused).toThrow(ConfigurationError);
   expect(refused).toThrow('the service "till" has async functions (add, sum)');
