@@ -59,10 +59,17 @@ test("a quota that is set while serving refuses growth on every way in, and is r
   await db.put("b", VALUE);
 
   await cluster.local.kill(2);
-  await run("quota", "1MiB", "--share", "10KiB", "--client", db.id);
+  await run("quota", "1MiB", "--history", "20KiB", "--share", "10KiB", "--client", db.id);
   await db.put("c", VALUE);
   await expect(db.put("d", VALUE)).rejects.toThrow("its share of 10240 bytes");
   expect(await run("quota")).toMatch(new RegExp(`${db.id} +8.8 KiB +10 KiB`));
+
+  const { revision } = (await etcd.put("e").value(VALUE)).header;
+  const readOld = (): Promise<unknown> => etcd.get("e").revision(revision).string();
+  await etcd.put("e").value(VALUE.toUpperCase());
+  expect(await readOld()).toBe(VALUE);
+  for (let i = 0; i < 2; i += 1) await etcd.put("e").value(VALUE);
+  await expect(readOld()).rejects.toThrow("has been compacted");
 });
 
 test.each(IS_FULL_RUN ? ["destiny", "single-hybster"] : ["destiny"])(

@@ -99,6 +99,8 @@ export interface Parameters {
   readonly eventBytesKept?: number | undefined;
   /** The size beyond which no command may grow the service's state; unlimited if absent. Needs feature level 5, as shares do. */
   readonly quotaBytes?: number | undefined;
+  /** The size above which the store compacts etcd's history. If absent: 1 GiB, and at most half of the room that the data leave in the quota and on the disks. */
+  readonly historyBytesKept?: number | undefined;
   /** The share of each identity that `shares` does not name: the most that the entries which it created or enlarged last may take. Unlimited if absent. */
   readonly shareBytes?: number | undefined;
   /** The shares of single identities in bytes, by their ids. */

@@ -90,6 +90,8 @@ const FIRST_LEVEL = {
   workLimits: 5,
   /** The state has a quota, and identities may have shares of it. */
   stateQuota: 5,
+  /** The store's history has an index, counts against the quota, and stays until a client or the retention compacts it. */
+  keptHistory: 5,
   /** The replicated state keeps the outcomes of calls that have an idempotency key. */
   idempotencyKeys: 5,
   /** The store takes values of 1.5 MiB through etcd's API. Operations, results, events and entries of the state have room for them. */

@@ -93,7 +93,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const time = new AgreedTime({
     turns: rulesOf(parameters).workLimits ? turns : undefined,
     ...{ faults, parameters, hash, hostKeys, keys, isForLeases: isKeyValue(service) },
-    hasBackgroundWork: service.state.background && (() => background()?.isPending() === true),
+    hasBackgroundWork: isKeyValue(service)
+      ? (): boolean => !epoch.hasEnded && quota?.needsTrim === true
+      : service.state.background && (() => background()?.isPending() === true),
   });
   // Parts that keep their entries directly in the state tree, like this log, must be listed in `direct`
   // below.

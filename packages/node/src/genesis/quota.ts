@@ -4,13 +4,14 @@ import type { Parameters } from "@destiny/core/parameters";
 import { type Genesis, parametersOf } from "./genesis.ts";
 
 /** The parameters that limit the size of the state. */
-export type Quota = Pick<Parameters, "quotaBytes" | "shareBytes" | "shares">;
+export type Quota = Pick<Parameters, "quotaBytes" | "historyBytesKept" | "shareBytes" | "shares">;
 
 /** The limits that are set, in a form in which equal limits have equal JSON. */
-export function quotaOf({ quotaBytes, shareBytes, shares = {} }: Quota): Quota {
+export function quotaOf({ quotaBytes, historyBytesKept, shareBytes, shares = {} }: Quota): Quota {
   const named = Object.entries(shares).sort(([one], [other]) => (one < other ? -1 : 1));
   return {
     ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(historyBytesKept !== undefined && { historyBytesKept }),
     ...(shareBytes !== undefined && { shareBytes }),
     ...(named.length > 0 && { shares: Object.fromEntries(named) }),
   };
@@ -18,7 +19,7 @@ export function quotaOf({ quotaBytes, shareBytes, shares = {} }: Quota): Quota {
 
 /** The parameters with `quota` in place of their limits. */
 export function withQuota(parameters: Parameters, quota: Quota): Parameters {
-  const { quotaBytes: _q, shareBytes: _e, shares: _s, ...others } = parameters;
+  const { quotaBytes: _q, historyBytesKept: _h, shareBytes: _e, shares: _s, ...others } = parameters;
   return { ...others, ...quotaOf(quota) };
 }
 

@@ -79,6 +79,7 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
   eventsKept: whole(1, 2 ** 40).optional(),
   eventBytesKept: whole(1, 2 ** 40).optional(),
   quotaBytes: whole(1, COUNTER_MAX).optional(),
+  historyBytesKept: whole(1, COUNTER_MAX).optional(),
   shareBytes: whole(1, COUNTER_MAX).optional(),
   shares: z
     .record(hexOf(PUBLIC_KEY_BYTES), whole(1, COUNTER_MAX))

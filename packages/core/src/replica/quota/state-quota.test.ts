@@ -91,6 +91,42 @@ test("a refused put leaves no entry, revision or event, and a delete makes room 
   expect([run(stage, encodeDelete("a")), run(stage, put("b", 9_000))]).toEqual(["ok", "ok"]);
 });
 
+test("by default, overwrites never fill the quota, and the history takes half of the room that the data leave", () => {
+  const stage = store({ quotaBytes: 105_000 });
+  run(stage, KEEP_HISTORY);
+  for (let i = 0; i < 40; i += 1) expect(run(stage, put("a", 5_000))).toBe("ok");
+  expect(statusOf(stage)?.bytes).toBeGreaterThan(49_000);
+  expect(statusOf(stage)?.bytes).toBeLessThan(55_500);
+  expect(run(stage, put("b", 99_000))).toBe("ok");
+  expect(statusOf(stage)?.bytes).toBeLessThan(105_000);
+});
+
+test("a history with a retention above the quota refuses overwrites until a compaction, and never a delete", () => {
+  const stage = store({ quotaBytes: 12_000, historyBytesKept: MIB });
+  const [write, compact] = [put("a", 5_000), encodeEtcdRequest({ type: "compact", revision: 4 })];
+  const commands = [KEEP_HISTORY, write, write, write, encodeDelete("a"), write, compact, write, write];
+  expect(commands.map((each) => run(stage, each)).join(" ")).toBe("ok ok ok quota ok quota ok ok ok");
+});
+
+test("an idle cluster compacts a history of level 4 to a lower retention in rounds, alike after a restart", () => {
+  const old = store({ featureLevel: 4 });
+  run(old, KEEP_HISTORY);
+  for (let i = 0; i < 30; i += 1) run(old, put("a", 250_000));
+  const stage = store({ historyBytesKept: MIB }, { after: old, epoch: EPOCH });
+  expect(statusOf(stage)?.bytes).toBeGreaterThan(7_500_000);
+  stage.agree(1_000);
+  const both = [stage, store({ historyBytesKept: MIB }, { after: stage })];
+  for (const each of both) {
+    expect(each.state.time.isAwaited).toBe(true);
+    each.agree(2_000);
+    expect(each.state.time.isAwaited).toBe(false);
+  }
+  expect(both.map((each) => statusOf(each)?.bytes)).toEqual([
+    expect.closeTo(1_250_000, -4),
+    statusOf(stage)?.bytes,
+  ]);
+});
+
 test.each([1, 300])(
   "a state of %i keys from level 4 is measured and stays writable, and may shrink above a later quota",
   (count) => {

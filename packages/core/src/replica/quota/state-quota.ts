@@ -3,6 +3,8 @@ import type { Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { StateSize } from "../../service/invocation.ts";
+import type { ChangeHistory, Retention } from "../../service/key-value/change-history.ts";
+import { ETCD_LIMITS } from "../../service/key-value/limits.ts";
 import { StoreDraft } from "../../service/key-value/store-draft.ts";
 import type { Service } from "../../service/service.ts";
 import type { Entries, StateTree } from "../../state-tree/state-tree.ts";
@@ -116,7 +118,7 @@ export class StateQuota implements DirectPart {
         shareBytes,
       }));
     return {
-      bytes: this.#countedBytes,
+      bytes: this.#countedBytes(true),
       quotaBytes: this.#options.parameters.quotaBytes ?? null,
       diskRoomBytes: this.disks.capacity === AMPLE ? null : Math.max(0, this.#diskRoom),
       // Most readers of a status do not need the shares, each of which takes a read of the tree.
@@ -158,10 +160,10 @@ export class StateQuota implements DirectPart {
     return this.#pagedBytes ?? this.#tree.bytesOf(this.isPaged ? Part.Pages : Part.Map);
   }
 
-  /** The store's history does not count, because a deletion moves the value there. */
-  get #countedBytes(): number {
-    const history = this.#kind === "store" ? new StoreDraft(this.#serviceEntries, 0, {}).history : null;
-    return this.#serviceBytes - (history?.storedBytes ?? 0);
+  /** Whether {@link trimHistory} has work. */
+  get needsTrim(): boolean {
+    const history = this.#storeDraft()?.history;
+    return history?.needsTrim(this.#retentionOf(history)) === true;
   }
 
   get #diskRoom(): number {
@@ -250,6 +252,32 @@ export class StateQuota implements DirectPart {
     return this.#refuse(reason);
   }
 
+  /** To be called after each entry. Compacts the store's history to its retention, and frees a part of what is compacted. */
+  trimHistory(): void {
+    const draft = this.#storeDraft();
+    if (draft?.history) draft.trimHistory(this.#retentionOf(draft.history));
+  }
+
+  /** A store without events has no history, which spares plain stores the lookup. */
+  #storeDraft(): StoreDraft | null {
+    const { events, parameters } = this.#options;
+    if (this.#kind !== "store" || this.#records === null || events.count === 0) return null;
+    return new StoreDraft(this.#serviceEntries, 0, { featureLevel: parameters.featureLevel });
+  }
+
+  #retentionOf({ chunks }: ChangeHistory): Retention {
+    const { historyBytesKept, compactedBytesKept } = ETCD_LIMITS;
+    const room = Math.min(this.#quotaBytes - this.#serviceBytes, this.#diskRoom) + chunks.storedBytes;
+    const bytesKept = this.#options.parameters.historyBytesKept ?? Math.min(historyBytesKept, room / 2);
+    return { bytesKept, compactedBytesKept };
+  }
+
+  #countedBytes(withHistory: boolean): number {
+    const history = this.#storeDraft()?.history;
+    if (!history) return this.#serviceBytes;
+    return this.#serviceBytes - history.chunks.storedBytes + (withHistory ? history.countedBytes : 0);
+  }
+
   #activate(): void {
     this.isActive = this.#quotaBytes < UNLIMITED || this.disks.capacity < AMPLE || this.#owners !== null;
     this.#serviceEntries.onWrite = this.isActive ? (key, value) => this.#onWrite(key, value) : null;
@@ -287,8 +315,14 @@ export class StateQuota implements DirectPart {
 
   /** Why the data cannot grow by `growth` bytes, of which `unwritten` are not in the state yet; null if it can. */
   #lackOfRoom(growth: number, eventBytes: number, unwritten: number): string | null {
-    if (growth > 0 && this.#countedBytes + unwritten > this.#quotaBytes)
-      return `the state would exceed its quota of ${this.#quotaBytes} bytes: delete data, or raise the quota with destiny quota`;
+    // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
+    const keepsHistory =
+      this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#storeDraft()?.history);
+    const grows = growth > 0 || (keepsHistory && eventBytes > 0);
+    if (grows && this.#countedBytes(keepsHistory) + unwritten > this.#quotaBytes) {
+      const remedy = keepsHistory ? "compact the history" : "delete data";
+      return `the state would exceed its quota of ${this.#quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
+    }
     if (growth + eventBytes > 0 && this.#diskRoom < unwritten + eventBytes) return DISKS_FULL;
     return null;
   }

@@ -159,7 +159,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork;
   }
 
-  /** Whether the service has collections. */
+  /** Whether the service has collections, or is the store, which frees its history. */
   get mayHaveBackgroundWork(): boolean {
     return this.#options.hasBackgroundWork !== undefined;
   }

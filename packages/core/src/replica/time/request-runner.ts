@@ -152,6 +152,7 @@ export class RequestRunner {
     if (hasRoundEnded) this.#endRound(time, entry);
     if (turns !== undefined && turns.waiting.size > 0)
       turns.giveTurns((identity) => this.#runTurn(time, identity, entry));
+    this.#options.quota?.trimHistory();
   }
 
   /**

@@ -1,29 +1,24 @@
 import { present } from "../../kernel/invariant.ts";
-import { compareBytes, type Interval, remainderOf } from "./bytes.ts";
-import type { PastChange } from "./change-history.ts";
+import { contains, type Interval, remainderOf } from "./bytes.ts";
+import type { ChangeHistory } from "./change-history.ts";
 import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
-import { nameOf } from "./pending-writes.ts";
+import { endOfRevision, type PastKey, rewound, undone, type VisitedKey } from "./past-keys.ts";
 import { StoreRefusal } from "./refusal.ts";
-import type { Revisions } from "./results.ts";
 import type { StoreDraft } from "./store-draft.ts";
 
 /** The index is read in batches of this many keys, because a reader may stop at any key. */
 const BATCH_KEYS = 256;
 /** Reading this many bytes of a value counts as the visit of one more key. */
 const BYTES_PER_VISIT = 4096;
-
-/** A key with its revisions. `copy` is the value, if that is at hand. */
-export interface VisitedKey {
-  readonly key: Uint8Array;
-  readonly revisions: Revisions;
-  readonly copy: Uint8Array | undefined;
-}
+const UNREAD = { revisions: { createRevision: 0, modRevision: 0, version: 0, lease: 0 }, copy: undefined };
 
 /** Reads keys at the newest or an older revision, and counts the work of one transaction. */
 export class KeyReader {
   readonly #draft: StoreDraft;
   #visitsLeft: number;
   #changesLeft: number = ETCD_LIMITS.historyChangesMax + STORE_LIMITS.changesMax;
+  /** The work at which reads of old revisions stop. */
+  #workEnd: number | undefined;
 
   constructor(draft: StoreDraft, visitsMax: number) {
     this.#draft = draft;
@@ -42,20 +37,15 @@ export class KeyReader {
     return value;
   }
 
-  /** The keys of an interval in ascending order, as they were at an etcd revision that is not compacted. The revision 0 is the newest. */
-  *keysAt(interval: Interval, revision = 0): Generator<VisitedKey> {
-    const undone = revision === 0 ? [] : this.#firstChangesAfter(revision, interval);
-    for (const current of this.#currentKeys(interval)) {
-      let order = 1;
-      for (let change = undone.at(-1); change !== undefined && order !== 0; change = undone.at(-1)) {
-        order = compareBytes(change.key, current.key);
-        if (order > 0) break;
-        yield* keyBefore(change);
-        undone.pop();
-      }
-      if (order !== 0) yield current;
-    }
-    for (const change of undone.reverse()) yield* keyBefore(change);
+  /**
+   * The keys of an interval in ascending order, as they were at an etcd revision that is not compacted. The revision 0 is the newest.
+   * Once `mayVisit` fails, a key only tells where to continue.
+   */
+  keysAt(interval: Interval, revision = 0): Generator<VisitedKey> {
+    if (revision === 0) return this.#currentKeys(interval);
+    const history = present(this.#draft.history, "a history for an old revision");
+    if (revision === history.revision) return this.#currentKeys(interval);
+    return this.#existing(this.#pastKeys(history, interval, revision), history);
   }
 
   *#currentKeys(interval: Interval): Generator<VisitedKey> {
@@ -68,24 +58,30 @@ export class KeyReader {
     }
   }
 
-  /** For each key of the interval that has changed after a revision, its first such change. The keys are in descending order. */
-  #firstChangesAfter(revision: number, interval: Interval): PastChange[] {
-    const first = new Map<string, PastChange>();
-    const history = present(this.#draft.history, "a history for an old revision");
-    const { changes, visited } = history.changesAfter(revision, interval);
-    this.#changesLeft -= visited;
+  /** Undoes the changes of the running operation, then those of feature level 5, then those of level 4. */
+  #pastKeys(history: ChangeHistory, interval: Interval, revision: number): Generator<PastKey> {
+    const { chunks, uncommitted, indexedAfter } = history;
+    const { changes, visited } = chunks.unindexedAfter(revision, interval);
+    history.work.units += uncommitted.length;
+    this.#changesLeft -= visited + uncommitted.length;
     if (this.#changesLeft < 0) {
       const limit = `one transaction may look back over ${ETCD_LIMITS.historyChangesMax} changes`;
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: read old revisions in separate calls`);
     }
-    for (const change of changes) {
-      const name = nameOf(change.key);
-      if (!first.has(name)) first.set(name, change);
-    }
-    return [...first.values()].sort((a, b) => compareBytes(b.key, a.key));
+    const own = uncommitted.filter(({ key }) => contains(interval, key));
+    const committed = undone(this.#currentKeys(interval), own);
+    const position = endOfRevision(Math.max(revision, indexedAfter));
+    return undone(rewound(committed, chunks, interval, position), changes);
   }
-}
 
-function keyBefore({ key, before }: PastChange): VisitedKey[] {
-  return before === null ? [] : [{ key, revisions: before.revisions, copy: before.value }];
+  /** Leaves the absent keys out. From feature level 5 they count as visits, and the work is limited too. */
+  *#existing(keys: Iterable<PastKey>, { work }: ChangeHistory): Generator<VisitedKey> {
+    const isLimited = this.#draft.rules.keptHistory;
+    this.#workEnd ??= work.units + ETCD_LIMITS.pageWorkMax;
+    for (const past of keys) {
+      if (past.revisions !== null) yield past;
+      else if (isLimited && !this.mayVisit()) yield { key: past.key, ...UNREAD };
+      if (isLimited && work.units > this.#workEnd) this.#visitsLeft = 0;
+    }
+  }
 }

@@ -52,10 +52,16 @@ export const ETCD_LIMITS = {
   depthMax: 16,
   /** The maximum number of keys that the comparisons and ranges of one transaction visit. */
   visitedKeysMax: 10_000,
-  /** The history keeps at most this many changes. */
+  /** A page of an old revision or of changes ends after this many units of work. */
+  pageWorkMax: 40_000,
+  /** The default of the parameter `historyBytesKept`, while the quota and the disks have twice this room: 1 GiB. */
+  historyBytesKept: 1_073_741_824,
+  /** The newest compacted changes stay stored up to this size, outside the quota: 32 MiB. */
+  compactedBytesKept: 33_554_432,
+  /** At feature level 4, the history keeps at most this many changes. */
   historyChangesMax: 100_000,
-  /** The maximum size of the history: 32 MiB. */
+  /** At feature level 4, the maximum size of the history: 32 MiB. */
   historyBytesMax: 33_554_432,
-  /** The history keeps the values that one operation has replaced only up to this total size: 4 MiB. */
+  /** At feature level 4, the history keeps the values that one operation has replaced only up to this total size: 4 MiB. */
   replacedBytesMax: 4_194_304,
 } as const;

@@ -13,7 +13,7 @@ import {
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { compareBytes, type Interval, joinBytes, NO_BYTES } from "./bytes.ts";
-import { type PendingWrites, type RecordKind, recordKey } from "./pending-writes.ts";
+import { type RecordKind, type Records, recordKey } from "./pending-writes.ts";
 
 /**
  * A node is split when it exceeds this size. A node of this size still fits into a page of the state tree.
@@ -45,11 +45,11 @@ interface Visit {
  * A node is removed when it is empty, and never merged.
  */
 export class OrderedKeys {
-  readonly #writes: PendingWrites;
+  readonly #writes: Records;
   readonly #recordKind: RecordKind;
   #cachedHeader: TreeHeader | undefined;
 
-  constructor(writes: PendingWrites, record: RecordKind) {
+  constructor(writes: Records, record: RecordKind) {
     this.#writes = writes;
     this.#recordKind = record;
   }

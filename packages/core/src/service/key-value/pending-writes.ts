@@ -12,6 +12,8 @@ export const RecordKind = {
   FirstRevision: 5,
   HistoryChunk: 16,
   ListedLeasesNode: 17,
+  VersionNode: 24,
+  ChunkDirectory: 25,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
@@ -19,6 +21,9 @@ export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 export function recordKey(record: RecordKind, name: ArrayLike<number> = []): Uint8Array {
   return joinBytes(Uint8Array.of(RESERVED, record), name);
 }
+
+/** Where a structure keeps its entries. */
+export type Records = Pick<PendingWrites, "get" | "set" | "work">;
 
 interface CachedEntry {
   readonly key: Uint8Array;

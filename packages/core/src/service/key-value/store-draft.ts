@@ -7,7 +7,7 @@ import { Writer } from "../../wire/writer.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
 import { WORK } from "../work.ts";
 import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
-import { ChangeHistory } from "./change-history.ts";
+import { ChangeHistory, type Retention } from "./change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
 import { Leases } from "./leases.ts";
 import { STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
@@ -97,7 +97,7 @@ export class StoreDraft {
     this.#baseRevision = Math.max(storedRevision, restoreMark);
     this.#scanPosition = input.flag() ? null : input.raw(input.remaining);
     if (input.remaining === 0) return;
-    this.#history = ChangeHistory.read(this.#writes, input);
+    this.#history = ChangeHistory.read(this.#writes, input, this.rules);
     if (storedRevision < restoreMark) this.#history.skipPast(restoreMark);
   }
 
@@ -144,7 +144,7 @@ export class StoreDraft {
 
   /** Turns on the history before the operation's first change. The index must be complete. */
   keepHistory(): void {
-    this.#history ??= ChangeHistory.begin(this.#writes, this.#baseRevision);
+    this.#history ??= ChangeHistory.begin(this.#writes, this.#baseRevision, this.rules);
     this.#hasNewHeader = true;
   }
 
@@ -159,6 +159,15 @@ export class StoreDraft {
   compact(revision: number): void {
     present(this.#history, "a history to compact").compact(revision);
     this.#hasNewHeader = true;
+  }
+
+  /** Trims the history and commits, on a draft without changes. Returns whether there was work. */
+  trimHistory(retention: Retention): boolean {
+    if (this.#history?.needsTrim(retention) !== true) return false;
+    this.#history.trim(retention);
+    this.#hasNewHeader = true;
+    this.commit({ emit: () => undefined });
+    return true;
   }
 
   /** Turns on revisions and events, unless the store keeps them already. */
@@ -245,7 +254,7 @@ export class StoreDraft {
   }
 
   /** Emits the events and then applies the writes. The events come first, because `emit` may throw. */
-  commit(invocation: Invocation): void {
+  commit(invocation: Pick<Invocation, "emit">): void {
     const bytes = this.#events.reduce(
       (sum, { type, key, data }) => sum + type.length + key.length + data.length,
       0,
@@ -256,7 +265,7 @@ export class StoreDraft {
     }
     for (const event of this.#events) invocation.emit(event);
     if (this.#events.length > 0 || this.#hasNewHeader) {
-      const header = Writer.pooled(40).u48(this.revision).u8(Number(this.isIndexed));
+      const header = Writer.pooled(88).u48(this.revision).u8(Number(this.isIndexed));
       this.#history?.commit(header);
       this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
     }
@@ -290,6 +299,7 @@ export class StoreDraft {
       this.#baseRevision + this.#changes,
       key,
       before && { value: before.value, revisions: before.etcdRevisions },
+      stored === null,
     );
     if (stored === null) this.#index.delete(key);
     else {

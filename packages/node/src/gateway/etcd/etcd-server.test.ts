@@ -249,8 +249,9 @@ test("a range of many pages has one revision, while other keys change between th
 });
 
 /** Puts seven keys that fill four pages, and leaves the gateway no room to keep a page. */
-async function openWithLongRange(): Promise<void> {
+async function openWithLongRange(level = 5): Promise<void> {
   await open();
+  store.featureLevel = level;
   for (let i = 0; i < 7; i += 1) await ask("KV/Put", { key: b(`${i}`), value: Buffer.alloc(100_000, i) });
   vi.spyOn(AddressShares.prototype, "hasRoom").mockImplementation(
     (_, bytes = 1) => bytes < 100_000 || bytes > 300_000,
@@ -280,14 +281,16 @@ test("a range whose pages are read twice has its order, filter and limit, also i
 });
 
 test.each([
-  { page: 1, key: "55", revision: 0, result: { header: { revision: 9 }, count: 8 } },
-  { page: 4, key: "45", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
-  { page: 4, key: "5", revision: 0, result: expect.stringMatching(/^14 .* repeat the call/) },
-  { page: 1, key: "5", revision: 8, result: expect.stringMatching(/^11 .* compacted/) },
+  { level: 5, page: 4, key: "5", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
+  { level: 5, page: 1, key: "55", revision: 8, result: { header: { revision: 8 }, count: 7 } },
+  { level: 4, page: 1, key: "55", revision: 0, result: { header: { revision: 9 }, count: 8 } },
+  { level: 4, page: 4, key: "45", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
+  { level: 4, page: 4, key: "5", revision: 0, result: expect.stringMatching(/^14 .* repeat the call/) },
+  { level: 4, page: 1, key: "5", revision: 8, result: expect.stringMatching(/^11 .* compacted/) },
 ])(
-  "a range at revision $revision, with a put of $key and a compaction after page $page, is compacted only if it names a revision",
-  async ({ page, key, revision, result }) => {
-    await openWithLongRange();
+  "at level $level, a range at revision $revision, with a put of $key and a compaction after page $page, is compacted only if it names a revision at level 4",
+  async ({ level, page, key, revision, result }) => {
+    await openWithLongRange(level);
     const query = store.query.bind(store);
     let pages = 0;
     vi.spyOn(store, "query").mockImplementation((...given) => {
@@ -422,8 +425,9 @@ test("a report of progress follows all events up to its revision and precedes al
   }
 });
 
-test("a quiet watch gets the revision if it has asked, and a watch whose events have expired ends as compacted", async () => {
+test("a quiet watch gets the revision if it has asked, and a watch whose events have expired ends as compacted at level 4", async () => {
   await open({ progressMillis: 20 });
+  store.featureLevel = 4;
   const watches = new Call("Watch/Watch");
   await watches.ask({ create: { key: b("b"), progressNotify: true, watchId: 7 } });
   await ask("KV/Put", PUT);

@@ -1,4 +1,3 @@
-import { setTimeout as pause } from "node:timers/promises";
 import {
   type EtcdRequest,
   type EtcdStep,
@@ -21,9 +20,7 @@ import { httpErrorOfOutcome } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
 import { etcdError } from "./errors.ts";
 import { levelErrorOf } from "./level-error.ts";
-import { GRPC_LIMITS } from "./limits.ts";
 import type { Header } from "./messages.ts";
-import { Notifier } from "./notifier.ts";
 
 /** The result of this many steps without keys and values has at most `SHORT_RESULT_BYTES`. */
 const SHORT_STEPS_MAX = 32;
@@ -45,9 +42,9 @@ export class EtcdStore {
   readonly id: number;
   /** The number of the cluster's replies so far. */
   replies = 0;
+  /** These get each request of this gateway when it is answered, with the store's revision after it. */
+  readonly answerListeners: Set<(request: EtcdRequest, revision: number) => void> = new Set();
   readonly #context: EtcdContext;
-  readonly #delaysEnded = new Notifier();
-  #delays = 0;
 
   constructor(context: EtcdContext) {
     this.#context = context;
@@ -57,15 +54,6 @@ export class EtcdStore {
 
   header(revision: number): Header {
     return { clusterId: this.id, memberId: this.id, revision, raftTerm: 1 };
-  }
-
-  /** Makes each write of keys wait for a limited time, or until the returned function is called. */
-  delayWrites(): () => void {
-    this.#delays += 1;
-    return () => {
-      this.#delays -= 1;
-      if (this.#delays === 0) this.#delaysEnded.notify();
-    };
   }
 
   /** The newest revision. */
@@ -97,7 +85,7 @@ export class EtcdStore {
   /** Executes a request. While the store builds its index, the request is repeated as a command, which extends the index. */
   async execute(request: EtcdRequest, deadline: number = this.deadline()): Promise<EtcdResult> {
     const { backend } = this.#context;
-    const ready = this.#waitBefore(request, deadline);
+    const ready = this.#context.learning?.();
     if (ready !== undefined) await ready;
     if (backend.service().kind !== "store")
       throw etcdError("not capable", "the cluster does not run the key-value store");
@@ -117,19 +105,13 @@ export class EtcdStore {
     }
   }
 
-  /** A request waits while the gateway learns the cluster's service. Writes are delayed only after that is known. */
-  #waitBefore(request: EtcdRequest, deadline: number): Promise<unknown> | undefined {
-    if (this.#delays === 0 || request.type === "lease" || isEtcdQuery(request))
-      return this.#context.learning?.();
-    const millis = Math.min(GRPC_LIMITS.writeDelayMillis, Math.max(0, deadline - performance.now()) / 2);
-    return Promise.race([this.#delaysEnded.wait(), pause(millis, undefined, { ref: false })]);
-  }
-
   #resultOf(request: EtcdRequest, { outcome }: GatewayReply): EtcdResult {
     this.replies += 1;
-    if (outcome.ok) return decodeEtcdResult(outcome.result);
-    if (outcome.code !== OutcomeCode.Malformed) throw httpErrorOfOutcome(outcome);
-    throw levelErrorOf(request);
+    if (!outcome.ok)
+      throw outcome.code === OutcomeCode.Malformed ? levelErrorOf(request) : httpErrorOfOutcome(outcome);
+    const result = decodeEtcdResult(outcome.result);
+    for (const listener of this.answerListeners) listener(request, result.revision);
+    return result;
   }
 
   #submit(request: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
 import { ETCD_LIMITS, VALUE_BYTES_MAX } from "@destiny/core/service/key-value/limits";
-import { etcdError, type GrpcError } from "./errors.ts";
+import { etcdError, GrpcError, Status } from "./errors.ts";
 
 /** The error for a request that the store finds malformed. The gateway has checked the request, so the cluster's feature level is too low. */
 export function levelErrorOf(request: EtcdRequest): GrpcError {
@@ -9,6 +9,11 @@ export function levelErrorOf(request: EtcdRequest): GrpcError {
   return (
     error ?? etcdError("not capable", "the cluster needs feature level 4, to which destiny upgrade raises it")
   );
+}
+
+/** Whether an error says that the cluster does not know a request. */
+export function isUnknownRequest(error: unknown): boolean {
+  return error instanceof GrpcError && error.status === Status.Unimplemented;
 }
 
 function errorsAtLevel4(part: EtcdRequest | EtcdStep): GrpcError[] {

@@ -16,8 +16,6 @@ export const GRPC_LIMITS = {
   waitersMax: 480,
   /** A stream of watches that requires a leader ends after this time without a reply, which is longer than a view change. */
   noLeaderSeconds: 15,
-  /** The longest time for which a write waits while the gateway's watches are behind. */
-  writeDelayMillis: 2_000,
   /** A call ends if its client takes this long to send a unary request, or to read a response. */
   stallMillis: 30_000,
 } as const;

@@ -4,6 +4,7 @@ import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import type { Listed } from "@destiny/core/service/key-value/results";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
+import { isUnknownRequest } from "./level-error.ts";
 
 /** A range without a revision has lost the revision of its first page. The call can be repeated. */
 export class OvertakenError extends GrpcError {
@@ -59,14 +60,27 @@ export class RangePages {
   }
 
   async *#read(step: EtcdRange, first?: KeysResult): AsyncGenerator<KeysResult> {
-    let page = first ?? (await this.#store.runAlone(step));
+    let page = first ?? (await this.#page(step));
     yield page;
     for (let { take } = step; page.next !== null; ) {
       if (this.#call.isOver) throw etcdError("stopped");
       take = Math.max(0, take - page.count);
       const keys = { start: page.next.length === 0 ? step.keys.start : page.next, end: step.keys.end };
-      page = await this.#store.runAlone({ ...step, keys, take });
+      page = await this.#page({ ...step, keys, take });
       yield page;
+    }
+  }
+
+  /** From feature level 5, a range outlasts the compaction of its revision while the changes are still stored. */
+  async #page(step: EtcdRange): Promise<KeysResult> {
+    try {
+      return await this.#store.runAlone(step);
+    } catch (error) {
+      if (!isCompacted(error)) throw error;
+      const { answer } = await this.#store
+        .ask({ ...step, type: "page" }, "transaction")
+        .catch((other: unknown) => Promise.reject(isUnknownRequest(other) ? error : other));
+      return answer.results[0] as KeysResult;
     }
   }
 

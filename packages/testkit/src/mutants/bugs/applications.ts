@@ -111,8 +111,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "answers a read at an old etcd revision with the newest keys",
     source: "docs/adr/etcd-api.md",
     file: "packages/core/src/service/key-value/key-reader.ts",
-    find: "if (!first.has(name)) first.set(name, change);",
-    replace: "",
+    find: "if (revision === history.revision) return",
+    replace: "if (revision <= history.revision) return",
     oracle: "S11 reply",
   },
   "applications-half-a-transaction": {

@@ -16,7 +16,18 @@ import { checkStoredKey } from "./stored-key.ts";
 
 /** The first byte of every request of etcd's API. The tags below it are for the store's own requests. */
 const ETCD_TAG = 32;
-const REQUESTS = ["transaction", "lease", "leases", "compact", "locate", "changes", "puts", "size"] as const;
+const REQUESTS = [
+  "transaction",
+  "lease",
+  "leases",
+  "compact",
+  "locate",
+  "changes",
+  "puts",
+  "size",
+  "feed",
+  "page",
+] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
 /** An interval's end has one byte more than the longest key, if the interval holds only that key. */
@@ -91,9 +102,11 @@ export type EtcdRequest =
   | { readonly type: "compact"; readonly revision: number }
   /** Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next change. */
   | { readonly type: "locate"; readonly keys: Interval; readonly revision: number }
-  /** Asks for the changes of `keys` after the event with the number `after`. */
+  /** Continues a range, also at a compacted revision that is still stored. From feature level 5 on. */
+  | (Omit<EtcdRange, "type"> & { readonly type: "page" })
+  /** Asks for the changes of `keys` after the event with the number `after`. A feed, from feature level 5 on, adds the keys and new values. */
   | {
-      readonly type: "changes";
+      readonly type: "changes" | "feed";
       readonly keys: Interval;
       readonly after: number;
       readonly withValues: boolean;
@@ -127,7 +140,8 @@ export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
   else if (request.type === "lease") out.raw(encodeRequest(request.request));
   else if (request.type === "compact") out.u48(request.revision);
   else if (request.type === "locate") writeInterval(out, request.keys).u48(request.revision);
-  else if (request.type === "changes")
+  else if (request.type === "page") writeStep(out, { ...request, type: "range" });
+  else if ("after" in request)
     writeInterval(out, request.keys).u48(request.after).u8(Number(request.withValues));
   return out.finish();
 }
@@ -184,6 +198,8 @@ function writeInterval(out: Writer, { start, end }: Interval): Writer {
 
 function readRequest(input: Reader, rules: Rules): EtcdRequest {
   const type = readChoice(input, REQUESTS);
+  if ((type === "feed" || type === "page") && !rules.keptHistory)
+    throw new DecodeError("an unknown operation");
   switch (type) {
     case "transaction":
       return readTransaction(input, rules, { parts: ETCD_LIMITS.partsMax }, 0);
@@ -204,6 +220,15 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
       return { type, revision: input.u48() };
     case "locate":
       return { type, keys: readInterval(input), revision: input.u48() };
+    case "page":
+      return {
+        type,
+        keys: readInterval(input),
+        revision: input.u48(),
+        take: input.u48(),
+        withValues: input.flag(),
+      };
+    case "feed":
     case "changes":
       return { type, keys: readInterval(input), after: input.u48(), withValues: input.flag() };
   }

@@ -2,15 +2,18 @@ import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { StateSize } from "../../invocation.ts";
 import { readChoice, readList } from "../bytes.ts";
-import { type Replaced, readReplaced, writeReplaced } from "../change-history.ts";
-import { KEY_BYTES_MAX } from "../limits.ts";
+import { type Replaced, readReplaced, writeReplaced } from "../history-records.ts";
+import { KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX } from "../limits.ts";
 import {
   decodeResult,
   encodeResult,
   type Listed,
   readListed,
+  readRevisions,
+  type Stored,
   type StoreResult,
   writeListed,
+  writeRevisions,
 } from "../results.ts";
 import { NUMBER_MAX } from "./requests.ts";
 
@@ -24,6 +27,7 @@ const RESULTS = [
   "failed",
   "indexing",
   "size",
+  "feed",
 ] as const;
 const STEP_RESULTS = ["range", "put", "delete", "transaction"] as const;
 const FAILURES = ["compacted", "future revision", "key not found"] as const;
@@ -53,6 +57,12 @@ export interface BranchResult {
 
 export type EtcdStepResult = KeysResult | BranchResult;
 
+/** A change with its key and its new value, which is null for a deletion. */
+export interface WholeChange extends Replaced {
+  readonly key: Uint8Array;
+  readonly stored: Stored | null;
+}
+
 /** A result without the store's revision. */
 export type EtcdAnswer =
   | BranchResult
@@ -65,6 +75,13 @@ export type EtcdAnswer =
   | {
       readonly type: "changes";
       readonly changes: readonly Replaced[];
+      readonly last: number;
+      readonly through: number;
+    }
+  /** Like `changes`. A previous value is left out if it does not fit beside the new value. */
+  | {
+      readonly type: "feed";
+      readonly changes: readonly WholeChange[];
       readonly last: number;
       readonly through: number;
     }
@@ -84,6 +101,8 @@ export function encodeEtcdResult({ revision, answer }: EtcdResult): Uint8Array {
   else if (answer.type === "size") writeSize(out, answer.size);
   else if (answer.type === "located") out.u48(answer.after).u48(answer.compacted);
   else if (answer.type === "failed") out.u8(FAILURES.indexOf(answer.failure)).u48(answer.compacted);
+  else if (answer.type === "feed")
+    writeList(out.u48(answer.last).u48(answer.through), answer.changes, (each) => writeWhole(out, each));
   else if (answer.type === "changes") {
     writeList(out.u48(answer.last).u48(answer.through), answer.changes, (each) => writeReplaced(out, each));
   }
@@ -125,6 +144,8 @@ function readAnswer(input: Reader): EtcdAnswer {
       return { type, failure: readChoice(input, FAILURES), compacted: input.u48() };
     case "changes":
       return { type, last: input.u48(), through: input.u48(), changes: readList(input, readReplaced) };
+    case "feed":
+      return { type, last: input.u48(), through: input.u48(), changes: readList(input, readWhole) };
     default:
       return { type };
   }
@@ -139,6 +160,24 @@ function readStepResult(input: Reader): EtcdStepResult {
   if (type === "transaction") return readBranch(input);
   const [revision, count, entries] = [input.u48(), input.u32(), readList(input, readListed)];
   return { type, revision, count, entries, next: input.flag() ? input.bytes(KEY_BYTES_MAX) : null };
+}
+
+function writeWhole(out: Writer, change: WholeChange): void {
+  const { key, stored } = change;
+  writeReplaced(out, change)
+    .bytes(key)
+    .u8(Number(stored !== null));
+  if (stored !== null) writeRevisions(out, stored.revisions).bytes(stored.value);
+}
+
+function readWhole(input: Reader): WholeChange {
+  return {
+    ...readReplaced(input),
+    key: input.bytes(KEY_BYTES_MAX),
+    stored: input.flag()
+      ? { revisions: readRevisions(input), value: input.bytes(LARGE_VALUE_BYTES_MAX) }
+      : null,
+  };
 }
 
 function writeSize(out: Writer, { storedBytes, countedBytes, quotaBytes, diskRoomBytes }: StateSize): void {

@@ -100,6 +100,8 @@ test("access rules cover every branch, comparisons, watches, compaction and the 
     { type: "compact", revision: 2 },
     { type: "locate", keys: prefix(""), revision: 0 },
     changes(1),
+    { type: "feed", keys: prefix(""), after: 1, withValues: false },
+    { type: "page", keys: prefix(""), revision: 2, take: 1, withValues: false },
   ];
   for (const request of forbidden) expect(() => ask(store, request, ANN)).toThrow(/ACCESS_DENIED/);
   expect(() => ask(store, { type: "leases" }, "c".repeat(32))).toThrow(/ACCESS_DENIED/);
@@ -167,8 +169,9 @@ test("a count stops after the limit of visited keys", () => {
   expect(() => ask(store, { ...steps(), compare })).toThrow(/LIMIT_EXCEEDED/);
 });
 
-test("the history drops its oldest changes at its limit, and a list of changes fits into a result", () => {
+test("at level 4, the history drops its oldest changes at its limit, and a list of changes fits into a result", () => {
   const store = new StoreInMemory();
+  store.featureLevel = 4;
   ask(store, steps());
   for (let i = 0; i < 140; i += 1) store.apply(encodePut("a", new Uint8Array(VALUE_BYTES_MAX)));
   // 128 replaced values fill the history, from the revision 14 to the revision 141.
@@ -180,8 +183,9 @@ test("the history drops its oldest changes at its limit, and a list of changes f
   expect(ask(store, steps(range("a", 14, 0))).answer).toMatchObject({ results: [{ count: 1 }] });
 });
 
-test("the end of a lease with very large values compacts the history, and is listed without the values", () => {
+test("at level 4, the end of a lease with very large values compacts the history, and is listed without the values", () => {
   const store = new StoreInMemory();
+  store.featureLevel = 4;
   ask(store, GRANT);
   for (let i = 0; i < 17; i += 1) ask(store, steps(put(`${i}`, LARGE, 1)));
   expect(ask(store, { type: "leases" }).answer).toEqual({ type: "leases", leases: [1] });

@@ -2,18 +2,15 @@ import type { Entries } from "../../../state-tree/state-tree.ts";
 import { LIMITS } from "../../../wire/limits.ts";
 import { MalformedOperation } from "../../service.ts";
 import type { Rights } from "../access.ts";
-import { contains, intervalOfPrefix, NO_BYTES } from "../bytes.ts";
-import { type ChangeHistory, REPLACED_BYTES, type Replaced } from "../change-history.ts";
+import { intervalOfPrefix, NO_BYTES } from "../bytes.ts";
+import type { ChangeHistory } from "../change-history.ts";
 import { checkTransaction } from "../evaluator.ts";
-import { ETCD_LIMITS } from "../limits.ts";
 import { atomically, type RequestContext, runOnDraft } from "../run-request.ts";
 import type { StoreDraft } from "../store-draft.ts";
+import { locate, readChanges } from "./history-requests.ts";
 import { type BlindPut, type EtcdRequest, isEtcdQuery } from "./requests.ts";
 import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.ts";
 import { EtcdTransactionRun } from "./run-transaction.ts";
-
-/** The size of a result with changes, apart from the changes. */
-const CHANGES_HEAD_BYTES = 23;
 
 /** Executes a request of etcd's API atomically, and returns its encoded result. The first command turns on the index and the history. */
 export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: RequestContext): Uint8Array {
@@ -81,8 +78,14 @@ function run(
       return { type: "done" };
     case "locate":
       return locate(history, request.revision, draft.revision);
+    case "page": {
+      history.allowCompacted();
+      const success = [{ ...request, type: "range" }] as const;
+      return run(draft, history, { type: "transaction", compare: [], success, failure: [] }, context);
+    }
+    case "feed":
     case "changes":
-      return history.firstNumber > request.after + 1 ? "compacted" : listChanges(history, request, draft);
+      return readChanges(history, request, draft);
   }
 }
 
@@ -99,49 +102,4 @@ function putEach(draft: StoreDraft, puts: readonly BlindPut[], { caller }: Reque
     draft.put(key, value, lease);
   }
   return { type: "done" };
-}
-
-/** `newest` is the number of the store's newest event. */
-function locate(history: ChangeHistory, revision: number, newest: number): EtcdAnswer {
-  const [first] = revision === 0 ? [] : history.changesFrom((change) => change.revision >= revision);
-  return {
-    type: "located",
-    after: first === undefined ? newest : first.number - 1,
-    compacted: history.compacted,
-  };
-}
-
-/**
- * Lists changes until the result is full or enough changes are visited. A list ends within a revision only directly before a selected
- * change, so a watch that holds a part of a revision always gets another event. The first change is listed whatever its size.
- */
-function listChanges(
-  history: ChangeHistory,
-  { keys, after, withValues }: EtcdRequest & { readonly type: "changes" },
-  draft: StoreDraft,
-): EtcdAnswer {
-  const changes: Replaced[] = [];
-  let bytesLeft = LIMITS.resultBytesMax - CHANGES_HEAD_BYTES;
-  let [visited, lastRevision] = [0, 0];
-  const show = withValues ? (change: Replaced): Replaced => change : withoutValue;
-  for (const change of history.changesFrom(({ number }) => number > after)) {
-    const selected = contains(keys, change.key) ? [show(change)] : [];
-    bytesLeft -= selected.reduce(addSize, 0);
-    const isFull = bytesLeft < 0 && selected.length > 0 && changes.length > 0;
-    if (isFull || (visited >= ETCD_LIMITS.visitedKeysMax && change.revision > lastRevision)) {
-      return { type: "changes", changes, last: change.number - 1, through: change.revision - 1 };
-    }
-    if (bytesLeft < 0) draft.checkIsAlone();
-    changes.push(...selected);
-    [visited, lastRevision] = [visited + 1, change.revision];
-  }
-  return { type: "changes", changes, last: draft.revision, through: history.revision };
-}
-
-function addSize(sum: number, { before }: Replaced): number {
-  return sum + REPLACED_BYTES + (before?.value.length ?? 0);
-}
-
-function withoutValue({ number, revision, before }: Replaced): Replaced {
-  return { number, revision, before: before && { ...before, value: NO_BYTES }, lacksValue: true };
 }

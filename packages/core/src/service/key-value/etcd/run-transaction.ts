@@ -110,7 +110,9 @@ export class EtcdTransactionRun {
     const { revision } = this.#history;
     if (next === null) return { type: "range", revision, count, entries, next };
     const isAlone = this.#evaluator.steps.length === 1 && this.#request.compare.length === 0;
-    if (!isEtcdQuery(this.#request) || (isAlone && count === 0)) throw tooMuch(this.#draft.rules);
+    // From feature level 5 every value fits, and an empty page has passed keys that were absent at its revision.
+    const isStuck = isAlone && count === 0 && !this.#draft.rules.keptHistory;
+    if (!isEtcdQuery(this.#request) || isStuck) throw tooMuch(this.#draft.rules);
     if (isAlone) return { type: "range", revision, count, entries, next };
     return { type: "range", revision, count: 0, entries: [], next: NO_BYTES };
   }

@@ -2,14 +2,21 @@ import { setTimeout as pause } from "node:timers/promises";
 import { CursorTooOldError } from "@destiny/client/client-errors";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
-import { contains, type Interval, intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
-import type { Replaced } from "@destiny/core/service/key-value/change-history";
+import {
+  contains,
+  type Interval,
+  intervalOfPrefix,
+  joinBytes,
+  NO_BYTES,
+} from "@destiny/core/service/key-value/bytes";
 import type { EtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import type { EtcdResult } from "@destiny/core/service/key-value/etcd/results";
+import type { EtcdResult, WholeChange } from "@destiny/core/service/key-value/etcd/results";
+import type { Replaced } from "@destiny/core/service/key-value/history-records";
 import { decodeChange } from "@destiny/core/service/key-value/results";
 import { ofType } from "../../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
+import { isUnknownRequest } from "../level-error.ts";
 import { keyValueOf, type WatchEvent } from "../messages.ts";
 import { WatchedEvents } from "./watched-events.ts";
 
@@ -46,8 +53,8 @@ export class CompactedError extends Error {
 }
 
 /**
- * Reads the changes of an interval. The certified events have the keys and the new values. A verified read of the store's history
- * gives the etcd revisions and the previous values, and says up to which revision the changes are complete.
+ * Reads the changes of an interval by verified reads of the store's history, which also say up to which revision the changes are complete.
+ * The certified events tell when to read. At feature level 4, they also give the keys and the new values.
  */
 export class ChangeReader {
   /** All changes up to this revision are delivered. */
@@ -64,6 +71,7 @@ export class ChangeReader {
   /** The events of all keys, while the reader passes a part that has left the history. */
   #gap: WatchedEvents | undefined;
   #onEvent: (() => void) | undefined;
+  #isLevel4 = false;
 
   constructor(
     store: EtcdStore,
@@ -90,15 +98,15 @@ export class ChangeReader {
   /** Delivers one page of the history, and resolves with whether that was the last. Rejects with a {@link CompactedError} or the store's error. */
   async readPage(): Promise<boolean> {
     try {
-      if (this.#events?.isReady === true) await this.#events.peek();
-      const request = { type: "changes", ...this.#selection, after: this.#examined } as const;
-      const { revision, answer } = await this.#ask(request);
+      await this.#checkEvents();
+      const { revision, answer } = await this.#askForPage();
       if (answer.type === "failed") await this.#passGap(answer.compacted);
       else {
-        const { changes, last, through } = ofType(answer, "changes");
-        await this.#deliver(changes);
-        this.#examined = Math.max(this.#examined, last);
-        this.#complete(through);
+        const page = answer.type === "feed" ? answer : ofType(answer, "changes");
+        await (page.type === "feed" ? this.#deliver(page.changes) : this.#deliverWithEvents(page.changes));
+        this.#examined = Math.max(this.#examined, page.last);
+        this.#complete(page.through);
+        this.#events?.skipThrough(page.last);
       }
       return this.through >= revision;
     } catch (error) {
@@ -114,11 +122,48 @@ export class ChangeReader {
     this.#gap?.close();
   }
 
-  async #deliver(changes: readonly Replaced[]): Promise<void> {
+  /** Rejects if the stream of events has failed. From feature level 5, the history outlasts expired events. */
+  async #checkEvents(): Promise<void> {
+    try {
+      if (this.#events?.isReady === true) await this.#events.peek();
+    } catch (error) {
+      if (this.#isLevel4 || !(error instanceof CursorTooOldError)) throw error;
+      this.#events?.close();
+      this.#events = undefined;
+    }
+  }
+
+  async #askForPage(): Promise<EtcdResult> {
+    try {
+      const type = this.#isLevel4 ? "changes" : "feed";
+      return await this.#ask({ type, ...this.#selection, after: this.#examined });
+    } catch (error) {
+      if (this.#isLevel4 || !isUnknownRequest(error)) throw error;
+      this.#isLevel4 = true;
+      return this.#askForPage();
+    }
+  }
+
+  async #deliver(changes: readonly WholeChange[]): Promise<void> {
+    for (const change of changes) {
+      this.#complete(change.revision - 1);
+      const lacksRoom = change.lacksValue && this.#selection.withValues && changes.length === 1;
+      this.#partial.push(keyChangeOf(lacksRoom ? await this.#withPrevious(change) : change));
+    }
+  }
+
+  /** Reads a previous value that was too large for one result with the new value. */
+  async #withPrevious(change: WholeChange): Promise<WholeChange> {
+    const keys = { start: change.key, end: joinBytes(change.key, [0]) };
+    const { answer } = await this.#ask({ type: "changes", keys, after: change.number - 1, withValues: true });
+    return answer.type === "changes" ? { ...change, ...answer.changes[0] } : change;
+  }
+
+  async #deliverWithEvents(changes: readonly Replaced[]): Promise<void> {
     for (const change of changes) {
       this.#complete(change.revision - 1);
       const events = this.#eventsAfter(change.number - 1);
-      this.#partial.push(keyChangeOf(await events.peek(), change));
+      this.#partial.push(keyChangeOf(joined(await events.peek(), change)));
       events.advance();
     }
   }
@@ -201,16 +246,24 @@ export function sizeOf({ kv, prevKv }: WatchEvent): number {
   return 96 + 2 * kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
 }
 
+/** An event has the store's own revisions, which the etcd revisions replace. */
+function joined({ number, key, data }: NumberedEvent, change: Replaced): WholeChange {
+  invariant(number === change.number, "the history must have the same changes as the events");
+  const { stored } = decodeChange(data);
+  const modRevision = change.revision;
+  const createRevision = change.before?.revisions.createRevision ?? modRevision;
+  return {
+    ...change,
+    key,
+    stored: stored && { ...stored, revisions: { ...stored.revisions, createRevision, modRevision } },
+  };
+}
+
 /** Copies the bytes, which are views of large buffers. */
-function keyChangeOf(event: NumberedEvent, change: Replaced): KeyChange {
-  const { number, revision: modRevision, before, lacksValue } = change;
-  invariant(number === event.number, "the history must have the same changes as the events");
-  const key = Buffer.from(event.key);
-  const { stored } = decodeChange(event.data);
-  const revisions =
-    stored === null
-      ? { createRevision: 0, modRevision, version: 0, lease: 0 }
-      : { ...stored.revisions, createRevision: before?.revisions.createRevision ?? modRevision, modRevision };
+function keyChangeOf(change: WholeChange): KeyChange {
+  const { number, revision: modRevision, before, stored, lacksValue } = change;
+  const key = Buffer.from(change.key);
+  const revisions = stored?.revisions ?? { createRevision: 0, modRevision, version: 0, lease: 0 };
   const kv = keyValueOf({ key, value: Buffer.from(stored?.value ?? NO_BYTES), revisions });
   const prevKv = before && keyValueOf({ key, value: Buffer.from(before.value), revisions: before.revisions });
   return { number, key, event: { type: Number(stored === null), kv, prevKv }, lacksValue };

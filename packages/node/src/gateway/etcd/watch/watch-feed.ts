@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { NumberedEvent } from "@destiny/core/replica/events/event-questions";
 import type { Interval } from "@destiny/core/service/key-value/bytes";
-import { ETCD_LIMITS } from "@destiny/core/service/key-value/limits";
+import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
 import type { EtcdStore } from "../etcd-store.ts";
 import { Notifier } from "../notifier.ts";
 import {
@@ -20,10 +20,6 @@ import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
 const RECENT_BYTES_MAX = 16_777_216;
 /** The memory of a change, apart from its encoded size. */
 const CHANGE_OVERHEAD_BYTES = 512;
-/** The gateway's writes wait once a feed has read this much without reaching the end of the history. */
-const BACKLOG_BYTES_MIN = 1_048_576;
-/** A longer backlog comes from other writers, so the gateway's writes no longer wait. It counts new and previous values. */
-const BACKLOG_BYTES_MAX = 2 * ETCD_LIMITS.historyBytesMax;
 /** After this many pages a feed narrows its scope to the watches that remain. */
 const NARROWING_PAGES = 200;
 
@@ -50,14 +46,13 @@ export class WatchFeed {
   #recentAfter = 0;
   #recentBytes = 0;
   #wantedRevision = 0;
-  #backlogBytes = 0;
-  #releaseWrites: (() => void) | undefined;
 
   constructor(store: EtcdStore, scope: Scope, after: number, onClose: () => void) {
     this.#store = store;
     this.#onClose = onClose;
     this.scope = scope;
     this.#reader = this.#startReader(after);
+    store.answerListeners.add(this.#onAnswer);
   }
 
   /** The event and the revision up to which all changes are delivered. */
@@ -116,18 +111,18 @@ export class WatchFeed {
 
   #stopReader(): void {
     this.#reader.close();
-    this.#setBacklog(0);
     this.#work.notify();
   }
 
   async #run(reader: ChangeReader): Promise<void> {
     const wake = (): void => this.#work.notify();
+    let isCurrent = true;
     for (let pages = 0; !reader.isClosed; ) {
-      if (!reader.hasEvent(wake) && this.#backlogBytes === 0 && reader.through >= this.#wantedRevision) {
+      if (!reader.hasEvent(wake) && isCurrent && reader.through >= this.#wantedRevision) {
         await this.#work.wait();
         continue;
       }
-      if (await reader.readPage()) this.#setBacklog(0);
+      isCurrent = await reader.readPage();
       this.#progress.notify();
       pages += 1;
       if (pages % NARROWING_PAGES === 0) this.#narrow();
@@ -148,6 +143,7 @@ export class WatchFeed {
 
   #close(): void {
     this.#stopReader();
+    this.#store.answerListeners.delete(this.#onAnswer);
     this.#onClose();
   }
 
@@ -168,7 +164,6 @@ export class WatchFeed {
     }
     for (const [follower, own] of selected) follower.take(own);
     const bytes = memoryOf(changes);
-    this.#setBacklog(this.#backlogBytes + bytes);
     this.#recent.push(changes);
     for (this.#recentBytes += bytes; this.#recentBytes > RECENT_BYTES_MAX; ) {
       const oldest = this.#recent.shift() ?? [];
@@ -179,7 +174,6 @@ export class WatchFeed {
 
   #lose(event: NumberedEvent, compacted: number): void {
     this.#forgetUpTo(event.number);
-    this.#setBacklog(BACKLOG_BYTES_MAX);
     for (const follower of this.#followers.of(event.key)) follower.lose(event, compacted);
   }
 
@@ -189,15 +183,21 @@ export class WatchFeed {
     this.#recentBytes = 0;
   }
 
-  /** Writes displace the oldest changes from the history, and many writers are faster than one reader. */
-  #setBacklog(bytes: number): void {
-    this.#backlogBytes = bytes;
-    if (bytes >= BACKLOG_BYTES_MIN && bytes < BACKLOG_BYTES_MAX)
-      this.#releaseWrites ??= this.#store.delayWrites();
-    else {
-      this.#releaseWrites?.();
-      this.#releaseWrites = undefined;
-    }
+  /** The answer to a write of this gateway comes sooner than its certified event. */
+  readonly #onAnswer = (request: EtcdRequest, revision: number): void => {
+    if (revision > this.#wantedRevision && this.#writesWatched(request)) void this.approach(revision);
+  };
+
+  #writesWatched(part: EtcdRequest | EtcdStep): boolean {
+    if (part.type === "transaction") return part.success.some((step) => this.#writesWatched(step));
+    if (part.type === "puts") return part.puts.some(({ key }) => this.#isWatched(key));
+    if (part.type === "delete") return this.#isWatched(part.keys.start);
+    return part.type === "put" && this.#isWatched(part.key);
+  }
+
+  #isWatched(key: Uint8Array): boolean {
+    const [follower] = this.#followers.of(key);
+    return follower !== undefined;
   }
 }
 

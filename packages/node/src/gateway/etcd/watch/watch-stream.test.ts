@@ -15,7 +15,7 @@ import { WatchFeeds } from "./watch-feeds.ts";
 import { type WatchSettings, WatchStream } from "./watch-stream.ts";
 
 const LARGE = Buffer.alloc(250_000);
-/** So many puts of `LARGE` to one key displace all earlier changes. */
+/** At feature level 4, so many puts of `LARGE` to one key displace all earlier changes. */
 const DISPLACING = Math.ceil(ETCD_LIMITS.historyBytesMax / LARGE.length) + 2;
 
 interface Response {
@@ -181,20 +181,43 @@ test.each([5, 50])(
   },
 );
 
-test("the gateway's writers do not overtake a watch whose reads are slower", async () => {
-  const client = new Client();
+test("writers do not overtake a watch whose reads stall for 34 MB, and do not wait", async () => {
+  const [client, resumed] = [new Client(), new Notifier()];
   await client.watch("a", { prevKv: true });
-  delayReads(nextTurn);
-  const count = DISPLACING + 40;
-  for (let i = 0; i < count; i += 1) {
-    await put(["a"], LARGE);
-    if (i % 10 === 0) await nextTurn();
-  }
+  const stall = resumed.wait();
+  delayReads(() => stall);
+  for (let i = 0; i < DISPLACING; i += 1) await put(["a"], LARGE);
+  resumed.notify();
   await client.progress();
-  expect(client.revisionsOf(0)).toEqual(eachRevision(count));
+  expect(client.revisionsOf(0)).toEqual(eachRevision(DISPLACING));
 });
 
-test("when other writers displace the history, only watches that lose a change end, and progress is reported", async () => {
+test("watches get changes whose events have expired, and then the writes of others", async () => {
+  const [client, other] = [new Client(), new EtcdStore(bed.context)];
+  await client.watch("a");
+  await client.progress();
+  bed.expired = 3;
+  await put(["a", "a"], Buffer.from("old"), other);
+  await client.watch("a", { startRevision: 2 });
+  await client.progress();
+  await put(["a"], Buffer.from("new"), other);
+  await expect
+    .poll(() => [0, 1].map((id) => client.revisionsOf(id)))
+    .toEqual([eachRevision(3), eachRevision(3)]);
+});
+
+test("a watch gets a write of its own gateway without waiting for the certified event", async () => {
+  const silent = { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => undefined) }) };
+  vi.spyOn(bed.context.backend.events, "read").mockReturnValue(silent as never);
+  const client = new Client();
+  await client.watch("a");
+  await client.progress();
+  await put(["a"]);
+  await expect.poll(() => client.revisionsOf(0)).toEqual([[2]]);
+});
+
+test("at level 4, when writers displace the history, only watches that lose a change end, and progress is reported", async () => {
+  memory.featureLevel = 4;
   const [client, resumed] = [new Client(), new Notifier()];
   for (const key of ["a", "b"]) await client.watch(key);
   await client.progress();

@@ -20,6 +20,9 @@ export class WatchedEvents {
   readonly #closed = new AbortController();
   readonly #events: AsyncIterator<NumberedEvent>;
   #next: Promise<NumberedEvent>;
+  /** The number of the event that was found last, and the number up to which events are skipped. */
+  #found = Number.POSITIVE_INFINITY;
+  #skipped = 0;
 
   constructor(source: GatewayEvents, options: Options) {
     const { keys, after, onProgress } = options;
@@ -46,14 +49,22 @@ export class WatchedEvents {
     this.#next = this.#readAhead();
   }
 
+  /** Moves past all events up to a number, also those that are still to come. */
+  skipThrough(number: number): void {
+    this.#skipped = number;
+    if (this.#found <= number) this.advance();
+  }
+
   close(): void {
     this.#closed.abort();
   }
 
   #readAhead(): Promise<NumberedEvent> {
     this.isReady = false;
+    this.#found = Number.POSITIVE_INFINITY;
     const next = this.#find();
     const announce = (): void => {
+      if (next !== this.#next) return;
       this.isReady = true;
       this.#options.onReady?.();
     };
@@ -65,9 +76,11 @@ export class WatchedEvents {
     for (;;) {
       const { done, value } = await this.#events.next();
       if (done === true) throw etcdError("stopped");
-      const isWatched = contains(this.#options.keys, value.key);
+      const isWatched = value.number > this.#skipped && contains(this.#options.keys, value.key);
       this.#options.onProgress?.(isWatched ? value.number - 1 : value.number);
-      if (isWatched) return value;
+      if (!isWatched) continue;
+      this.#found = value.number;
+      return value;
     }
   }
 }
