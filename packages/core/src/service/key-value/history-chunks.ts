@@ -3,12 +3,13 @@ import { HEAD_BYTES } from "../../state-tree/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { WORK } from "../work.ts";
-import { contains, type Interval, joinBytes, NO_BYTES } from "./bytes.ts";
+import { contains, type Interval, NO_BYTES } from "./bytes.ts";
 import type { Marks } from "./history-marks.ts";
 import {
   bytesMaxOf,
   changeAt,
   isIndexedAt,
+  isOfKey,
   offsetsOf,
   type PastChange,
   type Position,
@@ -84,13 +85,11 @@ export class HistoryChunks {
   /** The first change of a key in a revision. The change must be stored. */
   find(key: Uint8Array, revision: number): PastChange {
     const isWanted = (position: Position): boolean => position.revision >= revision;
-    const interval = { start: key, end: joinBytes(key, [0]) };
     for (let chunk = this.#chunkOf(isWanted); ; chunk += 1) {
       invariant(chunk <= this.#marks.lastChunk, "the history must have each change of a kept revision");
-      const changes: PastChange[] = [];
-      this.#select(chunk, interval, changes);
-      const found = changes.find(isWanted);
-      if (found !== undefined) return found;
+      const { bytes, offsets } = this.read(chunk);
+      const found = offsets.find((at) => isOfKey(bytes, at, key, revision));
+      if (found !== undefined) return changeAt(bytes, found);
     }
   }
 

@@ -29,7 +29,8 @@ export interface PastChange extends Replaced {
 
 /** The size of an encoded {@link Replaced} without its value. */
 export const REPLACED_BYTES = 41;
-/** The offset of the kind of `before` in an encoded {@link Replaced}. */
+/** The offsets of the revision and of the kind of `before` in an encoded {@link Replaced}. */
+const REVISION_AT = 6;
 const KIND_AT = 12;
 /** The last two kinds have whole values, and mark the changes that are in the index of versions. Results do not have them. */
 const Before = { Absent: 0, Whole: 1, WithoutValue: 2, Indexed: 3, Deleted: 4 } as const;
@@ -72,6 +73,12 @@ export function offsetsOf(chunk: Uint8Array): number[] {
   const offsets: number[] = [];
   for (let at = 0; at < chunk.length; at = endOfChange(chunk, at)) offsets.push(at);
   return offsets;
+}
+
+/** Whether the change at an offset has this key and revision. */
+export function isOfKey(chunk: Uint8Array, at: number, key: Uint8Array, revision: number): boolean {
+  if (compareKeyAt(chunk, at, key) !== 0) return false;
+  return new Reader(chunk.subarray(at + 4 + key.length + REVISION_AT)).u48() === revision;
 }
 
 export function isIndexedAt(chunk: Uint8Array, at: number): boolean {

@@ -130,10 +130,19 @@ function newValuesOf(
 }
 
 /** The new value of a put, or of a key's last change of feature level 4. */
-function rewoundTo({ chunks, indexedAfter }: ChangeHistory, change: PastChange, newest: Stored | null): Stored | null {
+function rewoundTo(
+  { chunks, indexedAfter }: ChangeHistory,
+  change: PastChange,
+  newest: Stored | null,
+): Stored | null {
   const { key } = change;
   const position = change.revision > indexedAfter ? change : endOfRevision(indexedAfter);
-  const [past] = rewound([pastKeyOf(key, newest)], chunks, { start: key, end: joinBytes(key, [0]) }, position);
+  const [past] = rewound(
+    [pastKeyOf(key, newest)],
+    chunks,
+    { start: key, end: joinBytes(key, [0]) },
+    position,
+  );
   return past?.revisions ? { revisions: past.revisions, value: present(past.copy, "a past value") } : null;
 }
 
