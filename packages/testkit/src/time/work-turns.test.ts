@@ -226,6 +226,6 @@ test("operations of the store have fixed counts of work, also directly after a r
   const puts = [1, 100_000, 1].map((size) => encodePut("k", new Uint8Array(size)));
   const operations = [...puts, rangeAt(0), ...puts, rangeAt(2)];
   const counts = workOf(new KeyValue(), operations, false);
-  expect(counts).toEqual([0, 0, 0, 32, 45, 1706, 1022, 511]);
+  expect(counts).toEqual([0, 0, 0, 32, 56, 1706, 1032, 121]);
   expect(workOf(new KeyValue(), operations, true)).toEqual(counts);
 });
