@@ -62,8 +62,8 @@ export class ModelStore {
     "scheduled commands run": 0,
   };
   readonly #leases = new Map<number, ModelLease>();
-  /** The scheduled commands in the order in which they run. Plans have short leases, which are looked at only when they should expire. */
-  readonly #schedule: { readonly at: number; readonly lease: number }[] = [];
+  /** The scheduled commands in the order in which they run: one for each lease. */
+  #schedule: { readonly at: number; readonly lease: number }[] = [];
   #granted = 0;
   #isIndexed = false;
   #history: ModelHistory | null = null;
@@ -180,6 +180,7 @@ export class ModelStore {
   /** Removes a lease with its keys, and returns their number. */
   #remove(id: number): number {
     this.#leases.delete(id);
+    this.#schedule = this.#schedule.filter(({ lease }) => lease !== id);
     return this.#change((keys) => keysOf(keys, id).filter((key) => keys.delete(key)).length);
   }
 

@@ -66,6 +66,9 @@ export class ModelTime {
   round = 1;
   #elapsed = 0;
   #offset = 0;
+  /** The elapsed time without outages, and the sum of what was left out (docs/adr/leases.md). */
+  #leaseTime = 0;
+  #paused = 0;
   readonly #store: ModelStore;
   #options: ModelTimeOptions;
   readonly #readings = new Map<ReplicaId, Reading>();
@@ -130,7 +133,8 @@ export class ModelTime {
     );
     const elapsed = operation.length === READING_BYTES ? clock - this.#offset : u48(viewOf(operation), 13);
     const isSetBack = this.#store.scheduled > 0 && this.#isSetBack(elapsed);
-    const isWanted = this.#waiting.length > 0 || elapsed >= this.#store.due || isSetBack;
+    const isDue = elapsed - this.#paused >= Math.min(this.#store.due, this.#expectedRound());
+    const isWanted = this.#waiting.length > 0 || isDue || isSetBack;
     if (round === this.round && isWanted) this.#readings.set(replica, { clock, offset: clock - elapsed });
   }
 
@@ -168,9 +172,10 @@ export class ModelTime {
     if (offset !== this.#offset) this.counts["agreed steps"] += 1;
     this.#offset = offset;
     this.#elapsed = Math.max(this.#elapsed, agreed.clock - offset);
+    this.#advanceLeaseTime();
     this.counts["time rounds"] += 1;
     this.#beginRound();
-    this.#store.runScheduled(this.#elapsed);
+    this.#store.runScheduled(this.#leaseTime);
     const all = this.#waiting;
     this.#waiting = [];
     return all.filter((waiting) => {
@@ -180,6 +185,19 @@ export class ModelTime {
       this.#waiting.push({ ...waiting, hasAsked: isFirst });
       return false;
     });
+  }
+
+  #expectedRound(): number {
+    if (this.#store.scheduled === 0) return Number.POSITIVE_INFINITY;
+    const eighth = Math.floor((this.#store.due - this.#leaseTime) / 8);
+    return this.#leaseTime + Math.max(1_000, Math.min(eighth, 10_000));
+  }
+
+  #advanceLeaseTime(): void {
+    const [reached, expected] = [this.#elapsed - this.#paused, this.#expectedRound()];
+    const outage = reached - expected > 2 * TOLERANCE_MILLIS ? reached - expected : 0;
+    this.#leaseTime = Math.max(this.#leaseTime, reached - outage);
+    this.#paused += outage + Math.min(outage, 10_000);
   }
 
   #beginRound(): void {
@@ -225,9 +243,9 @@ export class ModelTime {
     return true;
   }
 
-  /** The store sees the elapsed time, and a receipt has the agreed time. */
+  /** The store sees the lease time, and a receipt has the agreed time. */
   #execute(operation: Uint8Array, client: Digest, time: Time): Uint8Array | null {
-    const caller = { client, time: typeof time === "number" ? this.#elapsed : null };
+    const caller = { client, time: typeof time === "number" ? this.#leaseTime : null };
     if (operation[0] !== OperationKind.Receipt)
       return this.#store.execute(operation, caller) ?? (time === "no room" ? REFUSED : null);
     const inner = operation.subarray(1);

@@ -1,3 +1,4 @@
+import { CHOSEN_BASE } from "@destiny/core/service/key-value/lease-id";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 
 // The keys of a lock, as in etcd. Each contender puts the key `NAME/LEASE` under its own lease, and the key
@@ -22,10 +23,11 @@ export function lockRangeOf(name: string): { prefix: string; keysOnly: true; lim
 
 /** The entries of a lock's range that contend for the lock through either API. Other keys in the range are left out. */
 export function contendersOf(name: string, entries: readonly LockEntry[]): LockEntry[] {
-  return entries.filter(
-    ({ key, lease }) =>
-      lease !== 0 && (key === lockKeyOf(name, lease) || key === `${name}/${lease.toString(16)}`),
-  );
+  return entries.filter(({ key, lease }) => {
+    // The key has the id that a client of etcd has chosen, which this API does not show.
+    if (lease >= CHOSEN_BASE) return /^-?[0-9a-f]{1,16}$/.test(key.slice(name.length + 1));
+    return lease !== 0 && (key === lockKeyOf(name, lease) || key === `${name}/${lease.toString(16)}`);
+  });
 }
 
 /** The keys of a queue in any order, and a revision that is no later than the reading of any of them. */

@@ -88,6 +88,10 @@ const FIRST_LEVEL = {
   requestedCheckpoints: 5,
   /** Work is counted, and limited for each request, slot and identity. */
   workLimits: 5,
+  /** Outages do not count against leases, and requests do not wait while many leases expire. */
+  leaseTime: 5,
+  /** Leases have higher limits, shares, chosen ids and lists in pages. A revocation cancels the lease's scheduled check. */
+  largeLeases: 5,
   /** The state has a quota, and identities may have shares of it. */
   stateQuota: 5,
   /** The store's history has an index, counts against the quota, and stays until a client or the retention compacts it. */

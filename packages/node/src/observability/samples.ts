@@ -96,6 +96,11 @@ const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
     ({ time }) => (time.jumpMillis ?? 0) / 1_000,
   ],
   [
+    "lease_extension_seconds",
+    "By how much outages have extended the store's leases since the genesis",
+    ({ time }) => (time.leaseExtensionMillis ?? 0) / 1_000,
+  ],
+  [
     "conversion_running",
     "1 while background steps convert entries of collections, or build or delete indexes",
     ({ conversions = [] }) => Number(conversions.some(({ isRunning }) => isRunning)),

@@ -1,3 +1,5 @@
+import { LEASE_LIMITS } from "../../service/key-value/limits.ts";
+import { LeaseTime } from "./lease-time.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
@@ -58,6 +60,8 @@ export interface AgreedTimeOptions {
 export class AgreedTime implements DirectPart, ScheduleSink {
   readonly part: Part = Part.Time;
   readonly elapsed: ElapsedTime;
+  /** Present for the key-value store from feature level 5. */
+  readonly leaseTime: LeaseTime | undefined;
   readonly toleranceMillis: number;
   /** Whether the service reads the elapsed time, and readings may name one. */
   readonly hasElapsedTime: boolean;
@@ -98,6 +102,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     this.elapsed = new ElapsedTime(this.toleranceMillis);
     this.hasElapsedTime = options.isForLeases && rulesOf(options.parameters).elapsedTime;
+    const hasLeaseTime = options.isForLeases && rulesOf(options.parameters).leaseTime;
+    this.leaseTime = hasLeaseTime ? new LeaseTime(this.toleranceMillis) : undefined;
     this.#deferred = this.#noDeferredRequests();
   }
 
@@ -113,7 +119,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   /** The time that the service reads, and by which its commands are scheduled. */
   get serviceTime(): number {
-    return this.hasElapsedTime ? this.elapsed.now : this.#now;
+    return this.hasElapsedTime ? (this.leaseTime ?? this.elapsed).now : this.#now;
   }
 
   /** The last round whose end this replica has executed, and the clock on which that round has agreed. It is not replicated. */
@@ -176,6 +182,11 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#nextDueTime <= this.serviceTime;
   }
 
+  /** Whether the time and the requests that read it wait for due commands. Renewals must not wait while many other leases expire. */
+  get awaitsDueCommands(): boolean {
+    return this.leaseTime === undefined && this.hasDueCommand;
+  }
+
   /** A number that grows with every change of this state. It is not replicated. */
   get changes(): number {
     return this.#changeCount;
@@ -212,7 +223,12 @@ export class AgreedTime implements DirectPart, ScheduleSink {
       this.#options.keys?.dueTime(this.serviceTime) ?? this.#nextDueTime,
     );
     if (!this.hasElapsedTime) return due - clock;
-    return this.#hasTimedWork && this.elapsed.isSetBack(clock - offset) ? 0 : due - (clock - offset);
+    const elapsed = clock - offset;
+    const { leaseTime } = this;
+    if (this.#hasTimedWork && this.elapsed.isSetBack(elapsed)) return 0;
+    if (leaseTime === undefined) return due - elapsed;
+    if (this.hasDueCommand) return 0;
+    return Math.min(due, leaseTime.nextRound(this.#nextDueTime)) + leaseTime.pausedMillis - elapsed;
   }
 
   /** Executes an authentic request for which {@link isReading} holds. */
@@ -294,7 +310,9 @@ export class AgreedTime implements DirectPart, ScheduleSink {
       const loss = change.lossOf(caller);
       return loss && earlyCheckOf(command, loss === "admission" ? "expireNow" : "expireIfForbidden");
     });
-    this.#changeCount += count ?? 0;
+    if (!count) return;
+    this.leaseTime?.allowLongestInterval();
+    this.#changeCount += count;
   }
 
   /** To be called after the requests of each entry. Returns whether the entry has ended a round. */
@@ -310,6 +328,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     if (!this.#hasBacklog()) {
       this.#now = Math.max(this.#now, agreed.clock);
       if (this.hasElapsedTime) this.elapsed.advance(agreed);
+      this.leaseTime?.advance(this.elapsed.now, this.#nextDueTime);
       this.#options.keys?.advance(this.serviceTime);
       this.#agreedRound = this.#round;
       this.#lastAgreement = { round: this.#round, clock: agreed.clock };
@@ -350,7 +369,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     if (hostKeys.length === 0) return;
     this.#entries = entries;
     this.turns = this.#options.turns;
-    this.#schedule = new Schedule(entries, rulesOf(parameters).clientShares);
+    const { clientShares, largeLeases } = rulesOf(parameters);
+    // Each lease has one check. The store's own limit must be reached first, also beside checks that a lower level has left.
+    const countMax = this.#options.isForLeases && largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined;
+    this.#schedule = new Schedule(entries, clientShares, countMax);
     this.#deferred = this.#noDeferredRequests();
     const record = readRecord(entries);
     // A tree without the record is from before the first use of the time, so the fields keep their initial
@@ -370,6 +392,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#readings.clear();
     for (const [replica, clock] of clocks)
       this.#readings.set(replica, { clock, offset: isOld ? 0 : readSigned(input) });
+    this.leaseTime?.read(input, this.elapsed.now);
     input.end();
     this.#changeCount += 1;
     this.#flushedChanges = this.#changeCount;
@@ -396,6 +419,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
       writeSigned(out, this.elapsed.offset);
       for (const [, { offset }] of readings) writeSigned(out, offset);
     }
+    this.leaseTime?.write(out);
     writeRecord(this.#entries, out.finish());
   }
 
@@ -423,6 +447,6 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   #hasBacklog(): boolean {
     const oldest = this.#deferred.oldestExcept(this.turns?.waiting);
-    return this.hasDueCommand || (oldest !== undefined && oldest.round <= this.#agreedRound);
+    return this.awaitsDueCommands || (oldest !== undefined && oldest.round <= this.#agreedRound);
   }
 }

@@ -38,6 +38,8 @@ export interface ClockOptions {
   readonly diskRoom?: (() => number | null) | undefined;
   /** Called when `aheadMillis` or `jumpMillis` of the status has become 0, or has ceased to be 0. */
   readonly onTimeStatus?: ((status: TimeStatus) => void) | undefined;
+  /** Called when an outage has extended all leases by this time. */
+  readonly onLeasesExtended?: ((millis: number) => void) | undefined;
   /**
    * Called at most once per round, when enough readings are ordered but differ by more than the tolerance
    * even after they were repeated.
@@ -77,6 +79,8 @@ export interface TimeStatus {
   readonly aheadMillis?: number;
   /** How far this replica's clock has jumped ahead, while the replica ignores the jump; otherwise 0. Absent before version 0.4.0. */
   readonly jumpMillis?: number;
+  /** By how much outages have extended leases since the genesis. Present for the key-value store from feature level 5. */
+  readonly leaseExtensionMillis?: number;
 }
 
 /**
@@ -106,6 +110,8 @@ export class ClockReader {
   #lastReading: (CountedReading & { readonly round: number }) | null = null;
   #aheadMillis = 0;
   #jumpMillis = 0;
+  /** The lease time's pauses at the last tick. Those from before the first tick are not reported. */
+  #pausedMillis = Number.POSITIVE_INFINITY;
 
   constructor(options: ClockReaderOptions) {
     this.#options = options;
@@ -118,10 +124,11 @@ export class ClockReader {
   }
 
   get status(): TimeStatus {
-    const { now: agreed, deferred, scheduled, round, isAwaited } = this.#options.time;
+    const { now: agreed, deferred, scheduled, round, isAwaited, leaseTime } = this.#options.time;
     const clocksDisagree = this.#disagreedRound === round && isAwaited;
     const [aheadMillis, jumpMillis] = [this.#aheadMillis, this.#jumpMillis];
-    return { agreed, deferred: deferred.size, scheduled, clocksDisagree, aheadMillis, jumpMillis };
+    const extension = leaseTime && { leaseExtensionMillis: leaseTime.pausedMillis };
+    return { agreed, deferred: deferred.size, scheduled, clocksDisagree, aheadMillis, jumpMillis, ...extension };
   }
 
   /** To be called in every status period. Submits a report on the disk and a reading of the clock, if they are due. */
@@ -184,6 +191,9 @@ export class ClockReader {
       aheadMillis > 0 !== this.#aheadMillis > 0 || clock.ignoredMillis > 0 !== this.#jumpMillis > 0;
     [this.#aheadMillis, this.#jumpMillis] = [aheadMillis, clock.ignoredMillis];
     if (hasChanged) onTimeStatus?.(this.status);
+    const pausedMillis = time.leaseTime?.pausedMillis ?? 0;
+    if (pausedMillis > this.#pausedMillis) this.#options.onLeasesExtended?.(pausedMillis - this.#pausedMillis);
+    this.#pausedMillis = pausedMillis;
   }
 
   /** If a round has agreed with this replica's reading, adopts the round's offset, and keeps only the steps since that reading. */

@@ -157,7 +157,7 @@ export class RequestRunner {
 
   /**
    * Runs a background step, the due scheduled commands and then the deferred requests, so a request sees the effects of all
-   * commands that were due at its time.
+   * commands that were due at its time. Only checks of leases may be left for later rounds.
    */
   #endRound(time: AgreedTime, entry: RunningEntry): void {
     if (time.hasBackgroundWork) {
@@ -167,11 +167,11 @@ export class RequestRunner {
     const { work } = this.#operations;
     work.units = 0;
     for (let count = 0; time.hasDueCommand; count += 1) {
-      if (count === TIME_LIMITS.scheduledPerEntryMax) return;
-      if (time.turns !== undefined && work.units >= WORK_LIMITS.scheduledMax) return;
+      if (count === TIME_LIMITS.scheduledPerEntryMax) break;
+      if (time.turns !== undefined && work.units >= WORK_LIMITS.scheduledMax) break;
       this.#runScheduled(time, entry.delivery);
     }
-    this.#resumeAll(time, entry);
+    if (!time.awaitsDueCommands) this.#resumeAll(time, entry);
   }
 
   /**
@@ -219,7 +219,7 @@ export class RequestRunner {
   #resume(time: AgreedTime, deferred: Deferred, entry: RunningEntry): boolean {
     const { request } = deferred;
     if (time.deferred.of(request.client)[0] !== deferred) return false;
-    const hasTime = deferred.round <= time.agreedRound && !(time.turns !== undefined && time.hasDueCommand);
+    const hasTime = deferred.round <= time.agreedRound && !(time.turns !== undefined && time.awaitsDueCommands);
     if (deferred.needsTime && !hasTime) return true;
 
     const results = [...deferred.results];
@@ -276,7 +276,9 @@ export class RequestRunner {
     const operation = encodeOperation(OperationKind.Command, scheduled.command);
     const before = this.#operations.work.units;
     const outcome = this.#operations.runOne(operation, occasion, 0);
-    time.turns?.addDebt(scheduled.caller, this.#operations.work.units - before);
+    const { units } = this.#operations.work;
+    const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
+    if (charged > before) time.turns?.addDebt(scheduled.caller, charged - before);
     if (outcome?.ok !== false) return;
     if (outcome.code === OutcomeCode.QuotaExceeded) return time.postpone(scheduled, QUOTA_LIMITS.retryMillis);
     const retryMillis = rulesOf(parameters).largeCollections ? retryMillisOf(outcome) : undefined;

@@ -40,10 +40,12 @@ export class Schedule implements PendingCommands {
   readonly #heap: HeapItem[] = [];
   readonly #byNumber = new Map<number, HeapItem>();
   readonly #hasShares: boolean;
+  readonly #countMax: number;
   readonly #byCaller = new Map<Digest, Held>();
   #bytes = 0;
 
-  constructor(entries: Entries, hasShares: boolean) {
+  constructor(entries: Entries, hasShares: boolean, countMax: number = TIME_LIMITS.scheduledMax) {
+    this.#countMax = countMax;
     this.#entries = entries;
     this.#hasShares = hasShares;
     for (const { key, value } of entries.entries()) {
@@ -65,17 +67,17 @@ export class Schedule implements PendingCommands {
 
   /** The reason why the commands cannot be scheduled; null if they can. */
   refusal({ caller, count, bytes, replacedBytes }: ScheduleDemand): string | null {
-    const { scheduledMax, scheduledBytesMax } = TIME_LIMITS;
+    const { scheduledBytesMax } = TIME_LIMITS;
     const own = this.#byCaller.get(caller) ?? NOTHING_HELD;
     // A command may pass on its own room and the room of what it has cancelled, even if other clients have since reduced its caller's
     // share. Otherwise they could end a command that repeats itself, such as the check of a lease.
     const needsCount = count > (replacedBytes === undefined ? 0 : 1);
     const needsBytes = bytes > (replacedBytes ?? 0);
     const counted = { own: own.count + count, total: this.size + count };
-    if (needsCount && !fits(counted, scheduledMax, this.#hasShares)) {
+    if (needsCount && !fits(counted, this.#countMax, this.#hasShares)) {
       return this.#hasShares
         ? `this client has used up its share of the scheduled commands, with ${own.count} that have not run`
-        : `at most ${scheduledMax} commands can be scheduled at a time`;
+        : `at most ${this.#countMax} commands can be scheduled at a time`;
     }
     const sized = { own: own.bytes + bytes, total: this.#bytes + bytes };
     if (!needsBytes || fits(sized, scheduledBytesMax, this.#hasShares)) return null;

@@ -12,4 +12,6 @@ export const WORK_LIMITS = {
   debtMax: 1_000_000,
   /** No further scheduled command begins in an entry after this much work of scheduled commands. */
   scheduledMax: 120_000,
+  /** Only this much of a round's checks of leases becomes debt, so that their owner still gets turns to renew its other leases. */
+  expiryDebtMax: 20_000,
 } as const;

@@ -1,7 +1,7 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
-import { compareBytes, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
+import { compareBytes, contains, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
 import { quoted, StoreRefusal } from "./refusal.ts";
 
 /** Lets clients read, or read and write, the keys that begin with some prefixes. */
@@ -41,6 +41,11 @@ export class Rights {
     const covers = (grant: Grant): boolean =>
       compareBytes(grant.start, start) <= 0 && compareBytes(end, grant.end) <= 0;
     return this.#grants.some((grant) => includes(grant, right) && covers(grant));
+  }
+
+  /** The end of a granted prefix that covers the key; undefined if the client lacks the right. */
+  endOfGrant(right: Right, key: Uint8Array): Uint8Array | undefined {
+    return this.#grants.find((grant) => includes(grant, right) && contains(grant, key))?.end;
   }
 
   checkKey(right: Right, key: Uint8Array): void {

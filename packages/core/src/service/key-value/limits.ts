@@ -24,10 +24,12 @@ export const STORE_LIMITS = {
   changeBytesMax: 1_048_576,
   /** From feature level 5, a transaction is refused at the next comparison or step once it has done this many units of work. */
   transactionWorkMax: 150_000,
+  /** The two limits on leases below feature level 5. */
   leasesMax: 10_000,
   leasesPerClientMax: 1000,
+  /** The keys of a lease that one result lists. Below feature level 5, a lease has no more keys. */
   leaseKeysMax: 1000,
-  /** The maximum total size of one lease's keys (192 KiB), so that their list fits into a result. */
+  /** The maximum total size of these keys (192 KiB), so that their list fits into a result. */
   leaseKeyBytesMax: 196_608,
   ttlMillisMin: 1000,
   /** The longest time to live of a lease: 365 days. */
@@ -38,6 +40,17 @@ export const STORE_LIMITS = {
   indexStepPages: 256,
   /** The maximum number of access rules, and of prefixes in each list of a rule. */
   rulesMax: 1000,
+} as const;
+
+/** Limits of leases from feature level 5. */
+export const LEASE_LIMITS = {
+  /** The store has room for twice as many leases, and a client may hold as many as stay free. */
+  perClientMax: 150_000,
+  keysMax: 1_000_000,
+  /** The maximum total size of one lease's keys (64 MiB), which a gateway lists in memory. */
+  keyBytesMax: 67_108_864,
+  /** The number of leases that one result lists. */
+  pageMax: 10_000,
 } as const;
 
 /** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */

@@ -16,7 +16,7 @@ const COMMAND_BYTES = 512;
 
 type TimeOptions = Pick<
   ReplicaOptions,
-  "clock" | "monotonicClock" | "onTimeStatus" | "onClocksDisagree" | "onScheduledFailure"
+  "clock" | "monotonicClock" | "onTimeStatus" | "onLeasesExtended" | "onClocksDisagree" | "onScheduledFailure"
 >;
 
 /**
@@ -29,6 +29,10 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
     clock,
     monotonicClock: () => performance.now(),
     onTimeStatus: (status) => logTimeStatus(log, status),
+    onLeasesExtended: (millis) => {
+      const advice = "if no quorum was lost, look for overload, wrong clocks or a primary that delays requests";
+      log("warn", "leases were extended after an outage", { seconds: Math.round(millis / 1_000), advice });
+    },
     onClocksDisagree: (readings) => {
       const shownReadings = [...readings].map(
         ([replica, millis]) => `replica ${replica}: ${formatDate(millis)}`,
