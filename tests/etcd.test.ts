@@ -178,6 +178,22 @@ test("a value of 1.5 MiB is put, compared, replaced, watched, and read by both A
   await client.delete().key("large");
 });
 
+test("a chosen lease id keeps its 64 bits in ranges, lists, events and previous values", async () => {
+  const [ID, key] = ["-9223372036854775807", Buffer.from("chosen")];
+  expect(await client.leaseClient.leaseGrant({ TTL: 600, ID })).toMatchObject({ ID });
+  await expect(client.leaseClient.leaseGrant({ TTL: 600, ID })).rejects.toThrow("lease already exists");
+  const { header } = await client.kv.put({ key, lease: ID });
+  expect((await client.kv.range({ key })).kvs).toMatchObject([{ lease: ID }]);
+  expect((await client.leaseClient.leaseLeases()).leases).toContainEqual({ ID });
+  await client.leaseClient.leaseRevoke({ ID });
+  const events: unknown[] = [];
+  const watcher = client.watch().key(key).startRevision(header.revision).withPreviousKV().watcher();
+  watcher.on("data", (response) => events.push(...response.events));
+  await until("both events have come", () => events.length === 2);
+  await watcher.cancel();
+  expect(events).toMatchObject([{ kv: { lease: ID } }, { type: "Delete", prev_kv: { lease: ID } }]);
+});
+
 test("binary keys come back in their order from ranges, leases and watches, and a native watch passes them", async () => {
   const keys = ["\x80", "\xfe", "\xfe\x01", "\xff", "\xff\xff"].map((end) =>
     Buffer.from(`bin/${end}`, "latin1"),

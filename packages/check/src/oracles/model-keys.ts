@@ -87,6 +87,6 @@ export class ModelKeys {
     const stored = this.get(key);
     if (typeof operand !== "number") return stored === null ? null : Buffer.compare(stored.value, operand);
     if (target === "exists") return Number(stored !== null) - operand;
-    return (stored?.revisions[target as keyof Revisions] ?? 0) - operand;
+    return Number(stored?.revisions[target as keyof Revisions] ?? 0) - operand;
   }
 }

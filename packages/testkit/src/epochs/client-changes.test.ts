@@ -158,9 +158,11 @@ test("narrowed rules end the leases with a key that their owner may no longer wr
   for (const key of ["kept/1", "lost/1"]) cluster.hold(BOB, key);
   const rules = [{ clients: [BOB], read: [""], write: ["kept/"] }];
   cluster.change({ type: "clients", change: { type: "access", rules } });
-  cluster.tick();
+  cluster.tick(9_000);
+  expect(cluster.stage.state.time.leaseTime?.pausedMillis).toBe(0);
   expect(cluster.existing("kept/1", "lost/1")).toEqual(["kept/1"]);
-  cluster.tick(HOUR);
+  // One long step would be an outage.
+  for (let passed = 0; passed < HOUR; passed += 2_000) cluster.tick(2_000);
   expect(cluster.existing("kept/1")).toEqual([]);
 });
 

@@ -15,6 +15,7 @@ import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
 interface Scheduled {
+  readonly number: number;
   readonly at: number;
   readonly caller: Digest;
   readonly command: Uint8Array;
@@ -33,6 +34,7 @@ export class StoreInMemory {
   /** What the store is told of the state's size. */
   size: StateSize = { storedBytes: 2_000, countedBytes: 1_000, quotaBytes: null, diskRoomBytes: null };
   #scheduled: Scheduled[] = [];
+  #lastNumber = 0;
   #now = 1_700_000_000_000;
 
   constructor() {
@@ -82,6 +84,7 @@ export class StoreInMemory {
   #invoke(caller: Digest, isScheduled: boolean, run: (invocation: Invocation) => Uint8Array): Uint8Array {
     const events: ServiceEvent[] = [];
     const scheduled: Scheduled[] = [];
+    const cancelled = new Set<number>();
     const result = run({
       caller,
       isScheduled,
@@ -92,11 +95,20 @@ export class StoreInMemory {
       seed: () => ANYBODY,
       now: () => this.#now,
       emit: (event) => void events.push(event),
-      schedule: (at, command) => void scheduled.push({ at, caller, command }),
+      schedule: (at, command) => {
+        this.#lastNumber += 1;
+        scheduled.push({ number: this.#lastNumber, at, caller, command });
+        return this.#lastNumber;
+      },
+      cancel: (number) => {
+        cancelled.add(number);
+        return this.#scheduled.some((each) => each.number === number);
+      },
       check: () => undefined,
     });
     this.events.push(...events);
     this.#scheduled.push(...scheduled);
+    if (cancelled.size > 0) this.#scheduled = this.#scheduled.filter(({ number }) => !cancelled.has(number));
     return result;
   }
 }

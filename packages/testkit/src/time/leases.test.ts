@@ -112,9 +112,9 @@ describe("in a cluster", () => {
   });
 
   test.each([DAY, -DAY])(
-    "a lease ends in an idle cluster whose clocks have moved by %i ms while it was down",
+    "at level 4 a lease ends in an idle cluster whose clocks have moved by %i ms while it was down",
     (offset) => {
-      const cluster = new Cluster();
+      const cluster = new Cluster({ parameters: { featureLevel: 4 } });
       cluster.grant(5_000);
       for (const self of [0, 1, 2]) cluster.crash(self);
       cluster.setClocks(offset);
@@ -133,6 +133,46 @@ describe("in a cluster", () => {
     cluster.world.run(3 * SECOND);
     cluster.setClocks(0);
     cluster.expectOnTime(lease, endsAt);
+  });
+
+  test.each([
+    ["two of three replicas", [1, 2], 0],
+    ["all replicas", [0, 1, 2], 0],
+    ["all replicas for a day", [0, 1, 2], DAY],
+  ])(
+    "a lease of 5 s outlasts a longer outage of %s, and ends later in the idle cluster",
+    (_, down, offset) => {
+      const cluster = new Cluster();
+      const lease = cluster.grant(5_000);
+      for (const self of down) cluster.crash(self);
+      cluster.world.run(20 * SECOND);
+      cluster.setClocks(offset);
+      for (const self of down) cluster.restart(self);
+      cluster.world.run(8 * SECOND);
+      expect(cluster.call({ type: "keepAlive", lease })).toMatchObject({ remainingMillis: 5_000 });
+      cluster.world.run(16 * SECOND);
+      const { scheduled, leaseExtensionMillis } = cluster.replica(0).status().time;
+      expect(scheduled).toBe(0);
+      expect(leaseExtensionMillis).toBeGreaterThan(20_000 + offset);
+    },
+  );
+
+  test("an idle cluster agrees on the time every 10 s while it has a long lease, and never without leases", () => {
+    const cluster = new Cluster();
+    const roundsIn35Seconds = (): number => {
+      const times = new Set<number>();
+      for (let second = 0; second < 35; second += 1) {
+        cluster.world.run(SECOND);
+        times.add(cluster.replica(0).status().time.agreed);
+      }
+      return times.size - 1;
+    };
+    const lease = cluster.grant(HOUR);
+    expect(roundsIn35Seconds()).toBe(3);
+    cluster.call({ type: "revoke", lease });
+    expect(roundsIn35Seconds()).toBe(0);
+    cluster.grant(HOUR);
+    expect(cluster.replica(0).status().time.leaseExtensionMillis).toBe(0);
   });
 
   test("the time goes on if only one of the running replicas has seen a step", () => {
@@ -185,6 +225,56 @@ describe("in the replicated state", () => {
     const stage = storeOf(4, { after: before });
     const [reply] = stage.execute(stage.reading("host 2", START + DAY, stepped));
     expect(leaseIn(reply)?.remainingMillis).toBe(HOUR - 2_000);
+  });
+
+  test.each([
+    [4, HOUR - 600_000],
+    [5, HOUR - 10_000],
+  ])(
+    "at level %i a lease of an hour has %i ms left after ten minutes without a round, also after a restart",
+    (level, left) => {
+      const before = storeOf(level);
+      const { lease } = present(call(before, { type: "grant", ttlMillis: HOUR }, START), "a lease");
+      expect(call(before, { type: "timeToLive", lease }, START + 600_000)?.remainingMillis).toBe(left);
+      const later = call(storeOf(level, { after: before }), { type: "timeToLive", lease }, START + 611_000);
+      expect(later?.remainingMillis).toBe(left - (level === 5 ? 1_000 : 11_000));
+    },
+  );
+
+  test("one replica's late clock extends no lease, and a primary that delays every round cannot keep a lease", () => {
+    const stage = storeOf(5);
+    const { time } = stage.state;
+    call(stage, { type: "grant", ttlMillis: 5_000 }, START);
+    stage.execute(stage.reading("host 2", START + HOUR), ...stage.readings(START + 1_000));
+    expect(time.leaseTime).toMatchObject({ now: START + 1_000, pausedMillis: 0 });
+    for (let round = 1; round <= 4; round += 1) {
+      expect(time.scheduled).toBe(1);
+      stage.agree(START + round * 60_000);
+    }
+    expect(time.scheduled).toBe(0);
+  });
+
+  test("the idle time before a raise to level 5 is no outage", () => {
+    const old = storeOf(4);
+    const { lease } = present(call(old, { type: "grant", ttlMillis: HOUR }, START), "a lease");
+    const stage = storeOf(5, { after: old, epoch: { number: 1, slotsBefore: 2 } });
+    expect(call(stage, { type: "timeToLive", lease }, START + 9_000)?.remainingMillis).toBe(HOUR - 9_000);
+  });
+
+  test("an identity renews a lease in each round while 2,100 of its leases expire", () => {
+    const stage = storeOf(5);
+    const { time } = stage.state;
+    const { lease } = present(call(stage, { type: "grant", ttlMillis: 2_000 }, START), "a lease");
+    const grants = Array.from({ length: 100 }, () => commandOf({ type: "grant", ttlMillis: 1_000 })).flat();
+    for (let count = 0; count < 21; count += 1) {
+      timestamp += 1;
+      stage.execute(request("a", timestamp, grants));
+      stage.execute(...stage.readings(START));
+    }
+    for (const [round, left] of [1_101, 101, 1].entries()) {
+      expect(call(stage, { type: "keepAlive", lease }, START + 1_000 + round)).toMatchObject({ lease });
+      expect([time.scheduled, time.serviceTime]).toEqual([left, START + 1_000 + round]);
+    }
   });
 
   test("at level 3 a reading with an elapsed time is a malformed command", () => {

@@ -1,52 +1,25 @@
-import { LEASE_LIMITS } from "../../service/key-value/limits.ts";
-import { LeaseTime } from "./lease-time.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { rulesOf } from "../../kernel/rules.ts";
-import { CLOCK_TOLERANCE, type Parameters } from "../../parameters.ts";
+import { CLOCK_TOLERANCE } from "../../parameters.ts";
 import { earlyCheckOf } from "../../service/key-value/early-check.ts";
+import { LEASE_LIMITS } from "../../service/key-value/limits.ts";
 import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { type ClockReading, readingOf } from "../../wire/clock-reading.ts";
-import { Reader } from "../../wire/reader.ts";
 import type { Request } from "../../wire/request.ts";
-import type { Hash } from "../../wire/value.ts";
-import { Writer } from "../../wire/writer.ts";
 import type { ClientChange } from "../epochs/client-change.ts";
-import type { KeyTable } from "../idempotency/key-table.ts";
 import { NO_TIME } from "../operations/running-invocation.ts";
 import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../operations/schedule-changes.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import type { WorkTurns } from "../work/work-turns.ts";
+import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import { agreementOf, type CountedReading } from "./agreement.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
 import { ElapsedTime } from "./elapsed-time.ts";
+import { LeaseTime } from "./lease-time.ts";
 import { Schedule } from "./schedule.ts";
-import {
-  readByReplica,
-  readRecord,
-  readSigned,
-  writeByReplica,
-  writeRecord,
-  writeSigned,
-} from "./time-record.ts";
-
-export interface AgreedTimeOptions {
-  readonly faults: FaultModel;
-  readonly parameters: Pick<Parameters, "pipeline" | "clockTolerance" | "featureLevel">;
-  readonly hash: Hash;
-  /** The public host key of each replica, indexed by replica id. Empty in a cluster without agreed time. */
-  readonly hostKeys: readonly Digest[];
-  /** Whether the service needs the time only for leases. From feature level 4, such a service reads and schedules by the elapsed time. */
-  readonly isForLeases: boolean;
-  /** The idempotency keys, which expire in rounds. */
-  readonly keys?: KeyTable | undefined;
-  /** Absent below feature level 5. */
-  readonly turns?: WorkTurns | undefined;
-  /** Whether the service has background work, of which each round runs one step (docs/adr/background-steps.md). */
-  readonly hasBackgroundWork?: (() => boolean) | undefined;
-}
+import { decodeTime, encodeTime, readRecord, type TimeParts, writeRecord } from "./time-record.ts";
 
 /**
  * The replicated state of the agreed time (docs/adr/agreed-time.md): the current round with its readings, the
@@ -378,22 +351,9 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     // A tree without the record is from before the first use of the time, so the fields keep their initial
     // values.
     if (record === null) return;
-    const input = new Reader(record);
-    [this.#now, this.#round, this.#agreedRound] = [input.u48(), input.u48(), input.u48()];
-    this.#scheduledCount = input.u48();
-    const clocks = new Map<ReplicaId, number>();
-    readByReplica(input, clocks);
-    readByReplica(input, this.#timestamps);
-    this.#deferred.read(input);
-    // A record of feature level 3 ends here.
-    const isOld = input.remaining === 0;
-    this.#isRoundRestarted = !isOld && input.u8() === 1;
-    this.elapsed.load(isOld ? this.#now : input.u48(), isOld ? 0 : readSigned(input));
-    this.#readings.clear();
-    for (const [replica, clock] of clocks)
-      this.#readings.set(replica, { clock, offset: isOld ? 0 : readSigned(input) });
-    this.leaseTime?.read(input, this.elapsed.now);
-    input.end();
+    const counters = decodeTime(record, this.#parts);
+    [this.#now, this.#round, this.#agreedRound] = [counters.now, counters.round, counters.agreedRound];
+    [this.#scheduledCount, this.#isRoundRestarted] = [counters.lastNumber, counters.isRoundRestarted];
     this.#changeCount += 1;
     this.#flushedChanges = this.#changeCount;
   }
@@ -405,22 +365,14 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   flush(): void {
     if (this.#entries === null || this.#flushedChanges === this.#changeCount) return;
     this.#flushedChanges = this.#changeCount;
-    const out = new Writer(256)
-      .u48(this.#now)
-      .u48(this.#round)
-      .u48(this.#agreedRound)
-      .u48(this.#scheduledCount);
-    const readings = [...this.#readings].sort(([a], [b]) => a - b);
-    writeByReplica(out, new Map(readings.map(([replica, { clock }]) => [replica, clock])));
-    writeByReplica(out, this.#timestamps);
-    this.#deferred.write(out);
-    if (rulesOf(this.#options.parameters).elapsedTime) {
-      out.u8(Number(this.#isRoundRestarted)).u48(this.elapsed.now);
-      writeSigned(out, this.elapsed.offset);
-      for (const [, { offset }] of readings) writeSigned(out, offset);
-    }
-    this.leaseTime?.write(out);
-    writeRecord(this.#entries, out.finish());
+    const { now, round, agreedRound, lastNumber } = this;
+    const counters = { now, round, agreedRound, lastNumber, isRoundRestarted: this.#isRoundRestarted };
+    writeRecord(this.#entries, encodeTime(counters, this.#parts, rulesOf(this.#options.parameters)));
+  }
+
+  get #parts(): TimeParts {
+    const { deferred, elapsed, leaseTime } = this;
+    return { readings: this.#readings, timestamps: this.#timestamps, deferred, elapsed, leaseTime };
   }
 
   #noDeferredRequests(): DeferredRequests {

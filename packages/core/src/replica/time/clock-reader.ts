@@ -128,7 +128,15 @@ export class ClockReader {
     const clocksDisagree = this.#disagreedRound === round && isAwaited;
     const [aheadMillis, jumpMillis] = [this.#aheadMillis, this.#jumpMillis];
     const extension = leaseTime && { leaseExtensionMillis: leaseTime.pausedMillis };
-    return { agreed, deferred: deferred.size, scheduled, clocksDisagree, aheadMillis, jumpMillis, ...extension };
+    return {
+      agreed,
+      deferred: deferred.size,
+      scheduled,
+      clocksDisagree,
+      aheadMillis,
+      jumpMillis,
+      ...extension,
+    };
   }
 
   /** To be called in every status period. Submits a report on the disk and a reading of the clock, if they are due. */
@@ -192,7 +200,8 @@ export class ClockReader {
     [this.#aheadMillis, this.#jumpMillis] = [aheadMillis, clock.ignoredMillis];
     if (hasChanged) onTimeStatus?.(this.status);
     const pausedMillis = time.leaseTime?.pausedMillis ?? 0;
-    if (pausedMillis > this.#pausedMillis) this.#options.onLeasesExtended?.(pausedMillis - this.#pausedMillis);
+    if (pausedMillis > this.#pausedMillis)
+      this.#options.onLeasesExtended?.(pausedMillis - this.#pausedMillis);
     this.#pausedMillis = pausedMillis;
   }
 

@@ -48,7 +48,10 @@ export class LeaseTime {
     const delay = elapsed - this.#pausedMillis - expected;
     this.#allowedMillis = 0;
     if (delay > this.#delayMillisMax) {
-      this.#pausedMillis = Math.min(this.#pausedMillis + delay + Math.min(delay, GRACE_MILLIS_MAX), COUNTER_MAX);
+      this.#pausedMillis = Math.min(
+        this.#pausedMillis + delay + Math.min(delay, GRACE_MILLIS_MAX),
+        COUNTER_MAX,
+      );
       this.#now = expected;
     } else this.#now = Math.max(this.#now, elapsed - this.#pausedMillis);
   }

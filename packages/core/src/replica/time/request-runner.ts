@@ -219,7 +219,8 @@ export class RequestRunner {
   #resume(time: AgreedTime, deferred: Deferred, entry: RunningEntry): boolean {
     const { request } = deferred;
     if (time.deferred.of(request.client)[0] !== deferred) return false;
-    const hasTime = deferred.round <= time.agreedRound && !(time.turns !== undefined && time.awaitsDueCommands);
+    const hasTime =
+      deferred.round <= time.agreedRound && !(time.turns !== undefined && time.awaitsDueCommands);
     if (deferred.needsTime && !hasTime) return true;
 
     const results = [...deferred.results];

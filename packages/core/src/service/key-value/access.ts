@@ -1,7 +1,7 @@
 import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
-import { compareBytes, contains, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
+import { compareBytes, type Interval, intervalOf, joinBytes, RESERVED, type Selection } from "./bytes.ts";
 import { quoted, StoreRefusal } from "./refusal.ts";
 
 /** Lets clients read, or read and write, the keys that begin with some prefixes. */
@@ -43,9 +43,15 @@ export class Rights {
     return this.#grants.some((grant) => includes(grant, right) && covers(grant));
   }
 
-  /** The end of a granted prefix that covers the key; undefined if the client lacks the right. */
-  endOfGrant(right: Right, key: Uint8Array): Uint8Array | undefined {
-    return this.#grants.find((grant) => includes(grant, right) && contains(grant, key))?.end;
+  /** The keys from `from` on for which the client has a right, as ascending intervals that do not overlap. */
+  *intervalsFrom(right: Right, from: Uint8Array): Iterable<Interval> {
+    const grants = this.#grants.filter((grant) => includes(grant, right));
+    let reached = from;
+    for (const { start, end } of grants.sort((a, b) => compareBytes(a.start, b.start))) {
+      if (compareBytes(end, reached) <= 0) continue;
+      yield { start: compareBytes(start, reached) > 0 ? start : reached, end };
+      reached = end;
+    }
   }
 
   checkKey(right: Right, key: Uint8Array): void {

@@ -82,7 +82,8 @@ function stepResultToJson(result: StepResult): Json {
 }
 
 function storedToJson({ value, revisions }: Stored): { readonly [name: string]: Json } {
-  return { value: valueToJson(value), ...revisions };
+  const { createRevision, modRevision, version, lease } = revisions;
+  return { value: valueToJson(value), createRevision, modRevision, version, lease };
 }
 
 function valueToJson(value: Uint8Array): Json {
@@ -92,6 +93,7 @@ function valueToJson(value: Uint8Array): Json {
 /** Converts plain data whose bytes are keys and values. */
 function dataToJson(data: unknown): Json {
   if (data instanceof Uint8Array) return valueToJson(data);
+  if (typeof data === "bigint") return String(data);
   if (Array.isArray(data)) return data.map(dataToJson);
   if (typeof data !== "object" || data === null) return data as Json;
   return Object.fromEntries(Object.entries(data).map(([name, member]) => [name, dataToJson(member)]));

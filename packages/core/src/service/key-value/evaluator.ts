@@ -6,6 +6,7 @@ import type { Rights } from "./access.ts";
 import { compareBytes, type Interval, NO_BYTES } from "./bytes.ts";
 import type { EtcdComparison, EtcdTransaction } from "./etcd/requests.ts";
 import { KeyReader } from "./key-reader.ts";
+import { CHOSEN_ID_BYTES } from "./lease-id.ts";
 import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
 import type { VisitedKey } from "./past-keys.ts";
 import { StoreRefusal } from "./refusal.ts";
@@ -115,8 +116,9 @@ export class Evaluator<Step extends { readonly type: string }> {
   }
 
   /** Reserves room in the result for a value, and for its key if that is listed. Returns false if there is too little. */
-  takeRoomFor({ key, value }: { readonly key?: Uint8Array; readonly value: Uint8Array }): boolean {
-    const bytes = (key === undefined ? 0 : LISTED_BYTES + key.length) + value.length;
+  takeRoomFor({ key, value, revisions }: Partial<Listed> & Pick<Listed, "value">): boolean {
+    const idBytes = revisions?.chosenLease === undefined ? 0 : CHOSEN_ID_BYTES;
+    const bytes = (key === undefined ? 0 : LISTED_BYTES + idBytes + key.length) + value.length;
     if (bytes > this.#bytesLeft) this.#enlargeFor(bytes);
     if (bytes > this.#bytesLeft) return false;
     this.#bytesLeft -= bytes;
@@ -143,7 +145,7 @@ export class Evaluator<Step extends { readonly type: string }> {
       if (!satisfies(operator, this.#orderOf(visited, comparison))) return false;
       isEmpty = false;
     }
-    return !isEmpty || (typeof operand === "number" && satisfies(operator, 0 - operand));
+    return !isEmpty || (typeof operand !== "object" && satisfies(operator, 0 - Number(operand)));
   }
 
   /** One key with the store's own revisions. The index may be incomplete. */
@@ -154,6 +156,8 @@ export class Evaluator<Step extends { readonly type: string }> {
   }
 
   #orderOf(visited: VisitedKey, { target, operand }: Comparison | EtcdComparison): number {
+    if (target === "lease")
+      return Number(BigInt(visited.revisions.chosenLease ?? visited.revisions.lease) - BigInt(operand));
     if (target !== "value" && target !== "digest")
       return (target === "exists" ? 1 : visited.revisions[target]) - (operand as number);
     const value = this.reader.valueOf(visited);

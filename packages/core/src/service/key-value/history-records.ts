@@ -1,8 +1,9 @@
 import { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
 import { type Interval, NO_BYTES } from "./bytes.ts";
+import { CHOSEN_ID_BYTES } from "./lease-id.ts";
 import { KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX } from "./limits.ts";
-import { readRevisions, type Stored, writeRevisions } from "./results.ts";
+import { hasChosenLeaseAt, readRevisions, type Stored, writeRevisions } from "./results.ts";
 
 /** The place of a change in the history. */
 export interface Position {
@@ -27,7 +28,7 @@ export interface PastChange extends Replaced {
   readonly isDeletion: boolean;
 }
 
-/** The size of an encoded {@link Replaced} without its value. */
+/** The size of an encoded {@link Replaced} without its value and a chosen id. */
 export const REPLACED_BYTES = 41;
 /** The offsets of the revision and of the kind of `before` in an encoded {@link Replaced}. */
 const REVISION_AT = 6;
@@ -57,7 +58,10 @@ export function readReplaced(input: Reader): Replaced {
 }
 
 export function bytesMaxOf({ key, before, lacksValue }: PastChange): number {
-  return 4 + key.length + REPLACED_BYTES + (before === null || lacksValue ? 0 : before.value.length);
+  const idBytes = before?.revisions.chosenLease === undefined ? 0 : CHOSEN_ID_BYTES;
+  return (
+    4 + key.length + REPLACED_BYTES + idBytes + (before === null || lacksValue ? 0 : before.value.length)
+  );
 }
 
 /** The change at an offset of a chunk. A chunk is a sequence of keys, each followed by a {@link Replaced}. */
@@ -99,7 +103,8 @@ export function selectChanges(chunk: Uint8Array, { start, end }: Interval, selec
 function endOfChange(chunk: Uint8Array, start: number): number {
   const at = start + 4 + lengthAt(chunk, start);
   if (chunk[at + KIND_AT] === Before.Absent) return at + KIND_AT + 1;
-  return at + REPLACED_BYTES + lengthAt(chunk, at + REPLACED_BYTES - 4);
+  const valueAt = at + REPLACED_BYTES + (hasChosenLeaseAt(chunk, at + KIND_AT + 1) ? CHOSEN_ID_BYTES : 0);
+  return valueAt + lengthAt(chunk, valueAt - 4);
 }
 
 function kindAt(chunk: Uint8Array, at: number): number {

@@ -1,5 +1,6 @@
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
+import { readChosenId, writeChosenId } from "./lease-id.ts";
 import { type Revisions, readRevisions, writeRevisions } from "./results.ts";
 
 /**
@@ -10,6 +11,7 @@ const COPIED_BYTES_MAX = 128;
 const HAS_REVISIONS = 1;
 const HAS_VALUE = 2;
 const HAS_ETCD_REVISIONS = 4;
+const HAS_CHOSEN_LEASE = 8;
 const REVISIONS_BYTES = 24;
 const ETCD_REVISIONS_BYTES = 12;
 
@@ -35,9 +37,11 @@ export function encodeIndexEntry(
   const out = new Writer(1 + numberBytes + (isCopied ? value.length : 0));
   const numberFlags =
     (revisions === null ? 0 : HAS_REVISIONS) | (etcdRevisions === null ? 0 : HAS_ETCD_REVISIONS);
-  out.u8(numberFlags | (isCopied ? HAS_VALUE : 0));
+  const chosenLease = etcdRevisions?.chosenLease;
+  out.u8(numberFlags | (isCopied ? HAS_VALUE : 0) | (chosenLease === undefined ? 0 : HAS_CHOSEN_LEASE));
   if (revisions !== null) writeRevisions(out, revisions);
   if (etcdRevisions !== null) out.u48(etcdRevisions.createRevision).u48(etcdRevisions.modRevision);
+  if (chosenLease !== undefined) writeChosenId(out, chosenLease);
   return (isCopied ? out.raw(value) : out).finish();
 }
 
@@ -46,10 +50,12 @@ export function decodeIndexEntry(bytes: Uint8Array): IndexEntry {
   const input = new Reader(bytes);
   const flags = input.u8();
   const revisions = (flags & HAS_REVISIONS) === 0 ? null : readRevisions(input);
-  const etcdRevisions =
+  let etcdRevisions: Revisions | null =
     revisions === null || (flags & HAS_ETCD_REVISIONS) === 0
       ? null
       : { ...revisions, createRevision: input.u48(), modRevision: input.u48() };
+  if ((flags & HAS_CHOSEN_LEASE) !== 0)
+    etcdRevisions &&= { ...etcdRevisions, chosenLease: readChosenId(input) };
   return {
     revisions,
     etcdRevisions,

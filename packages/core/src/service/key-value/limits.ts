@@ -46,7 +46,7 @@ export const STORE_LIMITS = {
 export const LEASE_LIMITS = {
   /** The store has room for twice as many leases, and a client may hold as many as stay free. */
   perClientMax: 150_000,
-  keysMax: 1_000_000,
+  keysMax: 250_000,
   /** The maximum total size of one lease's keys (64 MiB), which a gateway lists in memory. */
   keyBytesMax: 67_108_864,
   /** The number of leases that one result lists. */

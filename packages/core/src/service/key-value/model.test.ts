@@ -125,7 +125,7 @@ class Model {
     };
     const is = (sign: number): boolean =>
       [sign === 0, sign !== 0, sign < 0, sign > 0][OPERATORS.indexOf(operator)] === true;
-    if (typeof operand === "number") return is(numbers[target as keyof typeof numbers] - operand);
+    if (typeof operand === "number") return is(Number(numbers[target as keyof typeof numbers]) - operand);
     return (
       stored !== undefined &&
       is(Buffer.compare(target === "value" ? stored.value : sha256(stored.value), operand))

@@ -1,6 +1,7 @@
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readChoice, readList } from "./bytes.ts";
+import { type EtcdLeaseId, readChosenId, writeChosenId } from "./lease-id.ts";
 import { KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX, STORE_LIMITS } from "./limits.ts";
 
 /** The metadata of a key: the revisions of its creation and its last change, its version and its lease. */
@@ -11,6 +12,8 @@ export interface Revisions {
   readonly version: number;
   /** The id of the lease to which the key is attached; 0 if there is none. */
   readonly lease: number;
+  /** The id that a client has chosen for that lease. Only etcd's revisions have it. */
+  readonly chosenLease?: EtcdLeaseId | undefined;
 }
 
 /** A value with its revisions. */
@@ -46,7 +49,7 @@ export interface LeaseResult {
   readonly lease: number;
   readonly ttlMillis: number;
   readonly remainingMillis: number;
-  /** The keys that are attached to the lease. Empty except in the result of `timeToLive`. */
+  /** The first keys that are attached to the lease. Empty except in the result of `timeToLive`. */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -75,16 +78,30 @@ const STEP_RESULTS = ["get", "range", "put", "delete", "deleteRange"] as const;
 /** The overhead of one listed key in a result, in addition to the bytes of the key and the value. */
 export const LISTED_BYTES = 32;
 
+/** Added to an encoded version if a chosen id follows the revisions. No key is written so often. */
+const WITH_CHOSEN_LEASE = 2 ** 47;
+
 export function writeRevisions(out: Writer, revisions: Revisions): Writer {
-  return out
-    .u48(revisions.createRevision)
-    .u48(revisions.modRevision)
-    .u48(revisions.version)
-    .u48(revisions.lease);
+  const { createRevision, modRevision, version, lease, chosenLease } = revisions;
+  out.u48(createRevision).u48(modRevision);
+  if (chosenLease === undefined) return out.u48(version).u48(lease);
+  return writeChosenId(out.u48(version + WITH_CHOSEN_LEASE).u48(lease), chosenLease);
 }
 
 export function readRevisions(input: Reader): Revisions {
-  return { createRevision: input.u48(), modRevision: input.u48(), version: input.u48(), lease: input.u48() };
+  const read = {
+    createRevision: input.u48(),
+    modRevision: input.u48(),
+    version: input.u48(),
+    lease: input.u48(),
+  };
+  if (read.version < WITH_CHOSEN_LEASE) return read;
+  return { ...read, version: read.version - WITH_CHOSEN_LEASE, chosenLease: readChosenId(input) };
+}
+
+/** Whether a chosen id follows the encoded revisions at this offset. Their 18th byte is the version's highest. */
+export function hasChosenLeaseAt(bytes: Uint8Array, at: number): boolean {
+  return (bytes[at + 17] as number) >= 0x80;
 }
 
 export function encodeChange({ revision, stored }: Change): Uint8Array {

@@ -8,7 +8,7 @@ import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
 import { type RequestCaller, runTransaction } from "./run-transaction.ts";
 import { StoreDraft } from "./store-draft.ts";
 
-/** The first scheduled check of a lease's expiry runs at most this long after the grant. */
+/** If checks cannot be cancelled, the first check of a lease runs at most this long after the grant. */
 const FIRST_CHECK_MILLIS = 10_000;
 
 /** The context of one request: the caller, its rights and the replica's invocation. */
@@ -68,8 +68,11 @@ export function runOnDraft(draft: StoreDraft, request: StoreRequest, context: Re
       return grant(draft, request.ttlMillis, context);
     case "keepAlive":
       return keepAlive(draft, draft.leases.get(request.lease, context.caller), context.invocation.now());
-    case "revoke":
-      return revoke(draft, draft.leases.get(request.lease, context.caller));
+    case "revoke": {
+      const lease = draft.leases.get(request.lease, context.caller);
+      if (lease.check !== undefined) context.invocation.cancel?.(lease.check);
+      return revoke(draft, lease);
+    }
     case "timeToLive":
       return timeToLive(draft, request.lease, context);
     case "expire":
@@ -79,16 +82,19 @@ export function runOnDraft(draft: StoreDraft, request: StoreRequest, context: Re
   }
 }
 
-function grant(
+/** Grants a lease. `etcd` is present for a request of etcd's API. */
+export function grant(
   draft: StoreDraft,
   ttlMillis: number,
   { caller, rights, invocation }: RequestContext,
+  etcd?: Pick<Lease, "chosen">,
 ): StoreResult {
   rights.checkAny("write", "take a lease");
   const now = invocation.now();
   draft.keepRevisions();
-  const lease = draft.leases.create({ owner: caller, ttlMillis, grantedAt: now, expiresAt: now + ttlMillis });
-  scheduleExpiry(lease, invocation);
+  const fields = { owner: caller, ttlMillis, grantedAt: now, expiresAt: now + ttlMillis, ...etcd };
+  const lease = draft.leases.create(fields, etcd !== undefined);
+  scheduleExpiry(draft, lease, invocation);
   return resultOf(lease, now);
 }
 
@@ -112,8 +118,7 @@ function revoke(draft: StoreDraft, lease: Lease): StoreResult {
 function timeToLive(draft: StoreDraft, id: number, { rights, invocation }: RequestContext): StoreResult {
   rights.checkAny("read", "look at a lease");
   const lease = draft.leases.get(id);
-  const keys = draft.leases.keysOf(lease).filter((key) => rights.allows("read", key));
-  return { ...resultOf(lease, invocation.now()), keys };
+  return { ...resultOf(lease, invocation.now()), keys: draft.leases.pageOfKeys(lease, rights).keys };
 }
 
 function expire(
@@ -124,22 +129,23 @@ function expire(
   const lease = draft.leases.find(id);
   if (lease === undefined) return { type: "revoked", revision: draft.revision, deleted: 0 };
   const now = invocation.now();
-  const isForbidden =
-    type === "expireIfForbidden" && draft.leases.keysOf(lease).some((key) => !rights.allows("write", key));
+  const isForbidden = type === "expireIfForbidden" && draft.leases.hasForbiddenKey(lease, rights);
   if (now >= lease.expiresAt || type === "expireNow" || isForbidden) return revoke(draft, lease);
-  scheduleExpiry(lease, invocation);
+  scheduleExpiry(draft, lease, invocation);
   return resultOf(lease, now);
 }
 
 /**
- * Schedules the next check of a lease's expiry. The store does not cancel checks, so the check of a
- * revoked lease counts against the limits until it runs. A long lease is therefore checked early, each time
- * its age has doubled.
+ * Schedules the next check of a lease's expiry. Below feature level 5 the store does not cancel checks, so the check of a
+ * revoked lease counts against the limits until it runs. A long lease is then checked early, each time its age has doubled.
  */
-function scheduleExpiry({ id, grantedAt, expiresAt }: Lease, invocation: Invocation): void {
+function scheduleExpiry(draft: StoreDraft, lease: Lease, invocation: Invocation): void {
+  const { id, grantedAt, expiresAt } = lease;
+  const canCancel = draft.rules.largeLeases && invocation.cancel !== undefined;
   const now = invocation.now();
-  const at = Math.min(expiresAt, now + Math.max(FIRST_CHECK_MILLIS, now - grantedAt));
-  invocation.schedule(at, encodeRequest({ type: "expire", lease: id }));
+  const at = canCancel ? expiresAt : Math.min(expiresAt, now + Math.max(FIRST_CHECK_MILLIS, now - grantedAt));
+  const check = invocation.schedule(at, encodeRequest({ type: "expire", lease: id }));
+  if (canCancel && typeof check === "number") draft.leases.save({ ...lease, check });
 }
 
 function resultOf({ id, ttlMillis, expiresAt }: Lease, now: number): LeaseResult {

@@ -9,6 +9,7 @@ import { WORK } from "../work.ts";
 import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
 import { ChangeHistory, type Retention } from "./change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
+import { CHOSEN_BASE } from "./lease-id.ts";
 import { Leases } from "./leases.ts";
 import { STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
@@ -87,7 +88,7 @@ export class StoreDraft {
     this.#invocation = invocation;
     this.#workBefore = this.#writes.work.units;
     this.#index = new OrderedKeys(this.#writes, RecordKind.IndexNode);
-    this.leases = new Leases(this.#writes, restoreMark);
+    this.leases = new Leases(this.#writes, invocation);
     this.#restoreMark = restoreMark;
     this.#expectedChanges = expectedChanges;
     const header = this.#writes.get(HEADER_KEY);
@@ -303,8 +304,10 @@ export class StoreDraft {
     );
     if (stored === null) this.#index.delete(key);
     else {
-      const etcdRevisions =
-        history && revisionsAfter(before?.etcdRevisions, history.revision, stored.revisions.lease);
+      const { lease } = stored.revisions;
+      let etcdRevisions = history && revisionsAfter(before?.etcdRevisions, history.revision, lease);
+      if (lease >= CHOSEN_BASE)
+        etcdRevisions &&= { ...etcdRevisions, chosenLease: this.leases.get(lease).chosen };
       this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions, etcdRevisions));
     }
     const type = stored === null ? EventType.Delete : EventType.Put;

@@ -1,6 +1,8 @@
 import { awaitTurn, type Listing, type LockEntry } from "@destiny/client/store/lock-queue";
 import { compareBytes, type Interval, NO_BYTES } from "@destiny/core/service/key-value/bytes";
 import { type EtcdRange, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
+import type { EtcdLeaseId } from "@destiny/core/service/key-value/lease-id";
+import type { Revisions } from "@destiny/core/service/key-value/results";
 import { ofType } from "../store/ask-store.ts";
 import { nextChange } from "../store/lock-route.ts";
 import { type Call, closingOf } from "./call.ts";
@@ -17,7 +19,7 @@ const OWN_LEASE_MILLIS = 60_000;
 interface Turn {
   readonly revision: number;
   readonly key: Uint8Array;
-  readonly lease: number;
+  readonly lease: EtcdLeaseId;
   readonly createRevision: number;
 }
 
@@ -54,7 +56,7 @@ export class Contenders {
     for (let at = await join(); at !== null; at = await join()) await this.awaitChange(key, at);
     try {
       const turn = await awaitTurn({
-        isOwn: (entry: LockEntry) => entry.key === name && [0, lease].includes(entry.lease),
+        isOwn: (entry: LockEntry) => entry.key === name && mayBelongTo(lease, entry),
         list: () => this.#list(),
         waitFor: (other, revision) => this.awaitChange(Buffer.from(other, "latin1"), revision),
       });
@@ -102,9 +104,9 @@ export class Contenders {
 
   /**
    * Creates a contender's key, or gives it the value. Returns null, or the revision at which another lease has the key, as the lease 10
-   * of a native lock has that of 16.
+   * of a native lock has that of the chosen id 16.
    */
-  async #join(keys: Interval, lease: number, value: Uint8Array | undefined): Promise<number | null> {
+  async #join(keys: Interval, lease: EtcdLeaseId, value: Uint8Array | undefined): Promise<number | null> {
     const put = {
       type: "put",
       key: keys.start,
@@ -119,7 +121,7 @@ export class Contenders {
       const { revision, answer } = await this.#store.ask(request, "transaction");
       const found = answer.succeeded ? undefined : ofType(answer.results[0], "range").entries[0];
       if (found === undefined) return null;
-      if (![0, lease].includes(found.revisions.lease)) return revision;
+      if (!mayBelongTo(lease, found.revisions)) return revision;
       if (compareBytes(found.value, put.value) === 0) return null;
       operand = found.revisions.modRevision;
     }
@@ -129,9 +131,10 @@ export class Contenders {
   async #list(): Promise<Listing> {
     const { revision, entries: found, next } = await this.#store.runAlone(listingOf(this.#queue, false));
     if (next !== null) throw etcdError("too large", "there are more contenders than fit into one result");
-    const entries = found
-      .map(keyValueOf)
-      .map((kv) => ({ ...kv, key: Buffer.from(kv.key).toString("latin1") }));
+    const entries = found.map((entry) => ({
+      ...entry.revisions,
+      key: Buffer.from(keyValueOf(entry).key).toString("latin1"),
+    }));
     return { revision, entries };
   }
 
@@ -144,6 +147,14 @@ export class Contenders {
 /** The store's interval that holds only this key. */
 export function intervalOfKey(key: Uint8Array): Interval {
   return intervalOfRange({ key, rangeEnd: null });
+}
+
+/** Whether a key has this lease or none. */
+function mayBelongTo(
+  id: EtcdLeaseId,
+  { lease, chosenLease }: Pick<Revisions, "lease" | "chosenLease">,
+): boolean {
+  return lease === 0 || (chosenLease ?? lease) === id;
 }
 
 function listingOf(keys: Interval, withValues: boolean): EtcdRange {

@@ -2,7 +2,7 @@ import type { EtcdStep } from "@destiny/core/service/key-value/etcd/requests";
 import type { Call } from "./call.ts";
 import { Contenders, intervalOfKey } from "./contenders.ts";
 import { GrpcError, Status } from "./errors.ts";
-import { type Header, type Int64, numberOf } from "./messages.ts";
+import { type Header, type Int64, leaseFieldOf, numberOf } from "./messages.ts";
 import { putOf } from "./store-steps.ts";
 import type { WatchSettings } from "./watch/watch-stream.ts";
 
@@ -39,7 +39,10 @@ export class ElectionService {
     const expired = new GrpcError(Status.Unknown, "election: session is expired");
     const contenders = new Contenders(this.#settings, name, call);
     const { revision, key, createRevision: rev, lease } = await contenders.contend(request, expired);
-    return { header: this.#settings.store.header(revision), leader: { name, key, rev, lease } };
+    return {
+      header: this.#settings.store.header(revision),
+      leader: { name, key, rev, lease: leaseFieldOf(lease) },
+    };
   }
 
   async proclaim(request: ResignRequest & { readonly value: Uint8Array }): Promise<object> {

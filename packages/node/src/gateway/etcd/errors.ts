@@ -40,6 +40,7 @@ const ETCD_ERRORS = {
   compacted: ["OutOfRange", "mvcc: required revision has been compacted"],
   "future revision": ["OutOfRange", "mvcc: required revision is a future revision"],
   "lease not found": ["NotFound", "requested lease not found"],
+  "lease exists": ["FailedPrecondition", "lease already exists"],
   "long lease": ["OutOfRange", "too large lease TTL"],
   denied: ["PermissionDenied", "permission denied"],
   "no token": ["InvalidArgument", "user name is empty"],

@@ -26,6 +26,8 @@ const TYPES: Readonly<Record<string, readonly [string, string]>> = {
   "Watch/Watch": ["WatchRequest", "WatchResponse"],
   "Lease/LeaseGrant": ["GrantRequest", "LeaseResponse"],
   "Lease/LeaseKeepAlive": ["LeaseRequest", "LeaseResponse"],
+  "Lease/LeaseTimeToLive": ["LeaseRequest", "LeaseResponse"],
+  "Lease/LeaseLeases": ["Empty", "LeasesResponse"],
   "Lock/Lock": ["LockRequest", "LockResponse"],
   "Lock/Unlock": ["UnlockRequest", "HeaderResponse"],
   "Cluster/MemberList": ["Empty", "MembersResponse"],
@@ -218,7 +220,6 @@ test("what the store cannot do is refused with a reason", async () => {
     "3 etcdserver: request is too large",
   );
   expect(await ask("KV/Txn", { success: Array(129).fill({ range: ALL }) })).toMatch(/too many operations/);
-  expect(await ask("Lease/LeaseGrant", { ttl: 5, id: 7 })).toMatch(/^12 .* chooses the id of a lease/);
   expect(await ask("Lease/LeaseGrant", { ttl: 31_536_001 })).toBe("11 etcdserver: too large lease TTL");
   for (let i = 0; i <= 1000; i += 1) store.apply(encodePut(`${i}`, b("")));
   expect(await ask("KV/DeleteRange", ALL)).toMatch(/too large: One operation may change 1000 keys/);
@@ -438,12 +439,36 @@ test("a quiet watch gets the revision if it has asked, and a watch whose events 
   await expect.poll(() => late.responses[1]).toMatchObject({ canceled: true, compactRevision: 2 });
 });
 
+test("at feature level 4, leases and their keys are listed, and a chosen id is refused", async () => {
+  await open();
+  store.featureLevel = 4;
+  expect(await ask("Lease/LeaseGrant", { ttl: 5, id: 7 })).toMatch(/^12 .* chooses the id of a lease/);
+  await ask("Lease/LeaseGrant", { ttl: 5 });
+  await ask("KV/Put", { ...PUT, lease: 1 });
+  expect(await ask("Lease/LeaseLeases", {})).toMatchObject({ leases: [{ id: 1 }] });
+  expect(await ask("Lease/LeaseTimeToLive", { id: 1, keys: true })).toMatchObject({ keys: [PUT.key] });
+  expect(await ask("Lease/LeaseTimeToLive", { id: -5, keys: true })).toMatchObject({ ttl: -1 });
+  expect(await ask("KV/Put", { ...PUT, lease: -5 })).toBe("5 etcdserver: requested lease not found");
+});
+
+test("the time to live of a lease joins the pages of its keys, and frees its place for the next call", async () => {
+  await open();
+  await ask("Lease/LeaseGrant", { ttl: 5, id: -5 });
+  const names = Array.from({ length: 200 }, (_, index) => `${100 + index}`.padEnd(1_000, "."));
+  for (const half of [names.slice(0, 100), names.slice(100)])
+    await ask("KV/Txn", { success: half.map((name) => ({ put: { key: b(name), lease: -5 } })) });
+  for (let count = 0; count < 6; count += 1) {
+    const { keys } = (await ask("Lease/LeaseTimeToLive", { id: -5, keys: true })) as { keys: Buffer[] };
+    expect(keys.map(String)).toEqual(names);
+  }
+});
+
 test("the service Lock admits contenders in their order, and drops those who have gone or lost their lease", async () => {
   await open();
   const count = (): Promise<unknown> => ask("KV/Range", { ...ALL, countOnly: true });
   const calls: Call[] = [];
   for (const [index, ttl] of [60, 60, 2, 60].entries()) {
-    await ask("Lease/LeaseGrant", { ttl });
+    await ask("Lease/LeaseGrant", { ttl, id: index + 1 });
     const call = new Call("Lock/Lock");
     call.stream.end(encode("Lock/Lock", { name: b("m"), lease: index + 1 }));
     calls.push(call);
@@ -457,15 +482,15 @@ test("the service Lock admits contenders in their order, and drops those who hav
   await ask("Lock/Unlock", { key: b("m/1") });
   await calls[3]?.status;
   expect(calls[3]?.responses).toMatchObject([{ key: b("m/4") }]);
-  expect(await ask("Lock/Lock", { name: b("n") })).toMatchObject({ key: b("n/5") });
+  expect(await ask("Lock/Lock", { name: b("n") })).toMatchObject({ key: b("n/a") });
   expect(await ask("Lock/Lock", { name: b("n"), lease: 99 })).toMatch(/lease not found/);
 });
 
-test.each([11, 16])(
+test.each([11, 16, -5])(
   "the service Lock with the lease %i and POST /locks with the lease 10 exclude each other",
   async (lease) => {
     await open();
-    for (let count = 0; count < 16; count += 1) await ask("Lease/LeaseGrant", { ttl: 60 });
+    for (const id of [0, lease === 11 ? 0 : lease]) await ask("Lease/LeaseGrant", { ttl: 60, id });
     const key = b(`m/${lease.toString(16)}`);
     const waits = vi.spyOn(bed.context.backend.events, "read");
     await ask("Lock/Lock", { name: b("m"), lease });

@@ -3,12 +3,12 @@ import type { BranchResult, KeysResult } from "@destiny/core/service/key-value/e
 import { AddressShares } from "../http/address-shares.ts";
 import type { Call } from "./call.ts";
 import type { EtcdStore } from "./etcd-store.ts";
+import { requestAbout } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import {
   type DeleteRequest,
   type Int64,
   keyValueOf,
-  leaseIdOf,
   numberOf,
   type PutRequest,
   type RangeRequest,
@@ -44,14 +44,11 @@ export class KvService {
   async put(put: PutRequest): Promise<object> {
     // Outside a transaction, etcd reports a missing lease before a missing key.
     if (put.ignoreValue && numberOf(put.lease) !== 0) {
-      await this.#store.ask(
-        { type: "lease", request: { type: "timeToLive", lease: leaseIdOf(put.lease) } },
-        "lease",
-      );
+      await this.#store.ask(requestAbout(put.lease, "timeToLive"), "lease");
     }
     const step = putOf(put);
     const { key, value, lease, withPrevious } = step;
-    if (value !== null && lease !== null && !withPrevious)
+    if (value !== null && typeof lease === "number" && !withPrevious)
       return { header: this.#store.header(await this.#puts.put({ key, value, lease })) };
     const result = await this.#store.runAlone(step);
     return writeResponseOf(result, this.#store.header(result.revision));

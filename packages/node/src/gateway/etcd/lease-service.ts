@@ -1,49 +1,62 @@
-import type { LeaseRequest as StoreLeaseRequest } from "@destiny/core/service/key-value/etcd/requests";
+import { NO_BYTES } from "@destiny/core/service/key-value/bytes";
+import { type EtcdRequest, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
 import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
+import type { LeaseKeys } from "@destiny/core/service/key-value/leases";
 import { STORE_LIMITS } from "@destiny/core/service/key-value/limits";
 import type { LeaseResult } from "@destiny/core/service/key-value/results";
+import { AddressShares } from "../http/address-shares.ts";
 import { ofType } from "../store/ask-store.ts";
+import type { Call } from "./call.ts";
 import { etcdError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { CallStream } from "./grpc/grpc-server.ts";
-import { type Header, type Int64, type LeaseRequest, leaseIdOf, numberOf } from "./messages.ts";
+import { type Header, type Int64, type LeaseRequest, leaseFieldOf, leaseIdOf, numberOf } from "./messages.ts";
 
 /** With its default settings, etcd raises a shorter time to live to this one. */
 const TTL_SECONDS_MIN = 2;
 /** The most renewals of one stream that are under way. The stream's further requests wait. */
 const RENEWALS_MAX = 128;
+/** The most lists of several pages that one address reads at a time. */
+const LONG_LISTS_MAX = 4;
 
 /** The methods of etcd's service `Lease`. */
 export class LeaseService {
   readonly #store: EtcdStore;
+  readonly #longLists = new AddressShares(LONG_LISTS_MAX);
 
   constructor(store: EtcdStore) {
     this.#store = store;
   }
 
   async grant(request: { readonly ttl: Int64; readonly id: Int64 }): Promise<object> {
-    if (numberOf(request.id) !== 0) throw etcdError("not capable", "the store chooses the id of a lease");
     const ttl = Math.max(TTL_SECONDS_MIN, numberOf(request.ttl));
     if (ttl * 1_000 > STORE_LIMITS.ttlMillisMax) throw etcdError("long lease");
-    const { header, lease } = await this.#ask({ type: "grant", ttlMillis: ttl * 1_000 });
-    return { header, id: lease.lease, ttl };
+    const grant = { type: "lease", request: { type: "grant", ttlMillis: ttl * 1_000 } } as const;
+    const chosen = leaseIdOf(request.id);
+    const { header, lease } = await this.#ask(chosen === 0 ? grant : { ...grant, chosen });
+    return { header, id: chosen === 0 ? lease.lease : request.id, ttl };
   }
 
   async revoke({ id }: LeaseRequest): Promise<object> {
-    const request = { type: "revoke", lease: leaseIdOf(id) } as const;
-    return {
-      header: this.#store.header((await this.#store.ask({ type: "lease", request }, "lease")).revision),
-    };
+    const { revision } = await this.#store.ask(requestAbout(id, "revoke"), "lease");
+    return { header: this.#store.header(revision) };
   }
 
-  async timeToLive({ id, keys }: LeaseRequest): Promise<object> {
+  async timeToLive({ id, keys }: LeaseRequest, call: Call): Promise<object> {
+    // The keys come first, so that the time is recent, and a lease that ends between two pages is reported as ended.
+    const paged = keys
+      ? await this.#keysOf(id, call).catch(nullAt(Status.NotFound, Status.Unimplemented))
+      : [];
     const { header, lease } = await this.#askUnlessEnded("timeToLive", id);
     if (lease === null) return { header, id, ttl: -1 };
     const [ttl, grantedTtl] = [seconds(lease.remainingMillis), seconds(lease.ttlMillis)];
-    return { header, id, ttl, grantedTtl, keys: keys ? lease.keys.map(fromStoredKey) : [] };
+    return { header, id, ttl, grantedTtl, keys: (paged ?? lease.keys).map(fromStoredKey) };
   }
 
-  async leases(): Promise<object> {
+  async leases(_: unknown, call: Call): Promise<object> {
+    const paged = await this.#pagedLeases(call).catch(nullAt(Status.Unimplemented));
+    if (paged !== null) return paged;
+    // Feature level 4 has no pages.
     const { revision, answer } = await this.#store.ask({ type: "leases" }, "leases");
     return { header: this.#store.header(revision), leases: answer.leases.map((id) => ({ id })) };
   }
@@ -64,8 +77,40 @@ export class LeaseService {
     await underWay.at(-1);
   }
 
-  async #ask(request: StoreLeaseRequest): Promise<{ header: Header; lease: LeaseResult }> {
-    const { revision, answer } = await this.#store.ask({ type: "lease", request }, "lease");
+  async #pagedLeases(call: Call): Promise<object> {
+    const leases: object[] = [];
+    for (let from = 0; ; ) {
+      const { revision, answer } = await this.#store.ask({ type: "leasePage", from }, "leasePage");
+      for (const id of answer.leases) leases.push({ id: leaseFieldOf(id) });
+      if (answer.next === 0) return { header: this.#store.header(revision), leases };
+      this.#continueList(call, from === 0);
+      from = answer.next;
+    }
+  }
+
+  async #keysOf(id: Int64, call: Call): Promise<Uint8Array[]> {
+    const keys: Uint8Array[] = [];
+    const lease = leaseIdOf(id);
+    for (let from = NO_BYTES; ; ) {
+      const page: LeaseKeys = (await this.#store.ask({ type: "leaseKeys", lease, from }, "leaseKeys")).answer;
+      keys.push(...page.keys);
+      if (page.next === null) return keys;
+      this.#continueList(call, from === NO_BYTES);
+      from = page.next;
+    }
+  }
+
+  /** Called before each further page. A list of several pages takes a place until its call ends, because it is held in memory. */
+  #continueList(call: Call, isSecondPage: boolean): void {
+    if (call.isOver) throw etcdError("stopped");
+    if (!isSecondPage) return;
+    if (!this.#longLists.hasRoom(call.address))
+      throw etcdError("busy", "this address has reached its share of long lists of leases or their keys");
+    call.onClose(this.#longLists.take(call.address));
+  }
+
+  async #ask(request: EtcdRequest): Promise<{ header: Header; lease: LeaseResult }> {
+    const { revision, answer } = await this.#store.ask(request, "lease");
     return { header: this.#store.header(revision), lease: ofType(answer.result, "lease") };
   }
 
@@ -75,12 +120,27 @@ export class LeaseService {
     id: Int64,
   ): Promise<{ header: Header; lease: LeaseResult | null }> {
     try {
-      return await this.#ask({ type, lease: leaseIdOf(id) });
+      return await this.#ask(requestAbout(id, type));
     } catch (error) {
       if (grpcErrorOf(error)?.status !== Status.NotFound) throw error;
       return { header: this.#store.header(await this.#store.revision()), lease: null };
     }
   }
+}
+
+/** A request about an existing lease. No lease has the id 0, or `NUMBER_MAX`, which the store can encode. */
+export function requestAbout(lease: Int64, type: "keepAlive" | "revoke" | "timeToLive"): EtcdRequest {
+  const id = leaseIdOf(lease);
+  if (typeof id === "number") return { type: "lease", request: { type, lease: id || NUMBER_MAX } };
+  return { type: "lease", request: { type, lease: NUMBER_MAX }, chosen: id };
+}
+
+/** A handler that turns the errors with these statuses into null. */
+function nullAt(...statuses: number[]): (error: unknown) => null {
+  return (error) => {
+    if (statuses.includes(grpcErrorOf(error)?.status ?? 0)) return null;
+    throw error;
+  };
 }
 
 function seconds(millis: number): number {

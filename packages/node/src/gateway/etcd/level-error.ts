@@ -17,15 +17,23 @@ export function isUnknownRequest(error: unknown): boolean {
 }
 
 function errorsAtLevel4(part: EtcdRequest | EtcdStep): GrpcError[] {
+  if (part.type === "lease" && part.chosen !== undefined)
+    return [part.request.type === "grant" ? chosenIdError() : etcdError("lease not found")];
+  if (part.type === "put" && typeof part.lease === "bigint") return [etcdError("lease not found")];
   if (part.type === "put") return errorsOfPut(part);
   if (part.type === "puts") return part.puts.flatMap(errorsOfPut);
   if (part.type !== "transaction") return [];
   if (part.compare.some((each) => each.target === "value" && each.operand.length > VALUE_BYTES_MAX))
     return [etcdError("too large")];
+  if (part.compare.some(({ operand }) => typeof operand === "bigint")) return [chosenIdError()];
   return [...part.success, ...part.failure].flatMap(errorsAtLevel4);
 }
 
 function errorsOfPut({ key, value }: { key: Uint8Array; value: Uint8Array | null }): GrpcError[] {
   if (!isUtf8(key)) return [etcdError("not capable", "a key must be text in UTF-8")];
   return key.length + (value?.length ?? 0) > ETCD_LIMITS.entryBytesMax ? [etcdError("too large")] : [];
+}
+
+function chosenIdError(): GrpcError {
+  return etcdError("not capable", "below feature level 5, the store chooses the id of a lease");
 }

@@ -1,6 +1,7 @@
 // The types of the messages in schema.ts. In a decoded request, a field that was not sent has its default.
 import { NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
 import { fromStoredKey } from "@destiny/core/service/key-value/etcd/stored-key";
+import { type EtcdLeaseId, etcdLeaseIdOf } from "@destiny/core/service/key-value/lease-id";
 import type { Listed, Revisions } from "@destiny/core/service/key-value/results";
 
 /** A decoded integer of 64 bits. A response may contain the object, which keeps all bits. */
@@ -16,7 +17,8 @@ export interface Header {
   readonly raftTerm: number;
 }
 
-export interface KeyValue extends Revisions {
+export interface KeyValue extends Omit<Revisions, "lease" | "chosenLease"> {
+  readonly lease: number | string;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
@@ -107,12 +109,19 @@ export function numberOf(integer: Int64): number {
   return Math.max(-1, Math.min(integer.toNumber(), NUMBER_MAX));
 }
 
-/** The store's id of a lease. An id that the store cannot have becomes one that no lease has. */
-export function leaseIdOf(id: Int64): number {
-  return numberOf(id) > 0 ? numberOf(id) : NUMBER_MAX;
+/** A lease's id with all its bits. */
+export function leaseIdOf(id: Int64): EtcdLeaseId {
+  return etcdLeaseIdOf(BigInt(id.toString()));
+}
+
+/** A lease's id for a response. The encoders take a large integer as decimal text. */
+export function leaseFieldOf(id: EtcdLeaseId): number | string {
+  return typeof id === "number" ? id : String(id);
 }
 
 /** An entry of the store, with the client's form of its key. */
 export function keyValueOf({ key, value, revisions }: Listed): KeyValue {
-  return { key: fromStoredKey(key), value, ...revisions };
+  const { createRevision, modRevision, version, chosenLease } = revisions;
+  const lease = chosenLease === undefined ? revisions.lease : leaseFieldOf(chosenLease);
+  return { key: fromStoredKey(key), value, createRevision, modRevision, version, lease };
 }

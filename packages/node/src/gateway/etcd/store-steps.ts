@@ -138,6 +138,7 @@ function comparisonOf(compare: Compare): EtcdComparison {
   if (operator === undefined || target === undefined) {
     throw new GrpcError(Status.InvalidArgument, "a comparison has an unknown result or target");
   }
+  if (target === "lease") return { keys, operator, target, operand: leaseIdOf(compare.lease) };
   if (target !== "value") return { keys, operator, target, operand: numberOf(compare[target]) };
   if (compare.value.length > LARGE_VALUE_BYTES_MAX) throw etcdError("too large");
   return { keys, operator, target, operand: bytesOf(compare.value) };

@@ -30,7 +30,8 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
     monotonicClock: () => performance.now(),
     onTimeStatus: (status) => logTimeStatus(log, status),
     onLeasesExtended: (millis) => {
-      const advice = "if no quorum was lost, look for overload, wrong clocks or a primary that delays requests";
+      const advice =
+        "if no quorum was lost, look for overload, wrong clocks or a primary that delays requests";
       log("warn", "leases were extended after an outage", { seconds: Math.round(millis / 1_000), advice });
     },
     onClocksDisagree: (readings) => {

@@ -3,6 +3,7 @@ import { LIMITS } from "../../../wire/limits.ts";
 import { contains, joinBytes, NO_BYTES } from "../bytes.ts";
 import type { ChangeHistory } from "../change-history.ts";
 import { type PastChange, REPLACED_BYTES, type Replaced } from "../history-records.ts";
+import { CHOSEN_ID_BYTES } from "../lease-id.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { endOfRevision, pastKeyOf, rewound } from "../past-keys.ts";
 import { nameOf } from "../pending-writes.ts";
@@ -159,7 +160,11 @@ function successorsOf(changes: readonly PastChange[]): Map<number, PastChange> {
 }
 
 function previousBytesOf({ before }: Replaced, withValues: boolean): number {
-  return withValues && before !== null ? before.value.length : 0;
+  if (before === null) return 0;
+  return (
+    (withValues ? before.value.length : 0) +
+    (before.revisions.chosenLease === undefined ? 0 : CHOSEN_ID_BYTES)
+  );
 }
 
 function withoutValue({ number, revision, before }: Replaced): Replaced {

@@ -3,6 +3,7 @@ import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { checkUtf8 } from "../../../wire/utf8.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { type Interval, readChoice } from "../bytes.ts";
+import { type EtcdLeaseId, readChosenId, writeChosenId } from "../lease-id.ts";
 import { ETCD_LIMITS, KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX, VALUE_BYTES_MAX } from "../limits.ts";
 import {
   decodeRequest,
@@ -27,9 +28,14 @@ const REQUESTS = [
   "size",
   "feed",
   "page",
+  "chosenLease",
+  "leasePage",
+  "leaseKeys",
 ] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
+/** From feature level 5, this value in place of a comparison's target or of a put's flag says that a lease's id of 64 bits follows. */
+const WIDE_LEASE = 255;
 /** An interval's end has one byte more than the longest key, if the interval holds only that key. */
 const BOUND_BYTES_MAX = KEY_BYTES_MAX + 1;
 /** The size of an encoded {@link BlindPut} without its key and value. */
@@ -41,7 +47,8 @@ export const NUMBER_MAX: number = 2 ** 48 - 2;
 /** A condition on all keys of an interval. A numeric operand may be -1, which stands for every negative number. */
 export type EtcdComparison = { readonly keys: Interval; readonly operator: Operator } & (
   | { readonly target: "value"; readonly operand: Uint8Array }
-  | { readonly target: Exclude<(typeof TARGETS)[number], "value">; readonly operand: number }
+  | { readonly target: Exclude<(typeof TARGETS)[number], "value" | "lease">; readonly operand: number }
+  | { readonly target: "lease"; readonly operand: EtcdLeaseId }
 );
 
 /** Counts the keys of an interval, and lists the first `take` keys in ascending order. */
@@ -60,7 +67,7 @@ export interface EtcdPut {
   /** Null to keep the key's value. */
   readonly value: Uint8Array | null;
   /** 0 for no lease; null to keep the key's lease. */
-  readonly lease: number | null;
+  readonly lease: EtcdLeaseId | null;
   readonly withPrevious: boolean;
 }
 
@@ -95,8 +102,13 @@ export type EtcdRequest =
   | EtcdTransaction
   /** Executes each put at a revision of its own, the last at the result's revision. If one put is refused, none executes. */
   | { readonly type: "puts"; readonly puts: readonly BlindPut[] }
-  | { readonly type: "lease"; readonly request: LeaseRequest }
+  /** From feature level 5, `chosen` is the id of a new lease, or takes the place of the request's id. */
+  | { readonly type: "lease"; readonly request: LeaseRequest; readonly chosen?: EtcdLeaseId }
+  /** Lists the leases if they fit into one page. */
   | { readonly type: "leases" }
+  /** From feature level 5: a page of the leases, or of one lease's keys. `from` is 0 or empty, or the `next` of a page. */
+  | { readonly type: "leasePage"; readonly from: number }
+  | { readonly type: "leaseKeys"; readonly lease: EtcdLeaseId; readonly from: Uint8Array }
   /** Asks for the size of the state. From feature level 5 on. */
   | { readonly type: "size" }
   | { readonly type: "compact"; readonly revision: number }
@@ -134,10 +146,16 @@ export function isEtcdQuery(request: EtcdRequest): boolean {
 
 /** Encodes a request. The caller must keep the limits, as the store takes a request above them as malformed. */
 export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
-  const out = Writer.pooled(1024).u8(ETCD_TAG).u8(REQUESTS.indexOf(request.type));
+  const chosen = request.type === "lease" ? request.chosen : undefined;
+  const out = Writer.pooled(1024)
+    .u8(ETCD_TAG)
+    .u8(REQUESTS.indexOf(chosen === undefined ? request.type : "chosenLease"));
+  if (chosen !== undefined) writeChosenId(out, chosen);
   if (request.type === "transaction") writeTransaction(out, request);
   else if (request.type === "puts") writePuts(out, request.puts);
   else if (request.type === "lease") out.raw(encodeRequest(request.request));
+  else if (request.type === "leasePage") out.u48(request.from);
+  else if (request.type === "leaseKeys") writeChosenId(out, request.lease).bytes(request.from);
   else if (request.type === "compact") out.u48(request.revision);
   else if (request.type === "locate") writeInterval(out, request.keys).u48(request.revision);
   else if (request.type === "page") writeStep(out, { ...request, type: "range" });
@@ -160,9 +178,10 @@ export function decodeEtcdRequest(
 function writeTransaction(out: Writer, { compare, success, failure }: EtcdTransaction): void {
   out.u32(compare.length);
   for (const { keys, operator, target, operand } of compare) {
-    writeInterval(out, keys).u8(OPERATORS.indexOf(operator)).u8(TARGETS.indexOf(target));
-    if (typeof operand === "number") out.u48(operand + 1);
-    else out.bytes(operand);
+    writeInterval(out, keys).u8(OPERATORS.indexOf(operator));
+    if (typeof operand === "bigint") writeChosenId(out.u8(WIDE_LEASE), operand);
+    else if (typeof operand === "number") out.u8(TARGETS.indexOf(target)).u48(operand + 1);
+    else out.u8(TARGETS.indexOf(target)).bytes(operand);
   }
   for (const steps of [success, failure]) {
     out.u32(steps.length);
@@ -182,11 +201,10 @@ function writeStep(out: Writer, step: EtcdStep): void {
   else if (step.type === "range") {
     writeInterval(out, step.keys).u48(step.revision).u48(step.take).u8(Number(step.withValues));
   } else {
-    out
-      .bytes(step.key)
-      .u8(Number(step.withPrevious))
-      .u8(Number(step.lease !== null));
-    if (step.lease !== null) out.u48(step.lease);
+    out.bytes(step.key).u8(Number(step.withPrevious));
+    if (typeof step.lease === "bigint") writeChosenId(out.u8(WIDE_LEASE), step.lease);
+    else if (step.lease === null) out.u8(0);
+    else out.u8(1).u48(step.lease);
     out.u8(Number(step.value !== null));
     if (step.value !== null) out.bytes(step.value);
   }
@@ -207,12 +225,15 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
       const length = input.count(ETCD_LIMITS.putsMax, BLIND_PUT_BYTES);
       return { type, puts: Array.from({ length }, () => readBlindPut(input, rules)) };
     }
-    case "lease": {
-      const request = decodeRequest(input.raw(input.remaining));
-      if (request.type === "transaction" || isLeaseCheck(request))
-        throw new DecodeError("an unknown operation");
-      return { type, request };
-    }
+    case "lease":
+      return { type, request: readLeaseRequest(input) };
+    case "chosenLease":
+    case "leasePage":
+    case "leaseKeys":
+      if (!rules.largeLeases) throw new DecodeError("an unknown operation");
+      if (type === "leasePage") return { type, from: input.u48() };
+      if (type === "leaseKeys") return { type, lease: readChosenId(input), from: input.bytes(KEY_BYTES_MAX) };
+      return { type: "lease", chosen: readLeaseId(input), request: readLeaseRequest(input) };
     case "size":
     case "leases":
       return { type };
@@ -232,6 +253,18 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
     case "changes":
       return { type, keys: readInterval(input), after: input.u48(), withValues: input.flag() };
   }
+}
+
+function readLeaseRequest(input: Reader): LeaseRequest {
+  const request = decodeRequest(input.raw(input.remaining));
+  if (request.type === "transaction" || isLeaseCheck(request)) throw new DecodeError("an unknown operation");
+  return request;
+}
+
+function readLeaseId(input: Reader): EtcdLeaseId {
+  const id = readChosenId(input);
+  if (id === 0) throw new DecodeError("a lease with the id 0");
+  return id;
 }
 
 function readTransaction(
@@ -261,11 +294,11 @@ function readTransaction(
 }
 
 function readComparison(input: Reader, rules: Rules): EtcdComparison {
-  const [keys, operator, target] = [
-    readInterval(input),
-    readChoice(input, OPERATORS),
-    readChoice(input, TARGETS),
-  ];
+  const [keys, operator, choice] = [readInterval(input), readChoice(input, OPERATORS), input.u8()];
+  if (choice === WIDE_LEASE && rules.largeLeases)
+    return { keys, operator, target: "lease", operand: readChosenId(input) };
+  const target = TARGETS[choice];
+  if (target === undefined) throw new DecodeError("an unknown operation");
   if (target === "value")
     return {
       keys,
@@ -281,11 +314,18 @@ function readPut(input: Reader, rules: Rules): EtcdPut {
   if (rules.binaryKeys) checkStoredKey(key);
   else checkUtf8(key);
   const withPrevious = input.flag();
-  const lease = input.flag() ? input.u48() : null;
+  const lease = readLeaseOfPut(input, rules);
   const value = input.flag()
     ? input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : ETCD_LIMITS.entryBytesMax - key.length)
     : null;
   return { type: "put", key, value, lease, withPrevious };
+}
+
+function readLeaseOfPut(input: Reader, rules: Rules): EtcdLeaseId | null {
+  const form = input.u8();
+  if (form === WIDE_LEASE && rules.largeLeases) return readLeaseId(input);
+  if (form > 1) throw new DecodeError("an unknown operation");
+  return form === 1 ? input.u48() : null;
 }
 
 function readBlindPut(input: Reader, rules: Rules): BlindPut {

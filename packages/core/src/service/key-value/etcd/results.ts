@@ -3,6 +3,8 @@ import { Writer } from "../../../wire/writer.ts";
 import type { StateSize } from "../../invocation.ts";
 import { readChoice, readList } from "../bytes.ts";
 import { type Replaced, readReplaced, writeReplaced } from "../history-records.ts";
+import { readChosenId, writeChosenId } from "../lease-id.ts";
+import type { LeaseKeys, LeasePage } from "../leases.ts";
 import { KEY_BYTES_MAX, LARGE_VALUE_BYTES_MAX } from "../limits.ts";
 import {
   decodeResult,
@@ -28,9 +30,11 @@ const RESULTS = [
   "indexing",
   "size",
   "feed",
+  "leasePage",
+  "leaseKeys",
 ] as const;
 const STEP_RESULTS = ["range", "put", "delete", "transaction"] as const;
-const FAILURES = ["compacted", "future revision", "key not found"] as const;
+const FAILURES = ["compacted", "future revision", "key not found", "lease exists"] as const;
 
 /** The errors of etcd that depend on the data. A request that fails with one changes no key. */
 export type EtcdFailure = (typeof FAILURES)[number];
@@ -68,6 +72,8 @@ export type EtcdAnswer =
   | BranchResult
   | { readonly type: "lease"; readonly result: StoreResult }
   | { readonly type: "leases"; readonly leases: readonly number[] }
+  | ({ readonly type: "leasePage" } & LeasePage)
+  | ({ readonly type: "leaseKeys" } & LeaseKeys)
   | { readonly type: "size"; readonly size: StateSize }
   | { readonly type: "done" | "indexing" }
   | { readonly type: "located"; readonly after: number; readonly compacted: number }
@@ -98,6 +104,9 @@ export function encodeEtcdResult({ revision, answer }: EtcdResult): Uint8Array {
   if (answer.type === "transaction") writeBranch(out, answer);
   else if (answer.type === "lease") out.raw(encodeResult(answer.result));
   else if (answer.type === "leases") writeList(out, answer.leases, (id) => out.u48(id));
+  else if (answer.type === "leasePage")
+    writeList(out.u48(answer.next), answer.leases, (id) => writeChosenId(out, id));
+  else if (answer.type === "leaseKeys") writeLeaseKeys(out, answer);
   else if (answer.type === "size") writeSize(out, answer.size);
   else if (answer.type === "located") out.u48(answer.after).u48(answer.compacted);
   else if (answer.type === "failed") out.u8(FAILURES.indexOf(answer.failure)).u48(answer.compacted);
@@ -136,6 +145,12 @@ function readAnswer(input: Reader): EtcdAnswer {
       return { type, result: decodeResult(input.raw(input.remaining)) };
     case "leases":
       return { type, leases: readList(input, () => input.u48()) };
+    case "leasePage":
+      return { type, next: input.u48(), leases: readList(input, readChosenId) };
+    case "leaseKeys": {
+      const readKey = (): Uint8Array => input.bytes(KEY_BYTES_MAX);
+      return { type, keys: readList(input, readKey), next: input.flag() ? readKey() : null };
+    }
     case "size":
       return { type, size: readSize(input) };
     case "located":
@@ -178,6 +193,12 @@ function readWhole(input: Reader): WholeChange {
       ? { revisions: readRevisions(input), value: input.bytes(LARGE_VALUE_BYTES_MAX) }
       : null,
   };
+}
+
+function writeLeaseKeys(out: Writer, { keys, next }: LeaseKeys): void {
+  writeList(out, keys, (key) => out.bytes(key));
+  out.u8(Number(next !== null));
+  if (next !== null) out.bytes(next);
 }
 
 function writeSize(out: Writer, { storedBytes, countedBytes, quotaBytes, diskRoomBytes }: StateSize): void {

@@ -43,6 +43,8 @@ const changes = (after: number): EtcdRequest => ({
   withValues: true,
 });
 const GRANT: EtcdRequest = { type: "lease", request: { type: "grant", ttlMillis: 1000 } };
+/** The id that the first grant assigns. */
+const LEASE = 10;
 
 function ask(store: StoreInMemory, request: EtcdRequest, caller?: string): EtcdResult {
   return decodeEtcdResult(store.apply(encodeEtcdRequest(request), caller));
@@ -84,7 +86,7 @@ test("access rules cover every branch, comparisons, watches, compaction and the 
     { clients: [BOB], read: [], write: [""] },
   ]);
   ask(store, GRANT, BOB);
-  ask(store, steps(put("ann/leased", VALUE, 1)), BOB);
+  ask(store, steps(put("ann/leased", VALUE, LEASE)), BOB);
   ask(store, steps(put("ann/1"), range("public/")), ANN);
   const before = store.dump();
   const forbidden: EtcdRequest[] = [
@@ -94,9 +96,9 @@ test("access rules cover every branch, comparisons, watches, compaction and the 
     steps({ type: "delete", keys: prefix("public/"), withPrevious: false }),
     { ...steps(), failure: [steps(range("bob/"))] },
     { ...steps(), compare: [{ keys: prefix("bob/"), target: "version", operator: "=", operand: 0 }] },
-    steps(put("ann/1", VALUE, 1)),
+    steps(put("ann/1", VALUE, LEASE)),
     steps(put("ann/leased", VALUE, null)),
-    { type: "lease", request: { type: "revoke", lease: 1 } },
+    { type: "lease", request: { type: "revoke", lease: LEASE } },
     { type: "compact", revision: 2 },
     { type: "locate", keys: prefix(""), revision: 0 },
     changes(1),
@@ -120,8 +122,8 @@ test("a request that is cut short or above a limit, a write as a query and an ex
     steps(...Array.from({ length: ETCD_LIMITS.partsMax + 1 }, () => steps())),
     steps(put("a", new Uint8Array(LARGE_VALUE_BYTES_MAX + 1))),
     steps({ type: "put", key: Uint8Array.of(0xff, 0), value: VALUE, lease: 0, withPrevious: false }),
-    { type: "lease", request: { type: "expire", lease: 1 } },
-    { type: "lease", request: { type: "expireNow", lease: 1 } },
+    { type: "lease", request: { type: "expire", lease: LEASE } },
+    { type: "lease", request: { type: "expireNow", lease: LEASE } },
   ];
   const cut = Array.from(write, (_, length) => write.subarray(0, length));
   for (const bytes of [...cut, ...requests.map(encodeEtcdRequest)]) {
@@ -207,14 +209,14 @@ test("a batch of puts leaves the same keys, history and events as single puts, a
     const puts = Array.from({ length }, (_, i) => ({
       key: encodeUtf8(`${i < 18 ? i : random.below(90)}`),
       value: new Uint8Array(random.below(random.chance(0.1) ? 5000 : 200)).fill(i),
-      lease: random.below(2),
+      lease: LEASE * random.below(2),
     }));
     for (const each of puts) ask(single, steps({ type: "put", ...each, withPrevious: false }));
     const { revision } = ask(single, steps());
     expect(ask(batched, { type: "puts", puts })).toEqual({ revision, answer: { type: "done" } });
   }
   const questions: EtcdRequest[] = [
-    { type: "lease", request: { type: "timeToLive", lease: 1 } },
+    { type: "lease", request: { type: "timeToLive", lease: LEASE } },
     ...single.events.map((_, after) => changes(after + 1)),
     ...single.events.map((_, revision) => steps(range("2", revision))),
   ];
@@ -240,7 +242,7 @@ test("a batch with one put that is refused or malformed changes nothing", () => 
         ANN,
       );
   expect(batchWith({ key: encodeUtf8("b") })).toThrow(/ACCESS_DENIED/);
-  expect(batchWith({ lease: 1 })).toThrow(/ACCESS_DENIED/);
+  expect(batchWith({ lease: LEASE })).toThrow(/ACCESS_DENIED/);
   expect(batchWith({ lease: 2 })).toThrow(/LEASE_NOT_FOUND/);
   expect(batchWith({ key: Uint8Array.of(0xff, 0) })).toThrow(MalformedOperation);
   expect(batchWith({ value: new Uint8Array(LARGE_VALUE_BYTES_MAX + 1) })).toThrow(MalformedOperation);
@@ -289,12 +291,12 @@ test("a deletion of 129 large values is refused, and a lease takes only the 128 
   const putUnder = (lease: number, key: string) =>
     ask(store, { type: "puts", puts: [{ key: encodeUtf8(key), value, lease }] });
   ask(store, { type: "lease", request: { type: "grant", ttlMillis: 60_000 } });
-  for (let index = 0; index < 128; index += 1) putUnder(1, `k${index}`);
-  expect(() => putUnder(1, "last")).toThrow(/LIMIT_EXCEEDED.*a lease with fewer keys/);
+  for (let index = 0; index < 128; index += 1) putUnder(LEASE, `k${index}`);
+  expect(() => putUnder(LEASE, "last")).toThrow(/LIMIT_EXCEEDED.*a lease with fewer keys/);
   putUnder(0, "last");
 
   const deleteAll = () => ask(store, steps({ type: "delete", keys: prefix(""), withPrevious: false }));
   expect(deleteAll).toThrow(/LIMIT_EXCEEDED.*delete in parts/);
-  ask(store, { type: "lease", request: { type: "revoke", lease: 1 } });
+  ask(store, { type: "lease", request: { type: "revoke", lease: LEASE } });
   expect(deleteAll().answer).toMatchObject({ results: [{ count: 1 }] });
 });

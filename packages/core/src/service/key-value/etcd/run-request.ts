@@ -5,9 +5,10 @@ import type { Rights } from "../access.ts";
 import { intervalOfPrefix, NO_BYTES } from "../bytes.ts";
 import type { ChangeHistory } from "../change-history.ts";
 import { checkTransaction } from "../evaluator.ts";
-import { atomically, type RequestContext, runOnDraft } from "../run-request.ts";
+import { atomically, type RequestContext } from "../run-request.ts";
 import type { StoreDraft } from "../store-draft.ts";
 import { locate, readChanges } from "./history-requests.ts";
+import { runLeaseRequest } from "./lease-requests.ts";
 import { type BlindPut, type EtcdRequest, isEtcdQuery } from "./requests.ts";
 import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.ts";
 import { EtcdTransactionRun } from "./run-transaction.ts";
@@ -62,15 +63,13 @@ function run(
       return new EtcdTransactionRun(draft, history, request).run(context.caller);
     case "puts":
       return putEach(draft, request.puts, context);
-    case "lease": {
-      const result = runOnDraft(draft, request.request, context);
-      if (request.request.type === "grant" && result.type === "lease") draft.leases.addToList(result.lease);
-      return { type: "lease", result };
-    }
+    case "lease":
+    case "leases":
+    case "leasePage":
+    case "leaseKeys":
+      return runLeaseRequest(draft, request, context);
     case "size":
       return measure(context);
-    case "leases":
-      return { type: "leases", leases: draft.leases.listed() };
     case "compact":
       if (request.revision <= history.compacted) return "compacted";
       if (request.revision > history.revision) return "future revision";
@@ -97,9 +96,9 @@ function measure({ invocation }: RequestContext): EtcdAnswer {
 
 function putEach(draft: StoreDraft, puts: readonly BlindPut[], { caller }: RequestContext): EtcdAnswer {
   for (const { key, value, lease } of puts) {
-    if (lease !== 0) draft.leases.get(lease, caller);
+    const id = lease === 0 ? 0 : draft.leases.get(draft.leases.resolve(lease), caller).id;
     draft.beginRevision();
-    draft.put(key, value, lease);
+    draft.put(key, value, id);
   }
   return { type: "done" };
 }

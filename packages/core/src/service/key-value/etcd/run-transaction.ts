@@ -45,7 +45,7 @@ export class EtcdTransactionRun {
       if (step.type !== "put") continue;
       this.#draft.checkWork();
       if (keepsPart(step) && this.#draft.value(step.key) === undefined) return "key not found";
-      const lease = step.lease ?? this.#draft.get(step.key)?.revisions.lease ?? 0;
+      const lease = this.#leaseOf(step) ?? this.#draft.get(step.key)?.revisions.lease ?? 0;
       if (lease !== 0) this.#draft.leases.get(lease, caller);
     }
     return null;
@@ -73,7 +73,7 @@ export class EtcdTransactionRun {
   }
 
   #put(step: EtcdPut): KeysResult {
-    const { key, value, lease, withPrevious } = step;
+    const { key, value, withPrevious } = step;
     const before = withPrevious || keepsPart(step) ? this.#draft.get(key) : null;
     if (before === null && keepsPart(step)) {
       throw new StoreRefusal(
@@ -87,9 +87,14 @@ export class EtcdTransactionRun {
     this.#draft.put(
       key,
       value ?? this.#copyOfKept(present(before, "a kept value").value),
-      lease ?? before?.revisions.lease ?? 0,
+      this.#leaseOf(step) ?? before?.revisions.lease ?? 0,
     );
     return { type: "put", revision: this.#history.revision, count: 0, entries, next: null };
+  }
+
+  /** The store's id of a put's lease: 0 for none, and null to keep the key's lease. */
+  #leaseOf({ lease }: EtcdPut): number | null {
+    return lease === null || lease === 0 ? lease : this.#draft.leases.resolve(lease);
   }
 
   /** The draft checks its limit on bytes only at the end, and the size of a request does not bound the values that its puts keep. */

@@ -251,6 +251,6 @@ test("an election passes to the next candidate at a resignation, and an observer
   expect(await campaign("anna", leader.lease)).toMatchObject({ leader });
   expect(await next()).toMatchObject({ result: { kv: { value: btoa("anna") } } });
   const { header } = await ask("/v3/election/resign", { leader });
-  expect(await second).toMatchObject({ header, leader: { key: btoa("office/2") } });
+  expect(await second).toMatchObject({ header, leader: { key: btoa("office/b") } });
   expect(await next()).toMatchObject({ result: { kv: { value: btoa("bob") } } });
 });
