@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Ed25519, openEd25519, type Signed } from "./ed25519.ts";
 import { SignatureVerifier } from "./verifier.ts";
 
@@ -40,6 +40,9 @@ test("beyond the allowance of a turn, many callers share one slice per turn", as
   const { signed, good } = items(4);
   let inTurn = 0;
   let most = 0;
+  let now = 0;
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
+  onTestFinished(() => clock.mockRestore());
   const nextTurn = (): void => {
     inTurn = 0;
   };
@@ -49,7 +52,7 @@ test("beyond the allowance of a turn, many callers share one slice per turn", as
       if (inTurn === 0) setImmediate(nextTurn);
       inTurn += 1;
       most = Math.max(most, inTurn);
-      for (const end = performance.now() + 0.3; performance.now() < end; );
+      now += 0.3;
       return ed25519.verify(item);
     },
   };
