@@ -194,6 +194,24 @@ test("a chosen lease id keeps its 64 bits in ranges, lists, events and previous 
   expect(events).toMatchObject([{ kv: { lease: ID } }, { type: "Delete", prev_kv: { lease: ID } }]);
 });
 
+test("1,100 keys are deleted in one revision, with their previous values and their events", async () => {
+  const space = client.namespace("many/");
+  await Promise.all(
+    Array.from({ length: 11 }, (_, part) => {
+      const puts = Array.from({ length: 100 }, (_, i) => ({ key: Buffer.from(`many/${part}/${i}`) }));
+      return client.kv.txn({ success: puts.map((put) => Object.fromEntries([["request_put", put]])) });
+    }),
+  );
+  const watcher = await space.watch().prefix("").create();
+  onTestFinished(() => watcher.cancel());
+  const [[{ events, header }], previous] = await Promise.all([
+    once(watcher, "data"),
+    space.delete().all().getPrevious(),
+  ]);
+  expect([previous.length, events.length, await space.getAll().count()]).toEqual([1_100, 1_100, 0]);
+  expect(Number((await space.put("next")).header.revision)).toBe(Number(header.revision) + 1);
+});
+
 test("binary keys come back in their order from ranges, leases and watches, and a native watch passes them", async () => {
   const keys = ["\x80", "\xfe", "\xfe\x01", "\xff", "\xff\xff"].map((end) =>
     Buffer.from(`bin/${end}`, "latin1"),

@@ -100,6 +100,8 @@ const FIRST_LEVEL = {
   idempotencyKeys: 5,
   /** The store takes values of 1.5 MiB through etcd's API. Operations, results, events and entries of the state have room for them. */
   largeValues: 5,
+  /** A deletion of etcd's API and the end of a lease may leave keys to steps, which remove them at the same revision. */
+  largeDeletions: 5,
   /** A key of etcd's API may have any bytes. */
   binaryKeys: 5,
 } as const;

@@ -101,7 +101,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   // below.
   const events = new EventLog(parameters);
   // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
-  const sources = parameters.treeFrom === 0 ? [new EventSource(events, service)] : [];
+  const sources = parameters.treeFrom === 0 ? [new EventSource(events, service, time)] : [];
   const quota = rulesOf(parameters).stateQuota
     ? new StateQuota({ ...options, hostKeys, events, isStore: isKeyValue(service) })
     : undefined;

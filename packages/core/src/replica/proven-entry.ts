@@ -1,4 +1,6 @@
 import type { Digest } from "../kernel/ids.ts";
+import { DELETION_KEY } from "../service/key-value/pending-deletion.ts";
+import { findEntry } from "../state-tree/page-bytes.ts";
 import { type EntryProof, verifyProof } from "../state-tree/proof.ts";
 import { type Anchor, pageLeaf } from "../wire/anchor.ts";
 import { LIMITS } from "../wire/limits.ts";
@@ -29,7 +31,8 @@ export interface ProvenEntry {
 }
 
 /**
- * Proves the service's value for a key at a stable checkpoint; null if the snapshot is missing or not a tree.
+ * Proves the service's value for a key at a stable checkpoint; null if the snapshot is missing or not a tree,
+ * or still has keys that the store has deleted.
  */
 export function proveEntry(
   key: Uint8Array,
@@ -38,6 +41,8 @@ export function proveEntry(
   hash: Hash,
 ): ProvenEntry | null {
   if (!(snapshot instanceof TreeSnapshot)) return null;
+  const deletion = partKey(Part.Map, DELETION_KEY);
+  if (findEntry(snapshot.prove(deletion).page, deletion) >= 0) return null;
   const part = pageLeaf(0, anchor.part, hash);
   return { checkpoint: anchor.proof, part, entry: snapshot.prove(partKey(Part.Map, key)) };
 }

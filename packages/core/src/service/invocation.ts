@@ -58,6 +58,8 @@ export interface Invocation {
    * grow or, if negative, shrink. It throws if there is no room, and the service must then leave its state unchanged.
    */
   readonly reserve?: ((bytes: number) => void) | undefined;
+  /** Present for the key-value store from feature level 5. Has the next round run a step of its pending deletion, if the command returns. */
+  readonly requestStep?: (() => void) | undefined;
   /** Measures the state. Returns undefined below feature level 5, and in a query outside the order. */
   stateSize?(): StateSize | undefined;
   /** An id of 32 bytes that is unique among all operations of this cluster. */

@@ -7,12 +7,16 @@ import { DecodeError } from "../wire/reader.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import { type AccessRule, AccessRules, ALL_RIGHTS, type Rights } from "./key-value/access.ts";
 import { decodeEtcdRequest, isEtcdRequest } from "./key-value/etcd/requests.ts";
+import { encodeEtcdResult } from "./key-value/etcd/results.ts";
 import { runEtcdRequest } from "./key-value/etcd/run-request.ts";
+import { runDeletionStep } from "./key-value/large-deletions.ts";
+import { DELETION_LIMITS } from "./key-value/limits.ts";
+import { DELETION_KEY, DELETION_STEP_TAG, DeletionPending } from "./key-value/pending-deletion.ts";
 import { decodePlain, encodeExisted, encodeValue, PlainTag } from "./key-value/plain-operations.ts";
 import { ownRequestRefusal, StoreRefusal } from "./key-value/refusal.ts";
 import { decodeRequest, isStoreRequest } from "./key-value/requests.ts";
 import { atomically, runRequest } from "./key-value/run-request.ts";
-import { HEADER_KEY } from "./key-value/store-draft.ts";
+import { HEADER_KEY, StoreDraft } from "./key-value/store-draft.ts";
 import { PagedMap } from "./paged-map.ts";
 import { MalformedOperation, type Service, type ServiceId } from "./service.ts";
 import { WORK } from "./work.ts";
@@ -57,6 +61,8 @@ export class KeyValue implements Service {
    * lookup of `HEADER_KEY`.
    */
   #plainGeneration = -1;
+  /** The same for a store without a pending deletion, a plain read and `DELETION_KEY`. */
+  #settledGeneration = -1;
 
   constructor(options: { readonly pageCount?: number } = {}) {
     this.state = new PagedMap(options);
@@ -85,6 +91,8 @@ export class KeyValue implements Service {
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
+    if (operation[0] === DELETION_STEP_TAG && invocation?.isScheduled === true)
+      return runDeletionStep(present(this.state.entries, "a tree for a deletion"), invocation);
     if (isStoreRequest(operation)) return this.#request(operation, invocation, false);
     const plain = decoded(decodePlain, operation);
     if (plain.tag === PlainTag.Get) throw new MalformedOperation("a question, not a command");
@@ -107,6 +115,7 @@ export class KeyValue implements Service {
     if (tag !== PlainTag.Get) throw new MalformedOperation("a question that would change the state");
     this.#access?.of(callerOf(invocation)).checkKey("read", key);
     const value = this.state.get(key);
+    if (value !== undefined) this.#awaitRemoval(key);
     if (value === undefined || value.length < LIMITS.resultBytesMax || invocation?.isBundled !== true)
       return encodeValue(value);
     if (invocation.work !== undefined) invocation.work.units += value.length / WORK.readBytesPerUnit;
@@ -132,11 +141,23 @@ export class KeyValue implements Service {
       throw new StoreRefusal("UNSUPPORTED", `${needs}: run destiny upgrade`);
     }
     this.#plainGeneration = -1;
+    this.#settledGeneration = -1;
     const { caller } = invocation;
     const context = { caller, rights: this.rightsOf(caller), isQuery, invocation };
-    return "etcd" in request
-      ? runEtcdRequest(entries, request.etcd, context)
-      : runRequest(entries, request, context);
+    if (!("etcd" in request)) return runRequest(entries, request, context);
+    try {
+      return runEtcdRequest(entries, request.etcd, context);
+    } catch (error) {
+      return repeatLater(error);
+    }
+  }
+
+  /** Throws {@link DeletionPending} if a stored key is deleted already. */
+  #awaitRemoval(key: Uint8Array): void {
+    const { entries } = this.state;
+    if (entries?.tree === undefined || entries.tree.generation() === this.#settledGeneration) return;
+    if (entries.get(DELETION_KEY) === undefined) this.#settledGeneration = entries.tree.generation();
+    else new StoreDraft(entries, 0, {}).get(key);
   }
 
   /** The store's entries if it keeps revisions, else null. */
@@ -147,6 +168,15 @@ export class KeyValue implements Service {
     this.#plainGeneration = entries.tree.generation();
     return null;
   }
+}
+
+/**
+ * Has a gateway repeat a request that would wait long, and throws any other error again. A request that waits in the replicas holds up the
+ * gateway's reads and renewals. Near the end it waits there, so that it has a turn before the next deletion.
+ */
+function repeatLater(error: unknown): Uint8Array {
+  if (!(error instanceof DeletionPending) || error.remaining <= DELETION_LIMITS.queueFromKeys) throw error;
+  return encodeEtcdResult({ revision: error.remaining, answer: { type: "indexing" } });
 }
 
 function callerOf(invocation: Invocation | undefined): Digest {

@@ -81,6 +81,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
     return reserve && ((bytes) => inScope("replica", () => reserve(bytes)));
   }
 
+  get requestStep(): Invocation["requestStep"] {
+    return this.#inner.requestStep;
+  }
+
   stateSize(): StateSize | undefined {
     return inScope("replica", () => this.#inner.stateSize?.());
   }

@@ -5,6 +5,7 @@ import { Part } from "@destiny/core/replica/tree-parts";
 import { failureText } from "@destiny/core/service/failure-text";
 import type { Invocation, ServiceEvent, StateSize } from "@destiny/core/service/invocation";
 import { KeyValue } from "@destiny/core/service/key-value";
+import { DELETION_STEP_TAG } from "@destiny/core/service/key-value/pending-deletion";
 import { OperationKind } from "@destiny/core/service/operation";
 import { MalformedOperation } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
@@ -33,6 +34,9 @@ export class StoreInMemory {
   restoreMark = 0;
   /** What the store is told of the state's size. */
   size: StateSize = { storedBytes: 2_000, countedBytes: 1_000, quotaBytes: null, diskRoomBytes: null };
+  /** Whether the steps of a deletion wait for {@link step}. Otherwise they follow their operation at once. */
+  holdsSteps = false;
+  #wantsStep = false;
   #scheduled: Scheduled[] = [];
   #lastNumber = 0;
   #now = 1_700_000_000_000;
@@ -76,6 +80,16 @@ export class StoreInMemory {
     }
   }
 
+  /** Runs the next step of a deletion. Returns false if there is none. */
+  step(): boolean {
+    if (!this.#wantsStep) return false;
+    this.#wantsStep = false;
+    this.#invoke(ANYBODY, true, (invocation) =>
+      this.service.apply(Uint8Array.of(DELETION_STEP_TAG), invocation),
+    );
+    return true;
+  }
+
   /** All entries of the tree in hexadecimal, the store's own included. */
   dump(): string[] {
     return [...this.tree.entries()].map(({ key, value }) => `${toHex(key)}=${toHex(value)}`);
@@ -91,6 +105,9 @@ export class StoreInMemory {
       featureLevel: this.featureLevel,
       restoreMark: this.restoreMark,
       stateSize: () => this.size,
+      requestStep: () => {
+        this.#wantsStep = true;
+      },
       id: () => ANYBODY,
       seed: () => ANYBODY,
       now: () => this.#now,
@@ -109,6 +126,7 @@ export class StoreInMemory {
     this.events.push(...events);
     this.#scheduled.push(...scheduled);
     if (cancelled.size > 0) this.#scheduled = this.#scheduled.filter(({ number }) => !cancelled.has(number));
+    if (!this.holdsSteps) this.step();
     return result;
   }
 }

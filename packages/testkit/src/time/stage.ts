@@ -6,6 +6,7 @@ import {
   type ExecutionState,
   type ExecutionStateOptions,
 } from "@destiny/core/replica/execution-state";
+import type { Snapshot } from "@destiny/core/replica/state-transfer/snapshots";
 import { TreeForm } from "@destiny/core/replica/tree-form";
 import type { Service } from "@destiny/core/service/service";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
@@ -75,12 +76,12 @@ export class Stage {
   }
 
   /** Takes a checkpoint. */
-  checkpoint(): { readonly root: string; readonly pages: Uint8Array[] } {
+  checkpoint(): { readonly root: string; readonly pages: Uint8Array[]; readonly snapshot: Snapshot } {
     const taken = present(
       this.#form.take(new Uint8Array(0)).advance(Number.POSITIVE_INFINITY),
       "a checkpoint",
     );
-    return { root: taken.root, pages: taken.saved.pages.map(({ bytes }) => bytes) };
+    return { root: taken.root, pages: taken.saved.pages.map(({ bytes }) => bytes), snapshot: taken.snapshot };
   }
 
   /** Executes an entry, and returns the results of each reply in it. */

@@ -34,6 +34,7 @@ interface KeptPage {
 export class EventSource implements ReadSource {
   readonly topic: ReadTopic = ReadTopic.Events;
   readonly #log: EventLog;
+  readonly #time: { readonly isDeleting: boolean } | undefined;
   readonly #service: Pick<Service, "id" | "mayReadEvents">;
   /**
    * The number of the last event of the newest page. Pages for slower readers end at the same event, so that
@@ -41,7 +42,12 @@ export class EventSource implements ReadSource {
    */
   #newestPageEnd = 0;
 
-  constructor(log: EventLog, service: Pick<Service, "id" | "mayReadEvents">) {
+  constructor(
+    log: EventLog,
+    service: Pick<Service, "id" | "mayReadEvents">,
+    time?: { readonly isDeleting: boolean },
+  ) {
+    this.#time = time;
     this.#log = log;
     this.#service = service;
   }
@@ -59,6 +65,8 @@ export class EventSource implements ReadSource {
 
   resolve(request: Uint8Array): Uint8Array | null {
     const { filter, after } = decodeEventRequest(request);
+    // A watch from the newest event must not begin between the steps of a deletion.
+    if (after === null && this.#time?.isDeleting === true) return null;
     const question =
       after === null ? { type: "facts" as const, last: this.#log.count } : this.#questionAfter(filter, after);
     return question && encodeEventQuestion(question);

@@ -2,6 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { withDetails } from "../../service/failure-details.ts";
 import { failureText } from "../../service/failure-text.ts";
+import { DeletionPending } from "../../service/key-value/pending-deletion.ts";
 import { isKeyValue } from "../../service/key-value.ts";
 import { OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
@@ -53,6 +54,8 @@ export class OperationRunner {
   readonly #invocation: RunningInvocation | undefined;
   readonly #operationBytesMax: number;
   readonly #resultBytesMax: number;
+  /** What the last operation of `run` waits for, if it has no outcome. */
+  #awaited: Awaited = "time";
   #lastEncoded: Uint8Array = new Uint8Array(0);
 
   constructor(options: OperationRunnerOptions) {
@@ -79,12 +82,13 @@ export class OperationRunner {
   ): Awaited | null {
     const { work } = this;
     work.units = 0;
+    this.#awaited = "time";
     let room: number = LIMITS.requestResultsBytesMax;
     for (const result of results) room -= result.length;
     for (let index = results.length; index < operations.length; index += 1) {
       if (work.units >= workMax) return "turn";
       const outcome = this.runOne(operations[index] as Uint8Array, occasion, index, operations.length > 1);
-      if (outcome === null) return "time";
+      if (outcome === null) return this.#awaited;
       work.units += outcome.ok
         ? WORK.operation + outcome.result.length / WORK.scannedBytesPerUnit
         : WORK.failure;
@@ -104,7 +108,7 @@ export class OperationRunner {
     return this.#lastEncoded;
   }
 
-  /** Runs one operation. Returns null if the operation must wait for the agreed time; nothing has changed then. */
+  /** Runs one operation. Returns null if the operation must wait for the agreed time or a deletion; nothing has changed then. */
   runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
     if (operation.length > this.#operationBytesMax) return MALFORMED;
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
@@ -179,6 +183,11 @@ export class OperationRunner {
     // replicas lack.
     if (error instanceof DamagedStateError) throw error;
     if (this.#invocation?.needsTime === true) return null;
+    if (error instanceof DeletionPending) {
+      this.#awaited = "turn";
+      this.work.units += WORK.failure;
+      return null;
+    }
     if (error instanceof MalformedOperation) return MALFORMED;
     const { explainsFailures, parameters = {} } = this.#options;
     const message = explainsFailures === true ? failureText(error) : "";

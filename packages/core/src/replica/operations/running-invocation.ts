@@ -104,6 +104,13 @@ export class RunningInvocation implements Invocation {
     return (bytes) => quota.reserve(bytes, this.#eventBytes);
   }
 
+  get requestStep(): Invocation["requestStep"] {
+    if (!this.#isInCommand || this.#options.schedule?.runsSteps !== true) return undefined;
+    return () => {
+      this.#changesOfSchedule().wantsStep = true;
+    };
+  }
+
   /** Whether `now` or `id` has thrown {@link TimeNeeded} in this operation. */
   get needsTime(): boolean {
     return this.#needsTime;

@@ -29,10 +29,15 @@ export interface ScheduleSink {
   find(number: number): ScheduledCommand | undefined;
   /** Removes a command that `find` finds. */
   remove(number: number): void;
+  /** Whether rounds can run the steps of the store's deletions. */
+  readonly runsSteps?: boolean;
+  /** Has the next round run a step, as work of this identity. */
+  requestStep?(identity: Digest): void;
 }
 
 /** What one running command has scheduled and cancelled. The schedule does not change before {@link commit}. */
 export class ScheduleChanges {
+  wantsStep = false;
   readonly #schedule: ScheduleSink;
   readonly #added: ScheduledCommand[] = [];
   readonly #cancelled = new Set<number>();
@@ -73,6 +78,7 @@ export class ScheduleChanges {
     // A command that was cancelled at once is added too, so that no later command gets its number.
     for (const each of this.#added) this.#schedule.add(each);
     for (const number of this.#cancelled) this.#schedule.remove(number);
+    if (this.wantsStep) this.#schedule.requestStep?.(this.#demand.caller);
   }
 
   #demandWith(count: number, bytes: number): ScheduleDemand {

@@ -135,7 +135,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   /** Whether a request, a scheduled command, an idempotency key or a background step waits for the end of a round. */
   get isAwaited(): boolean {
-    return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork;
+    return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork || this.isDeleting;
   }
 
   /** Whether the service has collections, or is the store, which frees its history. */
@@ -145,6 +145,15 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   get hasBackgroundWork(): boolean {
     return this.#options.hasBackgroundWork?.() === true;
+  }
+
+  get runsSteps(): boolean {
+    return this.turns !== undefined && this.#options.isForLeases;
+  }
+
+  /** Whether each round runs a step of the store's pending deletion. No scheduled command is due meanwhile. */
+  get isDeleting(): boolean {
+    return typeof this.turns?.deleter === "string";
   }
 
   get lastNumber(): number {
@@ -170,6 +179,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   get #nextDueTime(): number {
+    if (this.isDeleting) return Number.POSITIVE_INFINITY;
     return this.#schedule?.due ?? Number.POSITIVE_INFINITY;
   }
 
@@ -189,7 +199,10 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   /** How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and infinite if none waits. */
-  millisUntilWanted({ clock, offset }: CountedReading, isAsked: boolean = this.#deferred.size > 0): number {
+  millisUntilWanted(
+    { clock, offset }: CountedReading,
+    isAsked: boolean = this.#deferred.size > 0 || this.isDeleting,
+  ): number {
     if (isAsked) return 0;
     const due = Math.min(
       this.#nextDueTime,
@@ -253,6 +266,11 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#changeCount += 1;
   }
 
+  requestStep(identity: Digest): void {
+    present(this.turns, "turns for a deletion").deleter = identity;
+    this.#changeCount += 1;
+  }
+
   find(number: number): ScheduledCommand | undefined {
     return this.#schedule?.find(number);
   }
@@ -301,7 +319,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     if (!this.#hasBacklog()) {
       this.#now = Math.max(this.#now, agreed.clock);
       if (this.hasElapsedTime) this.elapsed.advance(agreed);
-      this.leaseTime?.advance(this.elapsed.now, this.#nextDueTime);
+      if (this.turns?.isBetweenSteps === true) this.leaseTime?.standStill(this.elapsed.now);
+      else this.leaseTime?.advance(this.elapsed.now, this.#schedule?.due ?? Number.POSITIVE_INFINITY);
       this.#options.keys?.advance(this.serviceTime);
       this.#agreedRound = this.#round;
       this.#lastAgreement = { round: this.#round, clock: agreed.clock };
@@ -382,7 +401,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   /** Ends a round that only turns or a background step wait for, so that these also run while the clocks disagree. */
   #endRoundWithoutTime(): boolean {
-    const hasTurns = (this.turns?.waiting.size ?? 0) > 0;
+    const hasTurns = (this.turns?.waiting.size ?? 0) > 0 || this.isDeleting;
     if (this.#readings.size < this.readingsNeeded || !(hasTurns || this.hasBackgroundWork)) return false;
     const isAsked = [...this.#deferred.all()].some(({ needsTime }) => needsTime || !hasTurns);
     if ([...this.#readings.values()].some((reading) => this.millisUntilWanted(reading, isAsked) <= 0))

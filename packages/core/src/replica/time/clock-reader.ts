@@ -202,7 +202,8 @@ export class ClockReader {
     const pausedMillis = time.leaseTime?.pausedMillis ?? 0;
     if (pausedMillis > this.#pausedMillis)
       this.#options.onLeasesExtended?.(pausedMillis - this.#pausedMillis);
-    this.#pausedMillis = pausedMillis;
+    // The pause for a deletion is no outage.
+    this.#pausedMillis = time.isDeleting ? Number.POSITIVE_INFINITY : pausedMillis;
   }
 
   /** If a round has agreed with this replica's reading, adopts the round's offset, and keeps only the steps since that reading. */

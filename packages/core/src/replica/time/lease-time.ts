@@ -30,7 +30,7 @@ export class LeaseTime {
     return this.#now;
   }
 
-  /** The sum of all outages and their grace periods. */
+  /** The sum of all outages, their grace periods and large deletions. */
   get pausedMillis(): number {
     return this.#pausedMillis;
   }
@@ -54,6 +54,11 @@ export class LeaseTime {
       );
       this.#now = expected;
     } else this.#now = Math.max(this.#now, elapsed - this.#pausedMillis);
+  }
+
+  /** Takes the place of {@link advance} while renewals may wait for a deletion. */
+  standStill(elapsed: number): void {
+    this.#pausedMillis = Math.max(this.#pausedMillis, elapsed - this.#now);
   }
 
   /** To be called when checks become due between rounds, which would make the next round seem late. */

@@ -2,6 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { retryMillisOf } from "../../service/collections/errors.ts";
+import { DELETION_STEP_TAG } from "../../service/key-value/pending-deletion.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeOutcome, type Outcome, OutcomeCode } from "../../wire/reply.ts";
@@ -68,6 +69,7 @@ const REMOVED_OUTCOME = encodeOutcome({
   text: "the client's key was removed while this operation waited for the agreed time",
 });
 const OVERLOADED_OUTCOME = encodeOutcome({ ok: false, code: OutcomeCode.Overloaded });
+const DELETION_STEP = Uint8Array.of(OperationKind.Command, DELETION_STEP_TAG);
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
 /**
@@ -166,6 +168,7 @@ export class RequestRunner {
     }
     const { work } = this.#operations;
     work.units = 0;
+    this.#runDeletionStep(time, entry.delivery);
     for (let count = 0; time.hasDueCommand; count += 1) {
       if (count === TIME_LIMITS.scheduledPerEntryMax) break;
       if (time.turns !== undefined && work.units >= WORK_LIMITS.scheduledMax) break;
@@ -263,6 +266,24 @@ export class RequestRunner {
     if (units > freeWork) turns?.charge(caller, units - freeWork);
     if (awaited === "turn") turns?.waiting.add(caller);
     return awaited;
+  }
+
+  /** Runs the next step of the store's pending deletion, if there is one. The step itself requests a further step. */
+  #runDeletionStep({ turns, now, serviceTime }: AgreedTime, { seq, entry }: Delivery): void {
+    if (turns === undefined || turns.deleter === null) return;
+    const caller = turns.deleter;
+    turns.deleter = null;
+    const occasion = { caller, origin: caller, isScheduled: true, seq, entry, time: now, serviceTime };
+    const outcome = this.#operations.runOne(DELETION_STEP, occasion, 0);
+    if (outcome?.ok !== true) {
+      // The store refuses no step, but a program that wraps the store may.
+      turns.deleter = caller;
+      if (outcome)
+        this.#options.onScheduledFailure?.({ at: now, caller, command: DELETION_STEP.subarray(1) }, outcome);
+    }
+    turns.isBetweenSteps = turns.deleter !== null;
+    turns.addDebt(caller, Math.min(this.#operations.work.units, WORK_LIMITS.deletionStepMax));
+    this.#steps += 1;
   }
 
   #runScheduled(time: AgreedTime, { seq, entry }: Delivery): void {

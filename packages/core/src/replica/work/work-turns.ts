@@ -15,6 +15,10 @@ export class WorkTurns implements DirectPart {
   readonly part: Part = Part.Work;
   /** The identities that wait for a turn, the next one first. */
   readonly waiting: Set<Digest> = new Set();
+  /** The identity whose deletion needs a further step (docs/adr/large-deletions.md). */
+  deleter: Digest | null = null;
+  /** Whether that deletion has had a step. The time of leases then stands still. */
+  isBetweenSteps = false;
   readonly #debts = new Map<Digest, number>();
   #totalDebt = 0;
   /** The work that is left of the running turn; infinite outside turns. */
@@ -72,22 +76,27 @@ export class WorkTurns implements DirectPart {
     this.#totalDebt = 0;
     this.#debts.clear();
     this.waiting.clear();
+    [this.deleter, this.isBetweenSteps] = [null, false];
     const record = readRecord(entries);
     if (record === null) return;
     const input = new Reader(record);
     this.#totalDebt = input.u32();
     for (let left = input.u32(); left > 0; left -= 1) this.#debts.set(input.digest(), input.u32());
+    if (input.flag()) [this.deleter, this.isBetweenSteps] = [input.digest(), input.flag()];
     while (input.remaining > 0) this.waiting.add(input.digest());
   }
 
-  /** Without debts and waiting identities, this part has no entries. */
+  /** Without debts, waiting identities and a deletion, this part has no entries. */
   flush(): void {
     if (this.#entries === null) return;
     const out = new Writer(64);
-    if (this.#totalDebt + this.#debts.size + this.waiting.size > 0)
+    if (this.#totalDebt + this.#debts.size + this.waiting.size > 0 || this.deleter !== null) {
       out.u32(this.#totalDebt).u32(this.#debts.size);
-    for (const [identity, debt] of this.#debts) out.digest(identity).u32(debt);
-    for (const identity of this.waiting) out.digest(identity);
+      for (const [identity, debt] of this.#debts) out.digest(identity).u32(debt);
+      out.u8(Number(this.deleter !== null));
+      if (this.deleter !== null) out.digest(this.deleter).u8(Number(this.isBetweenSteps));
+      for (const identity of this.waiting) out.digest(identity);
+    }
     writeRecord(this.#entries, out.finish());
   }
 }

@@ -6,6 +6,7 @@ import type { Rights } from "./access.ts";
 import { compareBytes, type Interval, NO_BYTES } from "./bytes.ts";
 import type { EtcdComparison, EtcdTransaction } from "./etcd/requests.ts";
 import { KeyReader } from "./key-reader.ts";
+import { deleteInterval } from "./large-deletions.ts";
 import { CHOSEN_ID_BYTES } from "./lease-id.ts";
 import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
 import type { VisitedKey } from "./past-keys.ts";
@@ -115,10 +116,25 @@ export class Evaluator<Step extends { readonly type: string }> {
     return { count: deleted.length, entries, next: found[deleted.length]?.key ?? null };
   }
 
+  /** Deletes all keys of an interval, of which steps may remove a part later. `entries` is null if not all previous values can be listed. */
+  deleteAll(keys: Interval, withPrevious: boolean): { count: number; entries: Listed[] | null } {
+    const entries: Listed[] = [];
+    const puts = this.steps.filter(({ type }) => type === "put").length;
+    const count = deleteInterval(this.#draft, keys, puts, (each) => {
+      if (withPrevious)
+        entries.push({ key: each.key, revisions: each.etcdRevisions, value: this.reader.valueOf(each) });
+    });
+    const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
+    const isListed = !withPrevious || (entries.length === count && this.#takeRoom(bytes));
+    return { count, entries: isListed ? entries : null };
+  }
+
   /** Reserves room in the result for a value, and for its key if that is listed. Returns false if there is too little. */
-  takeRoomFor({ key, value, revisions }: Partial<Listed> & Pick<Listed, "value">): boolean {
-    const idBytes = revisions?.chosenLease === undefined ? 0 : CHOSEN_ID_BYTES;
-    const bytes = (key === undefined ? 0 : LISTED_BYTES + idBytes + key.length) + value.length;
+  takeRoomFor(entry: Sized): boolean {
+    return this.#takeRoom(sizeOf(entry));
+  }
+
+  #takeRoom(bytes: number): boolean {
     if (bytes > this.#bytesLeft) this.#enlargeFor(bytes);
     if (bytes > this.#bytesLeft) return false;
     this.#bytesLeft -= bytes;
@@ -164,6 +180,13 @@ export class Evaluator<Step extends { readonly type: string }> {
     this.#draft.countScanned(value.length);
     return compareBytes(target === "value" ? value : fromDigest(this.#draft.tree.hash(value)), operand);
   }
+}
+
+type Sized = Partial<Listed> & Pick<Listed, "value">;
+
+function sizeOf({ key, value, revisions }: Sized): number {
+  const idBytes = revisions?.chosenLease === undefined ? 0 : CHOSEN_ID_BYTES;
+  return (key === undefined ? 0 : LISTED_BYTES + idBytes + key.length) + value.length;
 }
 
 function isRead(part: { readonly target: string } | { readonly type: string }): boolean {

@@ -1,6 +1,5 @@
 import { isWithinShare } from "../../kernel/fair-share.ts";
 import type { Digest } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { toHex } from "../../wire/hex.ts";
 import { fromDigest, Reader } from "../../wire/reader.ts";
@@ -135,7 +134,7 @@ export class Leases {
     this.#writes.set(recordKey(RecordKind.Lease, bytesOf(id)), out.finish());
   }
 
-  /** Removes a lease that has no keys. */
+  /** Removes a lease whose keys are deleted. */
   remove({ id, owner, chosen }: Lease): void {
     this.#writes.set(recordKey(RecordKind.Lease, bytesOf(id)), undefined);
     this.#addToCounter(fromDigest(owner), -1);
@@ -202,8 +201,10 @@ export class Leases {
   }
 
   detach(id: number, key: Uint8Array): void {
-    const lease = present(this.find(id), "the lease of a key");
-    this.save({ ...lease, keys: lease.keys - 1, keyBytes: lease.keyBytes - key.length });
+    // The steps of a deletion detach keys from a lease that has ended.
+    const lease = this.find(id);
+    if (lease !== undefined)
+      this.save({ ...lease, keys: lease.keys - 1, keyBytes: lease.keyBytes - key.length });
     this.#attachedKeys.delete(joinBytes(bytesOf(id), key));
   }
 

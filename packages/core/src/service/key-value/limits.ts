@@ -15,7 +15,7 @@ export const STORE_LIMITS = {
   stepsMax: 128,
   /** The maximum number of keys that one transaction writes or deletes. */
   changesMax: 1000,
-  /** The values above `VALUE_BYTES_MAX` that one operation may delete, since it reads each. A lease with more keys takes no such value. */
+  /** The values above `VALUE_BYTES_MAX` that a transaction of the store's own API may delete, since it reads each. */
   largeDeletionsMax: 128,
   /**
    * The maximum size of one operation's events (1 MiB): the changed keys, their new values, and up to 38
@@ -51,6 +51,18 @@ export const LEASE_LIMITS = {
   keyBytesMax: 67_108_864,
   /** The number of leases that one result lists. */
   pageMax: 10_000,
+} as const;
+
+/** Limits of a deletion in steps. They decide results, so a change needs a feature level. */
+export const DELETION_LIMITS = {
+  /** The keys that one transaction of etcd's API deletes. All writes wait until they are removed. */
+  keysMax: 250_000,
+  /** The intervals that one transaction leaves to steps. */
+  intervalsMax: 128,
+  /** A step removes no further key after values of this size: 4 MiB. */
+  stepBytes: 4_194_304,
+  /** While more keys remain, a request of etcd's API waits in its gateway and not in the replicas. */
+  queueFromKeys: 2_000,
 } as const;
 
 /** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */

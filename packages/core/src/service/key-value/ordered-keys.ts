@@ -103,6 +103,21 @@ export class OrderedKeys {
     return found;
   }
 
+  /** For each leaf that may have keys of an interval, the number of those keys. */
+  *countByLeaf(
+    interval: Interval,
+    id: Uint8Array = this.#header.root,
+    height: number = this.#header.height,
+  ): Generator<number> {
+    const node = this.#read(id);
+    if (height === 0)
+      yield offsetsOf(node.subarray(placeOf(node, interval.start) - FIRST, placeOf(node, interval.end)))
+        .length;
+    else
+      for (const { value } of entriesWithin(node, interval, false))
+        yield* this.countByLeaf(interval, value, height - 1);
+  }
+
   /** The nodes from the root to the leaf that has the key or would get it. */
   #descend(key: Uint8Array): Visit[] {
     const trail: Visit[] = [];

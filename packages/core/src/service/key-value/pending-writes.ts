@@ -10,6 +10,7 @@ export const RecordKind = {
   Lease: 3,
   LeaseCount: 4,
   FirstRevision: 5,
+  Deletion: 6,
   ChosenLeaseId: 12,
   HistoryChunk: 16,
   ListedLeasesNode: 17,

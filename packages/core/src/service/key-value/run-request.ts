@@ -2,6 +2,7 @@ import type { Entries } from "../../state-tree/state-tree.ts";
 import { isUtf8 } from "../../wire/utf8.ts";
 import type { Invocation } from "../invocation.ts";
 import { MalformedOperation } from "../service.ts";
+import { deleteKeysOf } from "./large-deletions.ts";
 import { type Lease, leaseNotFound } from "./leases.ts";
 import { encodeRequest, isLeaseCheck, type LeaseCheck, onlyReads, type StoreRequest } from "./requests.ts";
 import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
@@ -61,6 +62,7 @@ function expectedChanges(request: StoreRequest): number {
 
 /** Runs a request on a draft. Throws a `StoreRefusal`. */
 export function runOnDraft(draft: StoreDraft, request: StoreRequest, context: RequestContext): StoreResult {
+  if (request.type === "revoke" || request.type === "timeToLive") draft.awaitDeletion();
   switch (request.type) {
     case "transaction":
       return runTransaction(draft, request, context);
@@ -110,7 +112,8 @@ function keepAlive(draft: StoreDraft, lease: Lease, now: number): StoreResult {
 }
 
 function revoke(draft: StoreDraft, lease: Lease): StoreResult {
-  for (const key of draft.leases.keysOf(lease)) draft.delete(key);
+  if (draft.mayPostpone) deleteKeysOf(draft, lease);
+  else for (const key of draft.leases.keysOf(lease)) draft.delete(key);
   draft.leases.remove(lease);
   return { type: "revoked", revision: draft.revision, deleted: lease.keys };
 }

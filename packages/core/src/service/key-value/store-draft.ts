@@ -13,6 +13,14 @@ import { CHOSEN_BASE } from "./lease-id.ts";
 import { Leases } from "./leases.ts";
 import { STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
+import {
+  covers,
+  DELETION_KEY,
+  DeletionPending,
+  decodeDeletion,
+  encodeDeletion,
+  type PendingDeletion,
+} from "./pending-deletion.ts";
 import { PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
 import { EventType, encodeChange, type Revisions, type Stored } from "./results.ts";
@@ -32,7 +40,11 @@ const FIRST_REVISION_KEY = recordKey(RecordKind.FirstRevision);
 /** The revisions that are reported for every key while the store keeps no revisions. */
 const NO_REVISIONS: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 
-type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel" | "isBundled">;
+/** The flags of the header. */
+const IS_INDEXED = 1;
+const HAS_DELETION = 2;
+
+type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel" | "isBundled" | "requestStep">;
 
 /** A value with the store's revisions, and with the revisions that etcd's API shows. */
 interface Found extends Stored {
@@ -40,7 +52,7 @@ interface Found extends Stored {
 }
 
 /** A key of the index. `copy` is the value, if the index has a copy. */
-interface Indexed extends Omit<Found, "value"> {
+export interface Indexed extends Omit<Found, "value"> {
   readonly key: Uint8Array;
   readonly copy: Uint8Array | undefined;
 }
@@ -57,6 +69,8 @@ export class StoreDraft {
   readonly tree: TreeView;
   /** The maximum size of the operation's events. */
   changeBytesMax: number = STORE_LIMITS.changeBytesMax;
+  /** The size of the values that the operation has removed. */
+  removedBytes = 0;
   readonly #writes: PendingWrites;
   readonly #index: OrderedKeys;
   readonly #events: ServiceEvent[] = [];
@@ -67,6 +81,9 @@ export class StoreDraft {
   readonly #workBefore: number;
   #changes = 0;
   #largeDeletions = 0;
+  /** The deletion that an earlier operation has left to steps, and the one that this operation leaves. At most one exists. */
+  #awaited: PendingDeletion | null = null;
+  #postponed: PendingDeletion | null = null;
   /** The revision before this operation's changes; 0 while the store keeps none. */
   #baseRevision = 0;
   /**
@@ -96,7 +113,12 @@ export class StoreDraft {
     const input = new Reader(header);
     const storedRevision = input.u48();
     this.#baseRevision = Math.max(storedRevision, restoreMark);
-    this.#scanPosition = input.flag() ? null : input.raw(input.remaining);
+    const flags = input.u8();
+    if ((flags & HAS_DELETION) !== 0) {
+      this.#awaited = decodeDeletion(present(this.#writes.get(DELETION_KEY), "the pending deletion"));
+      this.#expectedChanges += this.#awaited.remaining;
+    }
+    this.#scanPosition = (flags & IS_INDEXED) === 0 ? input.raw(input.remaining) : null;
     if (input.remaining === 0) return;
     this.#history = ChangeHistory.read(this.#writes, input, this.rules);
     if (storedRevision < restoreMark) this.#history.skipPast(restoreMark);
@@ -107,8 +129,18 @@ export class StoreDraft {
     return this.#baseRevision === 0 ? 0 : this.#baseRevision + this.#expectedChanges;
   }
 
+  /** The operation's changes, with those that it leaves to steps. */
   get changes(): number {
-    return this.#changes;
+    return this.#changes + (this.#postponed?.remaining ?? 0);
+  }
+
+  /** The keys that are deleted and not yet removed. If an earlier operation has deleted them, reading one throws, as does any change. */
+  get deletion(): PendingDeletion | null {
+    return this.#postponed ?? this.#awaited;
+  }
+
+  get mayPostpone(): boolean {
+    return this.#invocation.requestStep !== undefined && this.rules.largeDeletions;
   }
 
   get isIndexed(): boolean {
@@ -171,6 +203,25 @@ export class StoreDraft {
     return true;
   }
 
+  /** Throws {@link DeletionPending} while steps remove the keys of an earlier operation. */
+  awaitDeletion(): void {
+    if (this.#awaited !== null) throw new DeletionPending(this.#awaited);
+  }
+
+  /** Sets which keys the operation leaves to steps. */
+  postpone(deletion: PendingDeletion): void {
+    this.#postponed = deletion;
+  }
+
+  /** Makes the operation a step of the pending deletion. It must remove or postpone all keys of that deletion. */
+  resumeDeletion(): PendingDeletion {
+    const deletion = present(this.#awaited, "a deletion for each step");
+    this.#awaited = null;
+    this.#writes.set(DELETION_KEY, undefined);
+    this.#history?.continueRevision();
+    return deletion;
+  }
+
   /** Turns on revisions and events, unless the store keeps them already. */
   keepRevisions(): void {
     if (this.#baseRevision > 0) return;
@@ -211,6 +262,7 @@ export class StoreDraft {
     const indexed = this.#index.get(key);
     const entry = indexed && decodeIndexEntry(indexed);
     const revisions = entry?.revisions ?? this.#olderRevisions();
+    if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
     return { value, revisions, etcdRevisions: entry?.etcdRevisions ?? revisions };
   }
 
@@ -219,8 +271,20 @@ export class StoreDraft {
     return this.#index.list(interval, count, reverse).map(({ key, value }) => {
       const entry = decodeIndexEntry(value);
       const revisions = entry.revisions ?? this.#olderRevisions();
+      if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
       return { key, revisions, etcdRevisions: entry.etcdRevisions ?? revisions, copy: entry.copy };
     });
+  }
+
+  /** The number of keys in an interval, or some number above `max`. */
+  count(interval: Interval, max: number): number {
+    let count = 0;
+    for (const keys of this.#index.countByLeaf(interval)) {
+      count += keys;
+      if (count > max) break;
+      this.checkWork("delete in parts");
+    }
+    return count;
   }
 
   /**
@@ -228,14 +292,17 @@ export class StoreDraft {
    * key existed.
    */
   put(key: Uint8Array, value: Uint8Array, lease: number): boolean {
+    if (this.#awaited !== null) this.awaitDeletion();
+    if (this.#postponed !== null && covers(this.#postponed, key, 0))
+      throw new StoreRefusal(
+        "UNSUPPORTED",
+        "a transaction cannot put a key into a large range that it has deleted",
+      );
     const before = this.get(key);
     this.#writes.set(key, value);
     const former = before?.revisions.lease ?? 0;
     if (former !== lease && former !== 0) this.leases.detach(former, key);
     if (former !== lease && lease !== 0) this.leases.attach(lease, key);
-    // The end of a lease must never be refused.
-    if (lease !== 0 && value.length > VALUE_BYTES_MAX)
-      this.#checkLarge(this.leases.get(lease).keys, "put this value under a lease with fewer keys");
     this.#recordChange(key, before, {
       value,
       revisions: revisionsAfter(before?.revisions, this.revision, lease),
@@ -247,7 +314,9 @@ export class StoreDraft {
   delete(key: Uint8Array): boolean {
     const before = this.get(key);
     if (before === null) return false;
-    if (before.value.length > VALUE_BYTES_MAX) this.#checkLarge(++this.#largeDeletions, "delete in parts");
+    this.awaitDeletion();
+    if (before.value.length > VALUE_BYTES_MAX) this.#countLarge();
+    this.removedBytes += before.value.length;
     this.#writes.set(key, undefined);
     if (before.revisions.lease !== 0) this.leases.detach(before.revisions.lease, key);
     this.#recordChange(key, before, null);
@@ -265,19 +334,28 @@ export class StoreDraft {
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, not ${bytes}: divide the transaction`);
     }
     for (const event of this.#events) invocation.emit(event);
+    if (this.#postponed !== null) {
+      this.#writes.set(DELETION_KEY, encodeDeletion(this.#postponed));
+      this.#invocation.requestStep?.();
+    }
     if (this.#events.length > 0 || this.#hasNewHeader) {
-      const header = Writer.pooled(88).u48(this.revision).u8(Number(this.isIndexed));
+      const remaining = (this.#postponed ?? this.#awaited)?.remaining ?? 0;
+      const flags = (this.isIndexed ? IS_INDEXED : 0) | (remaining > 0 ? HAS_DELETION : 0);
+      const header = Writer.pooled(88)
+        .u48(this.revision - remaining)
+        .u8(flags);
       this.#history?.commit(header);
       this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
     }
     this.#writes.commit();
   }
 
-  #checkLarge(count: number, advice: string): void {
+  #countLarge(): void {
     const { largeDeletionsMax } = STORE_LIMITS;
-    if (count <= largeDeletionsMax || !this.rules.largeValues) return;
+    this.#largeDeletions += 1;
+    if (this.#largeDeletions <= largeDeletionsMax || !this.rules.largeValues) return;
     const limit = `one operation may delete ${largeDeletionsMax} values above ${VALUE_BYTES_MAX} bytes`;
-    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: ${advice}`);
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete in parts`);
   }
 
   /** The revisions that are reported for a key that was last written before the store began to keep revisions. */

@@ -4,7 +4,7 @@ import { connect as connectTcp } from "node:net";
 import { Random } from "@destiny/core/kernel/random";
 import { encodePut } from "@destiny/core/service/key-value";
 import { encodeEtcdRequest } from "@destiny/core/service/key-value/etcd/requests";
-import { decodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
+import { decodeEtcdResult, encodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
 import { OutcomeCode } from "@destiny/core/wire/reply";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
@@ -225,6 +225,44 @@ test("what the store cannot do is refused with a reason", async () => {
   expect(await ask("KV/DeleteRange", ALL)).toMatch(/too large: One operation may change 1000 keys/);
   store.featureLevel = 3;
   expect(await ask("KV/Range", ALL)).toMatch(/^12 .* needs feature level 4/);
+});
+
+test.each([
+  { count: 1_100, bytes: 1 },
+  { count: 9, bytes: 250_000 },
+])(
+  "a deletion of $count values of $bytes bytes returns all of them, also in a transaction",
+  async ({ count, bytes }) => {
+    await open();
+    await ask("KV/Range", ALL);
+    const request = { ...ALL, prevKv: true };
+    const keys = Array.from({ length: count }, (_, i) => `${10_000 + i}`);
+    const expected = {
+      deleted: count,
+      prevKvs: keys.map((key) => ({ key: b(key), value: expect.objectContaining({ length: bytes }) })),
+    };
+    const fill = (): void => {
+      for (const key of keys) store.apply(encodePut(key, Buffer.alloc(bytes)));
+    };
+    fill();
+    expect(await ask("KV/DeleteRange", request)).toMatchObject({
+      ...expected,
+      header: { revision: count + 2 },
+    });
+    fill();
+    expect(await ask("KV/Txn", { success: [{ delete: request }] })).toMatchObject({
+      responses: [{ delete: expected }],
+    });
+  },
+);
+
+test("a read that the store puts off for a deletion is repeated as a query", async () => {
+  await open();
+  await ask("KV/Put", PUT);
+  const later = encodeEtcdResult({ revision: 100, answer: { type: "indexing" } });
+  const query = vi.spyOn(store, "query").mockReturnValueOnce(later);
+  expect(await ask("KV/Range", ALL)).toMatchObject({ count: 1 });
+  expect(query).toHaveBeenCalledTimes(2);
 });
 
 test("a range of many pages has one revision, while other keys change between the pages", async () => {

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from "node:timers/promises";
 import {
   type EtcdRequest,
   type EtcdStep,
@@ -24,6 +25,8 @@ import type { Header } from "./messages.ts";
 
 /** The result of this many steps without keys and values has at most `SHORT_RESULT_BYTES`. */
 const SHORT_STEPS_MAX = 32;
+/** Replicas remove fewer deleted keys in a millisecond, so a request that waits for a deletion is repeated before its end. */
+const REMOVED_KEYS_PER_MILLI = 100;
 const NOTHING: EtcdRequest = { type: "transaction", compare: [], success: [], failure: [] };
 
 type Result<Type> = EtcdResult<EtcdAnswer & { readonly type: Type }>;
@@ -82,7 +85,7 @@ export class EtcdStore {
     return { revision, answer: ofType<EtcdAnswer, Type>(answer, type) };
   }
 
-  /** Executes a request. While the store builds its index, the request is repeated as a command, which extends the index. */
+  /** Executes a request. While the store builds its index, the request is repeated as a command, which extends the index. During a large deletion it is repeated as it is. */
   async execute(request: EtcdRequest, deadline: number = this.deadline()): Promise<EtcdResult> {
     const { backend } = this.#context;
     const ready = this.#context.learning?.();
@@ -91,7 +94,7 @@ export class EtcdStore {
       throw etcdError("not capable", "the cluster does not run the key-value store");
     const body = encodeEtcdRequest(request);
     if (body.length >= LIMITS.largeBytesMax) throw etcdError("too large");
-    for (let isQuery = isEtcdQuery(request); ; isQuery = false) {
+    for (let isQuery = isEtcdQuery(request); ; ) {
       const millis = Math.floor(deadline - performance.now());
       if (millis <= 0) throw etcdError("timed out");
       const operation = encodeOperation(isQuery ? OperationKind.Query : OperationKind.Command, body);
@@ -102,6 +105,8 @@ export class EtcdStore {
           : this.#submit(request, operation, millis)),
       );
       if (result.answer.type !== "indexing") return result;
+      isQuery &&= result.revision > 0;
+      await pause(Math.min(result.revision / REMOVED_KEYS_PER_MILLI, millis));
     }
   }
 

@@ -51,12 +51,14 @@ export class KvService {
     if (value !== null && typeof lease === "number" && !withPrevious)
       return { header: this.#store.header(await this.#puts.put({ key, value, lease })) };
     const result = await this.#store.runAlone(step);
-    return writeResponseOf(result, this.#store.header(result.revision));
+    return putResponseOf(result, this.#store.header(result.revision));
   }
 
-  async deleteRange(request: DeleteRequest): Promise<object> {
+  async deleteRange(request: DeleteRequest, call: Call): Promise<object> {
     const result = await this.#store.runAlone(stepOf({ delete: request }));
-    return writeResponseOf(result, this.#store.header(result.revision));
+    const responses = new RangeResponses(this.#store, call, this.#keptBytes);
+    const response = await deleteResponseOf(request, result, responses);
+    return responses.finish({ ...response, header: this.#store.header(result.revision) });
   }
 
   async txn(request: TxnRequest, call: Call): Promise<object> {
@@ -78,7 +80,7 @@ export class KvService {
     };
   }
 
-  /** Only a call that cannot write has ranges of several pages, so no write is repeated. */
+  /** Only a call that cannot write can be overtaken, so no write is repeated. */
   async #withRanges(call: Call, run: (responses: RangeResponses) => Promise<object>): Promise<object> {
     for (let attempt = 1; ; attempt += 1) {
       const responses = new RangeResponses(this.#store, call, this.#keptBytes);
@@ -91,9 +93,17 @@ export class KvService {
   }
 }
 
-function writeResponseOf({ type, count, entries }: KeysResult, header: object): object {
-  const previous = entries.map(keyValueOf);
-  return type === "put" ? { header, prevKv: previous[0] } : { header, deleted: count, prevKvs: previous };
+function putResponseOf({ entries }: KeysResult, header: object): object {
+  return { header, prevKv: entries.map(keyValueOf)[0] };
+}
+
+async function deleteResponseOf(
+  request: DeleteRequest,
+  { type, revision, count, entries }: KeysResult,
+  ranges: RangeResponses,
+): Promise<object> {
+  const prevKvs = type === "delete" ? entries.map(keyValueOf) : await ranges.previous(request, revision);
+  return { header: { revision }, deleted: count, prevKvs };
 }
 
 /** As in etcd, the header of a step has only the revision, and that of a nested transaction is empty. */
@@ -103,7 +113,10 @@ async function branchResponseOf(
   ranges: RangeResponses,
 ): Promise<object> {
   const responses: object[] = [];
-  for (const [index, { range, txn }] of (succeeded ? request.success : request.failure).entries()) {
+  for (const [index, { range, put, txn, delete: deleted }] of (succeeded
+    ? request.success
+    : request.failure
+  ).entries()) {
     const result = present(results[index], "a result for each step");
     if (result.type === "transaction") {
       responses.push({
@@ -111,7 +124,8 @@ async function branchResponseOf(
       });
     } else if (range && result.type === "range")
       responses.push({ range: await ranges.complete(range, result) });
-    else responses.push({ [result.type]: writeResponseOf(result, { revision: result.revision }) });
+    else if (put) responses.push({ put: putResponseOf(result, { revision: result.revision }) });
+    else responses.push({ delete: await deleteResponseOf(deleted as DeleteRequest, result, ranges) });
   }
   return { header: {}, succeeded, responses };
 }

@@ -13,7 +13,7 @@ export class LongList {
   }
 }
 
-/** The response of a unary call in which a {@link LongList} stands for the field `kvs` of one or more ranges. */
+/** The response of a unary call in which a {@link LongList} stands for the keys of one or more ranges or deletions. */
 export class LongResponse {
   readonly message: object;
 

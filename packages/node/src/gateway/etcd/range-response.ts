@@ -3,12 +3,19 @@ import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
 import type { Listed } from "@destiny/core/service/key-value/results";
 import type { AddressShares } from "../http/address-shares.ts";
 import type { Call } from "./call.ts";
-import { etcdError } from "./errors.ts";
+import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { encodeKeyValues } from "./grpc/long-encoding.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { LongList, LongResponse } from "./long-response.ts";
-import { type Int64, type KeyValue, keyValueOf, numberOf, type RangeRequest } from "./messages.ts";
+import {
+  type Int64,
+  type KeyRange,
+  type KeyValue,
+  keyValueOf,
+  numberOf,
+  type RangeRequest,
+} from "./messages.ts";
 import { RangePages } from "./range-pages.ts";
 import { rangeOf, SORT_ORDERS, SORT_TARGETS } from "./store-steps.ts";
 
@@ -16,6 +23,18 @@ import { rangeOf, SORT_ORDERS, SORT_TARGETS } from "./store-steps.ts";
 const ENTRY_OVERHEAD_BYTES = 256;
 /** A response has this many pages under way while it is sent, and counts these bytes for them. */
 const READ_AHEAD = { pages: 4, bytes: 1_048_576 };
+
+/** The longest time for which the previous values of a deletion wait until its keys are removed. */
+const REMOVAL_MILLIS = 600_000;
+const UNFILTERED = {
+  ...{ limit: int64Of(0), sortOrder: 0, sortTarget: 0, keysOnly: false, countOnly: false },
+  ...{
+    minModRevision: int64Of(0),
+    maxModRevision: int64Of(0),
+    minCreateRevision: int64Of(0),
+    maxCreateRevision: int64Of(0),
+  },
+};
 
 /** A page of a response, or the function that reads it again. */
 type Part = readonly Listed[] | (() => Promise<readonly Listed[]>);
@@ -51,6 +70,28 @@ export class RangeResponses {
       SORT_TARGETS[request.sortTarget] === "key" && !(isDescending(request) && numberOf(request.limit) > 0);
     const selected = await (followsPages ? this.#measure(request, pages) : this.#sort(request, pages));
     return { header, ...selected, count: pages.count };
+  }
+
+  /** Reads the previous values of a range that was deleted at a revision. No client repeats the call after this method's error. */
+  async previous({ key, rangeEnd }: KeyRange, revision: number): Promise<Selected["kvs"]> {
+    const request = { ...UNFILTERED, key, rangeEnd, revision: int64Of(revision - 1) };
+    const step = rangeOf(request);
+    try {
+      // The store answers this request after the deletion's last step.
+      await this.#store.execute(
+        { type: "locate", keys: step.keys, revision: 0 },
+        performance.now() + REMOVAL_MILLIS,
+      );
+      const pages = new RangePages(this.#store, this.#call, step, await this.#store.runAlone(step));
+      return (await this.#measure(request, pages)).kvs;
+    } catch (error) {
+      const cause = grpcErrorOf(error)?.message;
+      if (cause === undefined) throw error;
+      throw new GrpcError(
+        Status.FailedPrecondition,
+        `the keys were deleted at revision ${revision}, but their previous values cannot be read: ${cause}`,
+      );
+    }
   }
 
   /** The response of the call, given its message with the completed ranges. */
@@ -152,6 +193,10 @@ function copyOf({ key, value, revisions }: Listed): Listed {
 
 function memoryOf(entries: readonly Listed[]): number {
   return entries.reduce((sum, { key, value }) => sum + ENTRY_OVERHEAD_BYTES + key.length + value.length, 0);
+}
+
+function int64Of(value: number): Int64 {
+  return { toNumber: () => value, toString: () => String(value) };
 }
 
 function limitOf({ limit }: RangeRequest): number {

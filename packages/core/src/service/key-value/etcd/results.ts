@@ -33,7 +33,7 @@ const RESULTS = [
   "leasePage",
   "leaseKeys",
 ] as const;
-const STEP_RESULTS = ["range", "put", "delete", "transaction"] as const;
+const STEP_RESULTS = ["range", "put", "delete", "transaction", "unlisted delete"] as const;
 const FAILURES = ["compacted", "future revision", "key not found", "lease exists"] as const;
 
 /** The errors of etcd that depend on the data. A request that fails with one changes no key. */
@@ -41,7 +41,8 @@ export type EtcdFailure = (typeof FAILURES)[number];
 
 /** The result of a range, a put or a delete. */
 export interface KeysResult {
-  readonly type: "range" | "put" | "delete";
+  /** The caller must read the previous values of an `unlisted delete` at the revision before. */
+  readonly type: "range" | "put" | "delete" | "unlisted delete";
   /** The revision directly after the step. */
   readonly revision: number;
   /** The number of keys that a range has visited, or that a delete has removed. */
@@ -95,6 +96,7 @@ export type EtcdAnswer =
 
 /** The result of a request of etcd's API, with the store's etcd revision after the request. */
 export interface EtcdResult<Answer extends EtcdAnswer = EtcdAnswer> {
+  /** With the answer `indexing`, which every gateway repeats: the keys that a pending deletion must still remove, or 0. */
   readonly revision: number;
   readonly answer: Answer;
 }

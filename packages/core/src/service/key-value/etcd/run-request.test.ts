@@ -285,18 +285,26 @@ test("a value of 1.5 MiB has a page of its own, in ranges at any revision and in
   expect(ask(store, listing).answer).toMatchObject({ changes: [{ number: 5 }], last: 6, through: 2 });
 });
 
-test("a deletion of 129 large values is refused, and a lease takes only the 128 that its end can delete", () => {
+test("129 large values are too many for the store's own deleteRange, and end with their lease in steps of 4 MiB", () => {
   const store = new StoreInMemory();
   const value = new Uint8Array(VALUE_BYTES_MAX + 1);
-  const putUnder = (lease: number, key: string) =>
-    ask(store, { type: "puts", puts: [{ key: encodeUtf8(key), value, lease }] });
-  ask(store, { type: "lease", request: { type: "grant", ttlMillis: 60_000 } });
-  for (let index = 0; index < 128; index += 1) putUnder(LEASE, `k${index}`);
-  expect(() => putUnder(LEASE, "last")).toThrow(/LIMIT_EXCEEDED.*a lease with fewer keys/);
-  putUnder(0, "last");
+  ask(store, GRANT);
+  for (let index = 0; index < 129; index += 1) ask(store, steps(put(`k${index}`, value, LEASE)));
+  const success = [{ type: "deleteRange", prefix: "", from: "", to: null, limit: 0 }] as const;
+  const deleteAll = encodeRequest({
+    type: "transaction",
+    withRevisions: false,
+    compare: [],
+    success,
+    failure: [],
+  });
+  expect(() => store.apply(deleteAll)).toThrow(/LIMIT_EXCEEDED.*delete in parts/);
 
-  const deleteAll = () => ask(store, steps({ type: "delete", keys: prefix(""), withPrevious: false }));
-  expect(deleteAll).toThrow(/LIMIT_EXCEEDED.*delete in parts/);
-  ask(store, { type: "lease", request: { type: "revoke", lease: LEASE } });
-  expect(deleteAll().answer).toMatchObject({ results: [{ count: 1 }] });
+  store.holdsSteps = true;
+  store.events.length = 0;
+  store.advance(1000);
+  const removed = [store.events.length];
+  while (store.step()) removed.push(store.events.length);
+  expect(removed).toEqual([17, 34, 51, 68, 85, 102, 119, 129]);
+  expect(ask(store, steps(range("")))).toMatchObject({ revision: 131, answer: { results: [{ count: 0 }] } });
 });

@@ -13,6 +13,9 @@ import { type BlindPut, type EtcdRequest, isEtcdQuery } from "./requests.ts";
 import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.ts";
 import { EtcdTransactionRun } from "./run-transaction.ts";
 
+/** These requests could see a part of a pending deletion without reading one of its keys. */
+const AWAIT_DELETION = new Set<EtcdRequest["type"]>(["compact", "locate", "changes", "feed", "leaseKeys"]);
+
 /** Executes a request of etcd's API atomically, and returns its encoded result. The first command turns on the index and the history. */
 export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: RequestContext): Uint8Array {
   if (context.isQuery && !isEtcdQuery(request))
@@ -58,6 +61,7 @@ function run(
   request: EtcdRequest,
   context: RequestContext,
 ): EtcdAnswer | EtcdFailure {
+  if (AWAIT_DELETION.has(request.type)) draft.awaitDeletion();
   switch (request.type) {
     case "transaction":
       return new EtcdTransactionRun(draft, history, request).run(context.caller);

@@ -1,12 +1,15 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import { NO_BYTES } from "../bytes.ts";
+import { contains, type Interval, NO_BYTES } from "../bytes.ts";
 import type { ChangeHistory } from "../change-history.ts";
 import { type Branch, Evaluator, tooMuch } from "../evaluator.ts";
 import { ETCD_LIMITS, KEY_BYTES_MAX } from "../limits.ts";
+import type { VisitedKey } from "../past-keys.ts";
+import { overlap, partsOutside } from "../pending-deletion.ts";
 import { StoreRefusal } from "../refusal.ts";
 import type { StoreDraft } from "../store-draft.ts";
 import {
+  type EtcdDelete,
   type EtcdPut,
   type EtcdRange,
   type EtcdStep,
@@ -66,10 +69,28 @@ export class EtcdTransactionRun {
       if (step.type === "branch") return this.#runBranch(step);
       if (step.type === "range") return this.#range(step);
       if (step.type === "put") return this.#put(step);
-      const { count, entries } = this.#evaluator.delete(step.keys, 0, step.withPrevious);
-      return { type: "delete", revision: this.#history.revision, count, entries, next: null };
+      return this.#delete(step);
     });
     return { type: "transaction", succeeded, results };
+  }
+
+  #delete(step: EtcdDelete): KeysResult {
+    const { keys, withPrevious } = step;
+    const { count, entries } = this.#draft.mayPostpone
+      ? this.#evaluator.deleteAll(keys, withPrevious)
+      : this.#evaluator.delete(keys, 0, withPrevious);
+    const { revision } = this.#history;
+    if (entries !== null) return { type: "delete", revision, count, entries, next: null };
+    // The revision before has the previous values only if no earlier step has changed these keys.
+    const { steps } = this.#evaluator;
+    if (steps.slice(0, steps.indexOf(step)).some((each) => writesWithin(each, keys)))
+      throw tooMuch(this.#draft.rules);
+    return { type: "unlisted delete", revision, count, entries: [], next: null };
+  }
+
+  /** The newest keys of an interval, without the intervals that steps must still remove. */
+  *#undeletedKeys(keys: Interval): Generator<VisitedKey> {
+    for (const part of partsOutside(this.#draft.deletion, keys)) yield* this.#evaluator.reader.keysAt(part);
   }
 
   #put(step: EtcdPut): KeysResult {
@@ -110,7 +131,8 @@ export class EtcdTransactionRun {
    * writes. A result has room for one key to continue at, so a range among other steps begins anew.
    */
   #range({ keys, revision: wanted, take, withValues }: EtcdRange): KeysResult {
-    const found = this.#evaluator.reader.keysAt(keys, wanted);
+    const skipsDeleted = this.#draft.deletion !== null && (wanted === 0 || wanted === this.#history.revision);
+    const found = skipsDeleted ? this.#undeletedKeys(keys) : this.#evaluator.reader.keysAt(keys, wanted);
     const { count, entries, next } = this.#evaluator.list(found, take, withValues);
     const { revision } = this.#history;
     if (next === null) return { type: "range", revision, count, entries, next };
@@ -125,4 +147,8 @@ export class EtcdTransactionRun {
 
 function keepsPart({ value, lease }: EtcdPut): boolean {
   return value === null || lease === null;
+}
+
+function writesWithin(step: KeyStep, keys: Interval): boolean {
+  return step.type === "put" ? contains(keys, step.key) : step.type === "delete" && overlap(step.keys, keys);
 }

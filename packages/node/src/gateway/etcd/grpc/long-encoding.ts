@@ -3,14 +3,15 @@ import { LongList } from "../long-response.ts";
 import type { KeyValue } from "../messages.ts";
 import { messageType } from "../schema.ts";
 
-/** The fields that lead from a transaction's response to its ranges. */
-const NESTING_FIELDS = ["responses", "txn", "range"];
+/** The fields that lead from a transaction's response to its lists of keys. */
+const NESTING_FIELDS = ["responses", "txn", "range", "delete"];
 /** The wire type of a nested message. */
 const WITH_LENGTH = 2;
 
-type Piece = Uint8Array | LongList;
+/** Bytes, or a list with the function that encodes a page of its field. */
+type Piece = Uint8Array | { readonly list: LongList; encode(kvs: readonly KeyValue[]): Uint8Array };
 
-/** Encodes keys as a part of a `RangeResponse`. */
+/** Encodes keys as a part of a `RangeResponse`. They have the same size in a `DeleteResponse`. */
 export function encodeKeyValues(kvs: readonly KeyValue[]): Uint8Array {
   return messageType("RangeResponse").encode({ kvs }).finish();
 }
@@ -27,7 +28,8 @@ export function encodeLong(
 /** The encoding of a message is the encodings of its fields, one after another. */
 function piecesOf(type: protobuf.Type, message: object): Piece[] {
   return Object.entries(message).flatMap(([name, value]): Piece[] => {
-    if (value instanceof LongList) return [value];
+    if (value instanceof LongList)
+      return [{ list: value, encode: (kvs) => type.encode({ [name]: kvs }).finish() }];
     if (!NESTING_FIELDS.includes(name)) return [type.encode({ [name]: value }).finish()];
     const field = type.fields[name] as protobuf.Field;
     return [value].flat().flatMap((each: object) => {
@@ -39,15 +41,12 @@ function piecesOf(type: protobuf.Type, message: object): Piece[] {
 }
 
 function lengthOf(pieces: readonly Piece[]): number {
-  return pieces.reduce(
-    (sum, piece) => sum + (piece instanceof LongList ? piece.encodedBytes : piece.length),
-    0,
-  );
+  return pieces.reduce((sum, piece) => sum + ("list" in piece ? piece.list.encodedBytes : piece.length), 0);
 }
 
 async function* chunksOf(pieces: readonly Piece[]): AsyncGenerator<Uint8Array> {
   for (const piece of pieces) {
-    if (piece instanceof LongList) for await (const kvs of piece.pages()) yield encodeKeyValues(kvs);
+    if ("list" in piece) for await (const kvs of piece.list.pages()) yield piece.encode(kvs);
     else if (piece.length > 0) yield piece;
   }
 }
