@@ -5,6 +5,7 @@ import type { CountsRecord } from "../counts/counted-cluster.ts";
 import type { Run } from "../links/record.ts";
 import { conditionsOf, scenarioTexts, throughputTable } from "../links/report.ts";
 import { type PeersRecord, ratiosTable, speedTable, type Table } from "../peers/record.ts";
+import { type WorkloadRecord, workloadTable } from "../peers/workload-record.ts";
 
 export const PAGE: URL = new URL("../../docs/performance.md", import.meta.url);
 
@@ -13,6 +14,7 @@ export function renewedPage(): string {
   const parts = {
     links: partOf("links", linksPart),
     peers: partOf("peers", peersPart),
+    workloads: partOf("workloads", (record: WorkloadRecord) => [record.conditions, markdownOf(workloadTable(record))]),
     counts: partOf("counts", countsPart),
   };
   let page = readFileSync(PAGE, "utf8");

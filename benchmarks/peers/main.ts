@@ -14,6 +14,7 @@ import { expectH2load } from "./h2load.ts";
 import { LOADS, LONE, type Load } from "./loads.ts";
 import { ARRANGEMENTS, detailsTable, ofOtherBuild, type PeersRecord, ratiosTable } from "./record.ts";
 import type { System } from "./turn.ts";
+import { workloadsCommand } from "./workloads.ts";
 
 const ABOUT = `
 Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about a quarter of an hour.
@@ -56,6 +57,8 @@ const command: Command = new Command("bench:peers")
   .option("--build <folder>", "also run each arrangement from this built checkout, under the same clients")
   .option("--out <file>", "write the record as JSON, after every turn")
   .addHelpText("after", ABOUT)
+  .enablePositionalOptions()
+  .addCommand(workloadsCommand())
   .action(run);
 // The clusters end in handlers of "exit".
 process.on("SIGINT", () => process.exit(1)).on("SIGTERM", () => process.exit(1));

@@ -1,0 +1,44 @@
+// The record of `bench:peers workloads`, and its table.
+import { median, numberText } from "../cluster/statistics.ts";
+import type { Table } from "./record.ts";
+
+export const WATCHES = 1_000;
+export const PUTS_PER_SECOND = 200;
+
+type Figure = "create" | "list" | "eventP50" | "eventP99" | "range" | "memory";
+
+/** Times in milliseconds, and memory in MB. */
+export type WorkloadFigures = Partial<Record<Figure, number>>;
+
+export interface WorkloadRecord {
+  /** The programs' versions and the machine. */
+  readonly conditions: string;
+  readonly configMaps: number;
+  readonly megabytes: number;
+  readonly seconds: number;
+  readonly turns: (WorkloadFigures & { readonly system: string; readonly round: number })[];
+}
+
+/** The medians, each with the median of the rounds' ratios over etcd's figure. */
+export function workloadTable({ configMaps, megabytes, turns }: WorkloadRecord): Table {
+  const titles: readonly [Figure, string][] = [
+    ["create", `Kubernetes creates ${numberText(configMaps)} ConfigMaps, ms`],
+    ["list", "Kubernetes lists them, ms"],
+    ["eventP50", `${numberText(WATCHES)} watches, ${PUTS_PER_SECOND} puts/s: put to event, median ms`],
+    ["eventP99", "put to event, p99 ms"],
+    ["range", `range of ${megabytes} MB, ms`],
+    ["memory", "gateway's peak memory, MB"],
+  ];
+  const systems = [...new Set(turns.map(({ system }) => system))];
+  const valuesOf = (figure: Figure, system: string): number[] =>
+    turns.filter((turn) => turn.system === system).flatMap((turn) => turn[figure] ?? []);
+  const cellOf = (figure: Figure, system: string): string => {
+    const [own, etcd] = [valuesOf(figure, system), valuesOf(figure, "etcd")];
+    const ratio = median(own.map((value, round) => value / Number(etcd[round])));
+    return numberText(median(own)) + (system === "etcd" || Number.isNaN(ratio) ? "" : ` (${ratio.toFixed(2)})`);
+  };
+  const rows = titles
+    .filter(([figure]) => turns.some((turn) => figure in turn))
+    .map(([figure, title]) => [title, ...systems.map((system) => cellOf(figure, system))]);
+  return [["Workload (over etcd's)", ...systems], rows];
+}
