@@ -13,6 +13,8 @@ const LONG = ["tests/long/**/*.test.ts"];
 const DEADLINES = ["tests/long/auction.test.ts"];
 /** Tests that only `npm run test:full` runs: slow loads, the installed package, and upgrades from released versions. */
 const FULL = ["tests/full/**/*.test.ts"];
+/** Tests that only `npm run test:programs` runs: other projects' programs that use etcd. */
+const PROGRAMS = ["tests/programs/*.test.ts"];
 
 /** For files that keep a small machine busy by themselves. */
 const ONE_FILE_AT_A_TIME = { fileParallelism: false, testTimeout: 180_000, hookTimeout: 120_000 };
@@ -67,7 +69,7 @@ export default defineConfig({
         test: {
           name: "e2e",
           include: ["tests/**/*.test.ts", "examples/**/*.test.ts"],
-          exclude: [...IGNORED, ...LONG, ...FULL],
+          exclude: [...IGNORED, ...LONG, ...FULL, ...PROGRAMS],
           ...TWO_FILES_AT_A_TIME,
           sequence: { groupOrder: 1 },
         },
@@ -95,6 +97,7 @@ export default defineConfig({
       },
       { extends: true, test: { name: "deadlines", include: DEADLINES, ...OF_PROCESSES } },
       { extends: true, test: { name: "full", include: FULL, ...OF_PROCESSES } },
+      { extends: true, test: { name: "programs", include: PROGRAMS, ...OF_PROCESSES } },
     ],
   },
 });

@@ -1,40 +1,34 @@
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { get as getHttps } from "node:https";
 import { join } from "node:path";
 import { text as readAll } from "node:stream/consumers";
-import { promisify } from "node:util";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { EtcdCluster } from "../benchmarks/peers/etcd-cluster.ts";
-import { EtcdComparison } from "./support/etcd-comparison.ts";
+import { EtcdHistory } from "./support/etcd-history.ts";
+import { readEtcdRecord } from "./support/etcd-record.ts";
 import { jsonTranscript } from "./support/etcd-json.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
 
-// etcd's own clients against `destiny gateway --etcd`. Needs etcd and etcdctl (Debian: etcd-server, etcd-client).
+// The client etcd3 and requests in JSON against `destiny gateway --etcd`. tests/programs runs etcd's other clients.
 
 const TOKEN = "a-token-of-some-length";
-const SEEDS = IS_FULL_RUN ? 12 : 1;
-const STEPS = IS_FULL_RUN ? 250 : 160;
+const RECORD = readEtcdRecord();
 let cluster: TestCluster;
 let gateway: GatewayProcess;
-let etcd: EtcdCluster;
 let endpoint: string;
 let client: Etcd3;
 const children: ChildProcess[] = [];
 
 beforeAll(async () => {
-  const starting = EtcdCluster.start(1).then((started) => {
-    etcd = started;
-  });
-  [cluster] = await Promise.all([TestCluster.start({ replicas: 3, checkpointPeriod: 128 }), starting]);
+  cluster = await TestCluster.start({ replicas: 3, checkpointPeriod: 128 });
   const { directory } = cluster.local;
   const [key, token] = [join(directory, "org.key"), join(directory, "token")];
   createClientKey(key);
@@ -61,56 +55,24 @@ beforeAll(async () => {
 afterAll(async () => {
   client?.close();
   for (const child of [...children, gateway?.command.child]) child?.kill("SIGKILL");
-  etcd?.stop();
   await cluster?.close();
 });
 
-/** Starts etcdctl. `output` grows with both of its outputs. */
-function start(
-  line: string,
-  input = "",
-  password = TOKEN,
-): { output: string; child: ChildProcess; ended: Promise<unknown> } {
-  const flags = [
-    "--endpoints",
-    endpoint,
-    "--user",
-    `any:${password}`,
-    "--dial-timeout",
-    "30s",
-    "--command-timeout",
-    "30s",
-  ];
-  const child = spawn("etcdctl", [...flags, ...line.split(" ")], {
-    env: { PATH: process.env["PATH"], ETCDCTL_API: "3" },
+// These two tests are the first, because they need the recorded revisions. After a change to their requests, run npm run record:etcd.
+test("requests in JSON, with an election and a watch, get etcd's recorded answers", async () => {
+  const answers = await jsonTranscript(endpoint, { Authorization: TOKEN });
+  expect(answers).toEqual(RECORD.json);
+  expect(JSON.stringify(answers)).toMatch(/response_delete_range.*election: not leader.*"DELETE"/);
+});
+
+test("random requests get etcd's recorded answers and events", { timeout: 900_000 }, async () => {
+  const recorded = RECORD.answers.values();
+  const history = new EtcdHistory(client, {
+    lagMillis: 0,
+    take: (request, answer) => expect(answer, request).toEqual(recorded.next().value),
   });
-  children.push(child);
-  const run = { output: "", child, ended: once(child, "close") };
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding("utf8").on("data", (text: string) => {
-      run.output += text;
-    });
-  }
-  child.stdin.on("error", () => undefined).end(input);
-  return run;
-}
-
-async function etcdctl(...args: Parameters<typeof start>): Promise<string> {
-  const run = start(...args);
-  await run.ended;
-  return run.output;
-}
-
-// These two tests are the first, because they need equal revisions in both stores.
-test("random requests get the same answers and events as from etcd", { timeout: 900_000 }, async () => {
-  const real = new Etcd3({ hosts: etcd.leader });
-  const comparison = new EtcdComparison(client, real);
-  try {
-    for (let seed = 1; seed <= SEEDS; seed += 1) await comparison.run(seed, STEPS);
-  } finally {
-    real.close();
-  }
-  const seen = Object.keys(comparison.seen).join("\n");
+  await history.run(IS_FULL_RUN ? RECORD.seeds : 1);
+  const seen = Object.keys(history.seen).join("\n");
   for (const outcome of [
     "txn",
     "keepAlive",
@@ -119,41 +81,18 @@ test("random requests get the same answers and events as from etcd", { timeout: 
     "future revision",
     "duplicate key",
     "lease not found",
+    "lease already exists",
+    "range at a revision",
   ]) {
     expect(seen).toContain(outcome);
   }
-  expect(comparison.seen["events"]).toBeGreaterThan(50);
+  expect(history.seen["events"]).toBeGreaterThan(50);
 });
 
-test("requests in JSON, with an election and a watch, get the same answers as from etcd", async () => {
-  const [own, real] = await Promise.all([
-    jsonTranscript(endpoint, { Authorization: TOKEN }),
-    jsonTranscript(etcd.leader, {}),
-  ]);
-  expect(own).toEqual(real);
-  expect(JSON.stringify(own)).toMatch(/response_delete_range.*election: not leader.*"DELETE"/);
-});
-
-test("etcdctl puts, gets, deletes, runs a transaction and watches", async () => {
-  const { revision } = JSON.parse(await etcdctl("put ctl/a 1 -w json")).header;
-  const watch = start(`watch --prefix ctl/ --prev-kv --rev ${revision + 1}`);
-  expect(await etcdctl("txn", 'value("ctl/a") = "1"\n\nput ctl/a 2\nput ctl/b 3\n\n\n')).toBe(
-    "SUCCESS\n\nOK\n\nOK\n",
-  );
-  expect(await etcdctl("get --prefix ctl/ --order DESCEND")).toBe("ctl/b\n3\nctl/a\n2\n");
-  expect(await etcdctl(`get --prefix ctl/ --rev ${revision}`)).toBe("ctl/a\n1\n");
-  expect(await etcdctl("del ctl/b --prev-kv")).toBe("1\nctl/b\n3\n");
-  await until("the watch has all events", () => watch.output.endsWith("ctl/b\n\n"));
-  expect(watch.output).toBe("PUT\nctl/a\n1\nctl/a\n2\nPUT\nctl/b\n3\nDELETE\nctl/b\n3\nctl/b\n\n");
-
-  const native = await connect(cluster.local.directory);
-  expect(await native.get("ctl/a").finally(() => native.close())).toBe("2");
-});
-
-test("etcdctl gets a range of several pages whole", async () => {
+test("a range of several pages comes whole", async () => {
   const value = "v".repeat(150_000);
   await Promise.all(["a", "b"].map((key) => client.put(`long/${key}`).value(value)));
-  expect((await etcdctl("get --prefix long/")).replaceAll(value, "V")).toBe("long/a\nV\nlong/b\nV\n");
+  expect(await client.getAll().prefix("long/")).toEqual({ "long/a": value, "long/b": value });
 });
 
 test("a value of 1.5 MiB is put, compared, replaced, watched, and read by both APIs", async () => {
@@ -238,49 +177,29 @@ test("binary keys come back in their order from ranges, leases and watches, and 
   expect((await native.watch({ prefix: "bin/", after }).next()).value).toMatchObject({ key: "bin/text" });
 });
 
-test("etcdctl sees the gateway as the only member, and needs the token", async () => {
-  const members = await etcdctl("member list");
-  expect(members).toMatch(new RegExp(`^[\\da-f]+, started, destiny-gateway, , http://${endpoint}, false\n$`));
-  expect(await etcdctl("endpoint health --cluster")).toContain(`http://${endpoint} is healthy`);
-  expect(await etcdctl("endpoint status")).toMatch(/3\.5\.24, [\d.]+ [kM]B, true/);
-  expect(await etcdctl("get ctl/a", "", "another-password")).toContain("authentication failed");
-  expect(await etcdctl("defrag")).toMatch(/not capable: .* destiny compact/);
+test("the gateway is the only member, has a status, and needs the token", async () => {
+  const { members } = await client.cluster.memberList({});
+  expect(members).toMatchObject([{ name: "destiny-gateway", clientURLs: [`http://${endpoint}`] }]);
+  expect(await client.maintenance.status()).toMatchObject({ version: "3.5.24", leader: members[0]?.ID });
+  await expect(client.maintenance.defragment()).rejects.toThrow(/not capable: .* destiny compact/);
+  const stranger = new Etcd3({ hosts: endpoint, auth: { username: "any", password: "another-password" } });
+  onTestFinished(() => stranger.close());
+  await expect(stranger.get("a").exec()).rejects.toThrow("authentication failed");
 });
 
-test.concurrent("etcdctl's lease is renewed and listed, and its key goes when the lease runs out", async () => {
-  const [, id = ""] = /^lease (\w+) granted with TTL\(3s\)/.exec(await etcdctl("lease grant 3")) ?? [];
-  expect(await etcdctl(`put leased 1 --lease ${id}`)).toBe("OK\n");
-  expect(await etcdctl(`lease keep-alive --once ${id}`)).toBe(`lease ${id} keepalived with TTL(3)\n`);
-  const [life, list] = await Promise.all([etcdctl(`lease timetolive ${id} --keys`), etcdctl("lease list")]);
-  expect(life).toContain("attached keys([leased])");
-  expect(list).toContain(id);
+test("a key goes when its lease runs out", async () => {
+  const { ID } = await client.leaseClient.leaseGrant({ TTL: 3 });
+  await client.put("leased").value(1).lease(ID);
   await until("the key has gone", async () => (await client.get("leased")) === null);
-  expect(await etcdctl(`lease revoke ${id}`)).toContain("requested lease not found");
+  await expect(client.leaseClient.leaseRevoke({ ID })).rejects.toThrow(/lease/i);
 });
 
-test.concurrent("etcdctl's lock and election admit one at a time", async () => {
-  for (const line of ["lock mutex", "elect office someone"]) {
-    const prefix = `${line.split(" ")[1]}/`;
-    const first = start(line);
-    await until("the first has won", () => first.output.startsWith(prefix));
-    const second = start(line);
-    await until("the second waits", async () => (await client.getAll().prefix(prefix).count()) === 2);
-    expect(second.output).toBe("");
-    first.child.kill("SIGINT");
-    await until("the second has won", () => second.output.startsWith(prefix));
-    expect(await client.getAll().prefix(prefix).keys()).toEqual([second.output.split("\n")[0]]);
-  }
-});
-
-test("POST /locks waits while etcdctl holds the lock under a lease whose hexadecimal id differs", async () => {
+test("POST /locks waits while a client of etcd holds the lock under its lease's hexadecimal id", async () => {
   const post = (path: string): Promise<Response> =>
     fetch(`${gateway.url}${path}`, { method: "POST", headers: { Authorization: `Bearer ${TOKEN}` } });
-  const leases = await Promise.all(
-    Array.from({ length: 10 }, () => client.leaseClient.leaseGrant({ TTL: 600 })),
-  );
-  const holder = start("lock shared");
-  await until("etcdctl has the lock", () => holder.output.startsWith("shared/"));
-  const lease = leases.find(({ ID }) => holder.output.trim() !== `shared/${ID}`)?.ID;
+  const leases = await Promise.all([0, 0xabc].map((ID) => client.leaseClient.leaseGrant({ TTL: 600, ID })));
+  await client.put("shared/abc").value("").lease(0xabc);
+  const lease = leases[0]?.ID;
   const contenders = (): Promise<number> => client.getAll().prefix("shared/").count();
   let isHeld = false;
   const lock = async (): Promise<boolean> => {
@@ -289,9 +208,9 @@ test("POST /locks waits while etcdctl holds the lock under a lease whose hexadec
   };
   const locked = until("the HTTP client has the lock", lock);
   await until("the HTTP client waits", async () => (await contenders()) === 2);
-  await etcdctl("get shared");
+  await client.get("shared");
   expect(isHeld).toBe(false);
-  holder.child.kill("SIGINT");
+  await client.delete().key("shared/abc");
   await locked;
   expect(await contenders()).toBe(1);
   await Promise.all(leases.map(({ ID }) => client.leaseClient.leaseRevoke({ ID })));
@@ -347,7 +266,7 @@ test.runIf(IS_FULL_RUN)(
   },
 );
 
-test("etcdctl and HTTPS need a client certificate at a gateway with TLS, which reloads its changed files", async () => {
+test("gRPC and HTTPS need a client certificate at a gateway with TLS, which reloads its changed files", async () => {
   const cwd = cluster.local.directory;
   const issue = async (): Promise<{ ca: string; cert?: string; key?: string }> => {
     const authority = await issueCertificate("authority");
@@ -356,26 +275,29 @@ test("etcdctl and HTTPS need a client certificate at a gateway with TLS, which r
     writeFileSync(join(cwd, "tls.pem"), cert + key);
     return { ca: authority.cert, cert, key };
   };
-  const run = async (line: string): Promise<string> =>
-    (await promisify(execFile)("etcdctl", line.split(" "), { cwd, env: { PATH: process.env["PATH"] } }))
-      .stdout;
   let pems = await issue();
   const { command, url } = await startGateway(
     ...["--dir", cwd, "--key", join(cwd, "org.key"), "--etcd", "127.0.0.1:0", "--client-cert-auth=true"],
     ...[`--cert-file=${cwd}/tls.pem`, `--key-file=${cwd}/tls.pem`, `--trusted-ca-file=${cwd}/ca.pem`],
   );
   children.push(command.child);
-  const files = "--cacert ca.pem --cert tls.pem --key tls.pem";
   const get = async (path: string, options = pems): Promise<string> =>
     readAll((await once(getHttps(new URL(path, url), { ...options, agent: false }), "response"))[0]);
   await until("the gateway is ready", async () => (await get("/kv/tls")).includes("no-such-key"));
   await until("the port is named", () => command.stdout.includes("etcd"));
   const address = /etcd's clients on https:\/\/(\S+)/.exec(command.stdout)?.[1];
-  const at = `--dial-timeout 30s --command-timeout 30s --endpoints ${address}`;
+  const dial = (hasTls = true): Etcd3 => {
+    const { ca, cert = "", key = "" } = pems;
+    const credentials = { rootCertificate: Buffer.from(ca), certChain: Buffer.from(cert), privateKey: Buffer.from(key) };
+    const grpcOptions = { "grpc.ssl_target_name_override": "both-ends.test" };
+    const dialled = new Etcd3({ hosts: `${address}`, ...(hasTls && { credentials, grpcOptions }) });
+    onTestFinished(() => dialled.close());
+    return dialled;
+  };
 
-  expect(await run(`${at} ${files} put tls yes`)).toBe("OK\n");
-  expect(await run(`${at} ${files} member list`)).toContain(`https://${address}`);
-  await expect(run(`${at} put tls no`)).rejects.toThrow("demands TLS");
+  await dial().put("tls").value("yes");
+  expect((await dial().cluster.memberList({})).members[0]?.clientURLs[0]).toMatch(/^https:/);
+  await expect(dial(false).put("tls").value("no").exec()).rejects.toThrow("demands TLS");
   for (const base of [url, `https://${address}`]) await expect(get(base, { ca: pems.ca })).rejects.toThrow();
   expect(await get("/")).toContain("https://ADDRESS");
   expect(JSON.parse(await get("/openapi.json")).security).toEqual([{ certificate: [] }]);
@@ -383,7 +305,7 @@ test("etcdctl and HTTPS need a client certificate at a gateway with TLS, which r
 
   pems = await issue();
   await until("the new files apply", async () => (await get("/kv/tls")) === "yes");
-  expect(await run(`${at} ${files} get tls`)).toBe("tls\nyes\n");
+  expect(await dial().get("tls")).toBe("yes");
   expect(await command.interrupt()).toMatchObject({
     code: 0,
     stderr: expect.stringContaining("sent no certificate"),
@@ -391,6 +313,7 @@ test("etcdctl and HTTPS need a client certificate at a gateway with TLS, which r
 });
 
 test("the gateway stops while watches are open, and has logged no error", async () => {
+  (await client.watch().key("a").create()).on("error", () => undefined);
   const { code, stderr } = await gateway.command.interrupt();
   expect(stderr).not.toContain("unexpected");
   expect(code).toBe(0);

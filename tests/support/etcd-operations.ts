@@ -3,6 +3,8 @@ import type { Random } from "@destiny/core/kernel/random";
 /** At most twelve keys, because etcd's sort keeps the order of equal items only in such short lists. */
 const KEYS = ["a", "a\0", "a/1", "a/2", "a/3", "a0", "b", "b/ü", "c", "😀"];
 const VALUES = ["", "1", "2", "x".repeat(200), "\xff\0"];
+/** The ids are few, so that grants meet living leases and reuse the ids of ended ones. */
+const LEASES = ["1", "2", "700", "281474976710656", "9007199254740992", "9223372036854775807", "-2"];
 const OPEN_END = "\0";
 const TARGET_FIELDS = { Version: "version", Create: "create_revision", Mod: "mod_revision", Lease: "lease" };
 
@@ -21,12 +23,17 @@ export class EtcdOperations {
     return choices[this.#random.below(choices.length)] as T;
   }
 
+  newLease(): string {
+    return this.oneOf(LEASES);
+  }
+
   lease(): string {
     return this.oneOf([...this.known.leases.slice(-3), this.oneOf(["-5", "9007199254740993"])]);
   }
 
-  /** Mostly a recent revision, and sometimes a future one. */
+  /** Mostly a recent revision, and sometimes a future one or one beside the compacted revision. */
   revision(): number {
+    if (this.#random.chance(0.15)) return Math.max(1, this.known.compacted - 1 + this.#random.below(4));
     return Math.max(1, this.known.revision + 2 - this.#random.below(14));
   }
 

@@ -1,21 +1,25 @@
 import { Random } from "@destiny/core/kernel/random";
 import type { Etcd3, IWatchResponse } from "etcd3";
-import { expect } from "vitest";
 import { EtcdOperations } from "./etcd-operations.ts";
-import { pause, until } from "./until.ts";
+import { pause } from "./until.ts";
 
-/** etcd serves watches from old revisions every 100 ms. */
-const CATCH_UP_MILLIS = 150;
 const LEASE_SECONDS = 3_000;
+const STEPS = 250;
 
-type Call = (client: Etcd3) => Promise<unknown>;
+/** Takes the answers of a store in their order. */
+export interface AnswerSink {
+  /** How long the store's events may come after its answer to a request for progress. */
+  readonly lagMillis: number;
+  take(request: string, answer: unknown): void;
+}
 
 /** One stream of watches, and what it has received. */
 class WatchLog {
   /** The events and the end of each watch, by the watch's id. */
-  readonly received: Record<string, unknown[]> = {};
+  received: Record<string, unknown[]> = {};
   readonly #stream: Awaited<ReturnType<Etcd3["watchClient"]["watch"]>>;
   readonly #lastRevisions = new Map<string, string | undefined>();
+  readonly #released = new Set<string>();
   #answer: ((response: IWatchResponse) => void) | undefined;
 
   constructor(stream: Awaited<ReturnType<Etcd3["watchClient"]["watch"]>>) {
@@ -30,6 +34,12 @@ class WatchLog {
     });
   }
 
+  /** Cancels a compacted watch. etcd keeps its id in use until then, and answers; Destiny does neither. */
+  release(id: string): void {
+    this.#released.add(id);
+    this.#stream.write({ cancel_request: { watch_id: id } });
+  }
+
   close(): void {
     this.#stream.cancel();
   }
@@ -38,6 +48,8 @@ class WatchLog {
     const { watch_id: id, events, compact_revision: compacted, canceled } = response;
     if (events.length === 0 && compacted === "0") {
       this.#lastRevisions.delete(id);
+      if (response.created) this.#released.delete(id);
+      if (canceled && this.#released.delete(id)) return;
       return this.#answer?.(response);
     }
     const items: unknown[] = events.length === 0 ? [{ canceled, compacted }] : events;
@@ -51,48 +63,48 @@ class WatchLog {
   }
 }
 
-/** Sends the same random requests to Destiny and to etcd, and expects the same answers. Both must begin with an unused store. */
-export class EtcdComparison {
+/** Sends random requests to a store. The requests depend only on the seeds and on the answers so far. */
+export class EtcdHistory {
   /** How often each error and each method's success has come, and the number of events. */
   readonly seen: Record<string, number> = {};
-  readonly #destiny: Etcd3;
-  readonly #etcd: Etcd3;
+  readonly #client: Etcd3;
+  readonly #sink: AnswerSink;
   readonly #known: EtcdOperations["known"] = { revision: 1, compacted: 0, leases: [] };
-  #logs: readonly WatchLog[] = [];
+  #log!: WatchLog;
   #openWatches: string[] = [];
-  #mayLag = false;
-  #place = "";
+  #place = "the start";
 
-  constructor(destiny: Etcd3, etcd: Etcd3) {
-    this.#destiny = destiny;
-    this.#etcd = etcd;
+  constructor(client: Etcd3, sink: AnswerSink) {
+    this.#client = client;
+    this.#sink = sink;
   }
 
-  async run(seed: number, steps: number): Promise<void> {
-    const draw = new EtcdOperations(new Random(seed), this.#known);
-    this.#logs = [
-      new WatchLog(await this.#destiny.watchClient.watch()),
-      new WatchLog(await this.#etcd.watchClient.watch()),
-    ];
-    this.#openWatches = [];
-    try {
-      for (let step = 0; step < steps; step += 1) {
-        this.#place = `seed ${seed}, step ${step}`;
-        await draw
-          .oneOf([this.#keyStep, this.#keyStep, this.#keyStep, this.#keyStep, this.#keyStep, this.#otherStep])
-          .call(this, draw);
-      }
-      await this.#compareEvents();
-      this.#count("events", Object.values(this.#logs[0]?.received ?? {}).flat().length);
-    } finally {
-      for (const log of this.#logs) log.close();
+  /** Runs the seeds from 1 on. The store must have no keys and no leases. */
+  async run(seeds: number): Promise<void> {
+    // The compaction hides earlier changes, which may have ids that the store chose.
+    await this.#ask("put", {}, (client) => client.put("a").value("").exec());
+    await this.#compact(this.#known.revision);
+    for (let seed = 1; seed <= seeds; seed += 1) {
+      this.#log = new WatchLog(await this.#client.watchClient.watch());
+      this.#openWatches = [];
+      await this.#runSeed(seed).finally(() => this.#log.close());
     }
+  }
+
+  async #runSeed(seed: number): Promise<void> {
+    const random = new Random(seed);
+    const draw = new EtcdOperations(random, this.#known);
+    for (let step = 0; step < STEPS; step += 1) {
+      this.#place = `seed ${seed}, step ${step}`;
+      await (random.chance(0.8) ? this.#keyStep(draw) : this.#otherStep(draw));
+    }
+    await this.#takeEvents();
   }
 
   async #keyStep(draw: EtcdOperations): Promise<void> {
     const method = draw.oneOf(["put", "put", "put", "range", "range", "txn", "txn", "txn", "deleteRange"]);
     const request = draw[method]();
-    await this.#compare(method, request, (client) => client.kv[method](request as never));
+    await this.#ask(method, request, (client) => client.kv[method](request as never));
   }
 
   async #otherStep(draw: EtcdOperations): Promise<void> {
@@ -110,12 +122,12 @@ export class EtcdComparison {
     ]);
     if (kind === "watch") return this.#watch(draw);
     if (kind === "cancel") return this.#cancel();
-    if (kind === "compact") return this.#compact(draw.revision());
-    if (kind === "grant") return this.#grant();
+    if (kind === "compact") return this.#takeEvents().then(() => this.#compact(draw.revision()));
+    if (kind === "grant") return this.#grant(draw.newLease());
     const request = { ID: draw.lease(), keys: draw.oneOf([true, false]) };
     if (kind === "revoke")
-      return void (await this.#compare(kind, request, (client) => client.leaseClient.leaseRevoke(request)));
-    await this.#compare("timeToLive", request, async (client) => {
+      return void (await this.#ask(kind, request, (client) => client.leaseClient.leaseRevoke(request)));
+    await this.#ask("timeToLive", request, async (client) => {
       const { TTL, keys, ...rest } = await client.leaseClient.leaseTimeToLive(request);
       return {
         ...rest,
@@ -123,32 +135,25 @@ export class EtcdComparison {
         TTL: Number(TTL) > LEASE_SECONDS / 2 ? "long" : TTL,
       };
     });
-    await this.#compare("keepAlive", request, async (client) => {
+    await this.#ask("keepAlive", request, async (client) => {
       const stream = await client.leaseClient.leaseKeepAlive();
       stream.write(request);
       stream.end();
       return new Promise((resolve, reject) => stream.on("data", resolve).on("error", reject));
     });
-    await this.#compare("leases", {}, async (client) => {
+    await this.#ask("leases", {}, async (client) => {
       const { header, leases } = await client.leaseClient.leaseLeases();
-      return { header, ids: leases.map(({ ID }) => Number(ID)).sort((a, b) => a - b) };
+      return { header, ids: leases.map(({ ID }) => ID).sort() };
     });
   }
 
-  /** etcd is told to use the id that Destiny has chosen. */
-  async #grant(): Promise<void> {
-    let ID = "0";
-    await this.#compare("grant", {}, async (client) => {
-      const granted = await client.leaseClient.leaseGrant({ TTL: LEASE_SECONDS, ID });
-      ID = granted.ID;
-      return granted;
-    });
+  async #grant(ID: string): Promise<void> {
+    await this.#ask("grant", { ID }, (client) => client.leaseClient.leaseGrant({ TTL: LEASE_SECONDS, ID }));
     this.#known.leases.push(ID);
   }
 
   async #compact(revision: number): Promise<void> {
-    await this.#compareEvents();
-    const isDone = await this.#compare("compact", { revision }, (client) => client.kv.compact({ revision }));
+    const isDone = await this.#ask("compact", { revision }, (client) => client.kv.compact({ revision }));
     if (isDone) this.#known.compacted = revision;
   }
 
@@ -156,49 +161,42 @@ export class EtcdComparison {
     const request = draw.watch();
     const created = await this.#askWatches({ create_request: request });
     if (created.canceled) return;
-    this.#mayLag ||= request.start_revision !== 0;
     const isCompacted = request.start_revision !== 0 && request.start_revision < this.#known.compacted;
-    // etcd keeps the id of a compacted watch in use until the client cancels the watch, which Destiny does not answer.
     if (!isCompacted) return void this.#openWatches.push(created.watch_id);
-    await this.#compareEvents();
-    await this.#logs[1]?.ask({ cancel_request: { watch_id: created.watch_id } });
+    await this.#takeEvents();
+    this.#log.release(created.watch_id);
   }
 
   async #cancel(): Promise<void> {
     const id = this.#openWatches.shift();
-    await this.#compareEvents();
+    await this.#takeEvents();
     if (id !== undefined) await this.#askWatches({ cancel_request: { watch_id: id } });
   }
 
-  /** Destiny's answer to a request for progress follows all earlier events. */
-  async #compareEvents(): Promise<void> {
-    if (this.#mayLag) await pause(CATCH_UP_MILLIS);
-    this.#mayLag = false;
+  async #takeEvents(): Promise<void> {
+    await pause(this.#sink.lagMillis);
     await this.#askWatches({ progress_request: {} });
-    const [actual, expected] = this.#logs.map(({ received }) => received);
-    const hasAll = (): boolean =>
-      Object.entries(actual ?? {}).every(([id, { length }]) => (expected?.[id]?.length ?? 0) >= length);
-    await until("etcd has sent as many events", hasAll, 5_000).catch(() => undefined);
-    expect(plain(actual), this.#place).toEqual(plain(expected));
+    const { received } = this.#log;
+    this.#log.received = {};
+    this.#count("events", Object.values(received).flat().length);
+    this.#sink.take(`${this.#place}: events`, plain(received));
   }
 
   async #askWatches(request: object): Promise<IWatchResponse> {
-    const responses = await Promise.all(this.#logs.map((log) => log.ask(request)));
-    expect(plain(responses[0]), `${this.#place}: ${JSON.stringify(plain(request))}`).toEqual(
-      plain(responses[1]),
-    );
-    return responses[0] as IWatchResponse;
+    const response = await this.#log.ask(request);
+    this.#sink.take(`${this.#place}: ${JSON.stringify(plain(request))}`, plain(response));
+    return response;
   }
 
   /** Resolves with whether the call has succeeded. */
-  async #compare(method: string, request: object, call: Call): Promise<boolean> {
-    const outcome = (client: Etcd3): Promise<unknown> =>
-      call(client).then(plain, (error: Error) => error.message);
-    const [actual, expected] = [await outcome(this.#destiny), await outcome(this.#etcd)];
-    expect(actual, `${this.#place}: ${method} ${JSON.stringify(plain(request))}`).toEqual(expected);
-    this.#count(typeof expected === "string" ? expected : method, 1);
-    if (typeof expected === "string") return false;
-    this.#known.revision = Number((expected as { header: { revision: string } }).header.revision);
+  async #ask(method: string, request: object, call: (client: Etcd3) => Promise<unknown>): Promise<boolean> {
+    const answer = await call(this.#client).then(plain, (error: Error) => error.message);
+    this.#sink.take(`${this.#place}: ${method} ${JSON.stringify(plain(request))}`, answer);
+    this.#count(typeof answer === "string" ? answer : method, 1);
+    if (typeof answer === "string") return false;
+    this.#known.revision = Number((answer as { header: { revision: string } }).header.revision);
+    if (method === "range" && "revision" in request && Number(request.revision) > 0)
+      this.#count("range at a revision", 1);
     return true;
   }
 

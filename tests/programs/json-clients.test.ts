@@ -2,13 +2,11 @@
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createClientKey } from "@destiny/node/configuration/key-files";
 import { expect, onTestFailed, onTestFinished, test } from "vitest";
 import { freeAddress } from "../support/free-address.ts";
-import { type GatewayProcess, startGateway, untilReady } from "../support/gateway-process.ts";
 import { hasPatroni, LEADER_SECONDS, Patroni } from "../support/patroni.ts";
+import { serveEtcd, startCluster } from "../support/programs.ts";
 import { run } from "../support/shell.ts";
-import { TestCluster } from "../support/test-cluster.ts";
 import { pause, until } from "../support/until.ts";
 
 const PYTHON = "/usr/bin/python3";
@@ -34,25 +32,6 @@ try:
 finally:
     cancel()
 `;
-
-async function startCluster(): Promise<TestCluster> {
-  const cluster = await TestCluster.start({ replicas: 3 });
-  onTestFinished(() => cluster.close());
-  createClientKey(join(cluster.local.directory, "org.key"));
-  return cluster;
-}
-
-async function serveEtcd(
-  { local: { directory } }: TestCluster,
-  address: string,
-  ...flags: string[]
-): Promise<GatewayProcess> {
-  const key = join(directory, "org.key");
-  const gateway = await startGateway("--dir", directory, "--key", key, "--etcd", address, ...flags);
-  onTestFinished(() => void gateway.command.child.kill("SIGKILL"));
-  await untilReady(gateway);
-  return gateway;
-}
 
 async function startPatroni(name: string, hosts: readonly string[], usesProxies: boolean): Promise<Patroni> {
   const etcd3 = { hosts, username: "any", password: TOKEN, use_proxies: usesProxies };
