@@ -5,14 +5,19 @@ import { get as getHttps } from "node:https";
 import { join } from "node:path";
 import { text as readAll } from "node:stream/consumers";
 import { createClientKey } from "@destiny/node/configuration/key-files";
+import { openEtcdServer } from "@destiny/node/gateway/etcd/etcd-server";
+import { BearerToken } from "@destiny/node/gateway/http/bearer-token";
+import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
+import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { destiny } from "./support/command.ts";
 import { EtcdHistory } from "./support/etcd-history.ts";
-import { readEtcdRecord } from "./support/etcd-record.ts";
 import { jsonTranscript } from "./support/etcd-json.ts";
+import { readEtcdRecord } from "./support/etcd-record.ts";
 import { type GatewayProcess, startGateway, untilReady } from "./support/gateway-process.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 import { until } from "./support/until.ts";
@@ -288,7 +293,11 @@ test("gRPC and HTTPS need a client certificate at a gateway with TLS, which relo
   const address = /etcd's clients on https:\/\/(\S+)/.exec(command.stdout)?.[1];
   const dial = (hasTls = true): Etcd3 => {
     const { ca, cert = "", key = "" } = pems;
-    const credentials = { rootCertificate: Buffer.from(ca), certChain: Buffer.from(cert), privateKey: Buffer.from(key) };
+    const credentials = {
+      rootCertificate: Buffer.from(ca),
+      certChain: Buffer.from(cert),
+      privateKey: Buffer.from(key),
+    };
     const grpcOptions = { "grpc.ssl_target_name_override": "both-ends.test" };
     const dialled = new Etcd3({ hosts: `${address}`, ...(hasTls && { credentials, grpcOptions }) });
     onTestFinished(() => dialled.close());
@@ -310,6 +319,28 @@ test("gRPC and HTTPS need a client certificate at a gateway with TLS, which relo
     code: 0,
     stderr: expect.stringContaining("sent no certificate"),
   });
+});
+
+test("destiny import-etcd --replace leaves the source's keys, with leases that the gateway may use", async () => {
+  const bed = await GatewayBed.open(new StoreInMemory(), { featureLevel: 5 });
+  const options = { listen: { host: "127.0.0.1", port: 0 }, token: new BearerToken(TOKEN), callsMax: 16 };
+  const server = await openEtcdServer({ ...bed.context, ...options, unexpected: () => undefined });
+  onTestFinished(async () => void (await Promise.all([server.close(), bed.close()])));
+  const url = `http://127.0.0.1:${server.port}`;
+  const source = new Etcd3({ hosts: url, auth: { username: "any", password: TOKEN } });
+  onTestFinished(() => source.close());
+  const { ID } = await source.leaseClient.leaseGrant({ TTL: 600, ID: "7587869753155541507" });
+  await source.put("imported").value("yes").lease(ID);
+
+  const { directory } = cluster.local;
+  const flags = [`--dir=${directory}`, `--key=${directory}/org.key`, `--etcd-user=any:${TOKEN}`, "--replace"];
+  expect(await destiny("import-etcd", url, ...flags)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("keys copied: 1, leases: 1"),
+  });
+  expect(await client.getAll()).toEqual({ imported: "yes" });
+  await client.leaseClient.leaseRevoke({ ID });
+  expect(await client.getAll()).toEqual({});
 });
 
 test("the gateway stops while watches are open, and has logged no error", async () => {

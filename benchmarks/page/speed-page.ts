@@ -14,7 +14,10 @@ export function renewedPage(): string {
   const parts = {
     links: partOf("links", linksPart),
     peers: partOf("peers", peersPart),
-    workloads: partOf("workloads", (record: WorkloadRecord) => [record.conditions, markdownOf(workloadTable(record))]),
+    workloads: partOf("workloads", (record: WorkloadRecord) => [
+      record.conditions,
+      markdownOf(workloadTable(record)),
+    ]),
     counts: partOf("counts", countsPart),
   };
   let page = readFileSync(PAGE, "utf8");

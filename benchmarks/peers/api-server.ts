@@ -28,7 +28,9 @@ export interface Resource {
 export function kubernetesVersion(): string {
   const { status, stdout } = spawnSync("kube-apiserver", ["--version"], { encoding: "utf8" });
   if (status === 0) return /\d[\d.]+/.exec(stdout)?.[0] ?? stdout;
-  throw new Error("kube-apiserver must be on the PATH. conda-forge: kubernetes-server; others: https://kubernetes.io");
+  throw new Error(
+    "kube-apiserver must be on the PATH. conda-forge: kubernetes-server; others: https://kubernetes.io",
+  );
 }
 
 /** Kubernetes' API server on this machine, and an administrator's client. It ends with this process at the latest. */
@@ -92,7 +94,10 @@ export class ApiServer {
     const names = Array.from({ length: count }, (_, index) => `map-${index}`).values();
     const write = async (): Promise<void> => {
       for (const name of names)
-        await this.call("POST", `/${namespace}/configmaps`, { metadata: { name }, data: { text: name.padEnd(1_000) } });
+        await this.call("POST", `/${namespace}/configmaps`, {
+          metadata: { name },
+          data: { text: name.padEnd(1_000) },
+        });
     };
     await Promise.all(Array.from({ length: WRITERS }, write));
   }

@@ -35,7 +35,9 @@ export function workloadTable({ configMaps, megabytes, turns }: WorkloadRecord):
   const cellOf = (figure: Figure, system: string): string => {
     const [own, etcd] = [valuesOf(figure, system), valuesOf(figure, "etcd")];
     const ratio = median(own.map((value, round) => value / Number(etcd[round])));
-    return numberText(median(own)) + (system === "etcd" || Number.isNaN(ratio) ? "" : ` (${ratio.toFixed(2)})`);
+    return (
+      numberText(median(own)) + (system === "etcd" || Number.isNaN(ratio) ? "" : ` (${ratio.toFixed(2)})`)
+    );
   };
   const rows = titles
     .filter(([figure]) => turns.some((turn) => figure in turn))

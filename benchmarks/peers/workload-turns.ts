@@ -37,15 +37,19 @@ export async function watchTurn(hosts: string, seconds: number): Promise<Workloa
   const [delays, failures]: [number[], unknown[]] = [[], []];
   const streams = await Promise.all(Array.from({ length: WATCH_STREAMS }, () => client.watchClient.watch()));
   try {
-    await Promise.all(streams.map(async (stream, number) => {
-      stream.on("error", (error) => failures.push(error)).on("data", ({ events }) => {
-        for (const { kv } of events) delays.push(performance.now() - kv.value.readDoubleLE());
-      });
-      for (const key of keys.filter((_, index) => index % WATCH_STREAMS === number)) {
-        stream.write({ create_request: { key } });
-        await once(stream as never, "data");
-      }
-    }));
+    await Promise.all(
+      streams.map(async (stream, number) => {
+        stream
+          .on("error", (error) => failures.push(error))
+          .on("data", ({ events }) => {
+            for (const { kv } of events) delays.push(performance.now() - kv.value.readDoubleLE());
+          });
+        for (const key of keys.filter((_, index) => index % WATCH_STREAMS === number)) {
+          stream.write({ create_request: { key } });
+          await once(stream as never, "data");
+        }
+      }),
+    );
     const puts: Promise<unknown>[] = [];
     for (const start = performance.now(); puts.length < seconds * PUTS_PER_SECOND; ) {
       const early = start + (1_000 * puts.length) / PUTS_PER_SECOND - performance.now();

@@ -35,7 +35,10 @@ interface Store {
 
 /** `bench:peers workloads`. */
 export function workloadsCommand(): Command {
-  const systems = new Option("--systems <names...>", "these systems").choices([...Object.keys(ARRANGEMENTS), "etcd"]);
+  const systems = new Option("--systems <names...>", "these systems").choices([
+    ...Object.keys(ARRANGEMENTS),
+    "etcd",
+  ]);
   return new Command("workloads")
     .description("compare with etcd under Kubernetes and many watches, and measure a long range")
     .option("--rounds <n>", "turns of each system under each load", whole(1, 100), 3)
@@ -98,7 +101,9 @@ class WorkloadRun {
   }
 
   #keep(system: string, round: number, exact: WorkloadFigures): void {
-    const figures: WorkloadFigures = Object.fromEntries(Object.entries(exact).map(([name, value]) => [name, rounded(value)]));
+    const figures: WorkloadFigures = Object.fromEntries(
+      Object.entries(exact).map(([name, value]) => [name, rounded(value)]),
+    );
     this.#record.turns.push({ system, round, ...figures });
     note(`round ${round}, ${system}: ${JSON.stringify(figures)}`);
     const { out } = this.#options;

@@ -36,7 +36,10 @@ async function watch(server: ApiServer, query: string): Promise<{ type: string; 
 /** A streamed list has all ConfigMaps, and then each update once. A stale update fails. */
 async function expectWatchedUpdates(server: ApiServer, disturb?: () => Promise<void>): Promise<void> {
   const maps = await server.list(MAPS);
-  const events = await watch(server, "sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true");
+  const events = await watch(
+    server,
+    "sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true",
+  );
   await expect.poll(() => events.findIndex(({ type }) => type === "BOOKMARK"), POLL).toBe(maps.length);
   await disturb?.();
   const update = (map: Resource, text: string): Promise<Resource> =>
@@ -46,7 +49,8 @@ async function expectWatchedUpdates(server: ApiServer, disturb?: () => Promise<v
     updated.push(await update(map, "new"));
     await expect(update(map, "stale")).rejects.toThrow("status 409");
   }
-  const modified = (): Resource[] => events.filter(({ type }) => type === "MODIFIED").map(({ object }) => object);
+  const modified = (): Resource[] =>
+    events.filter(({ type }) => type === "MODIFIED").map(({ object }) => object);
   await expect.poll(modified, POLL).toEqual(updated);
 }
 
@@ -90,53 +94,81 @@ async function runCommand(folder: string, line: string): Promise<void> {
   await until(`${line} names its address`, () => /https?:/.test(server.output), POLL.timeout);
 }
 
-test("Kubernetes on two gateways lists, expires events, compacts, and watches while a gateway and a replica are killed", HANG, async ({ skip }) => {
-  needs({ skip }, "kube-apiserver");
-  const [cluster, first, second] = [await startCluster(), await freeAddress(), await freeAddress()];
-  const [gateway] = await Promise.all([serveEtcd(cluster, first), serveEtcd(cluster, second)]);
-  const flags = [`--etcd-servers=http://${first},http://${second}`, "--event-ttl=10s", "--etcd-compaction-interval=10s"];
-  const server = await startApiServer(cluster.local.directory, flags);
-  await server.createConfigMaps("shop", 600);
-  const { metadata } = await server.call("POST", "/shop/events", EVENT);
-  await server.call("POST", MAPS, LARGE);
-  expect(await server.list(MAPS)).toHaveLength(601);
-  await expect.poll(() => server.list("/shop/events"), POLL).toEqual([]);
-  const old = `/shop/events?resourceVersionMatch=Exact&resourceVersion=${metadata.resourceVersion}`;
-  await expect.poll(() => server.call("GET", old).then(() => "kept", String), POLL).toContain("status 410");
-  await expectWatchedUpdates(server, async () => {
-    gateway.command.child.kill("SIGKILL");
-    await cluster.local.kill(0);
-    await until("reads work again", async () => (await server.call("GET", "/shop")).metadata.name === "shop");
-  });
-});
+test(
+  "Kubernetes on two gateways lists, expires events, compacts, and watches while a gateway and a replica are killed",
+  HANG,
+  async ({ skip }) => {
+    needs({ skip }, "kube-apiserver");
+    const [cluster, first, second] = [await startCluster(), await freeAddress(), await freeAddress()];
+    const [gateway] = await Promise.all([serveEtcd(cluster, first), serveEtcd(cluster, second)]);
+    const flags = [
+      `--etcd-servers=http://${first},http://${second}`,
+      "--event-ttl=10s",
+      "--etcd-compaction-interval=10s",
+    ];
+    const server = await startApiServer(cluster.local.directory, flags);
+    await server.createConfigMaps("shop", 600);
+    const { metadata } = await server.call("POST", "/shop/events", EVENT);
+    await server.call("POST", MAPS, LARGE);
+    expect(await server.list(MAPS)).toHaveLength(601);
+    await expect.poll(() => server.list("/shop/events"), POLL).toEqual([]);
+    const old = `/shop/events?resourceVersionMatch=Exact&resourceVersion=${metadata.resourceVersion}`;
+    await expect.poll(() => server.call("GET", old).then(() => "kept", String), POLL).toContain("status 410");
+    await expectWatchedUpdates(server, async () => {
+      gateway.command.child.kill("SIGKILL");
+      await cluster.local.kill(0);
+      await until(
+        "reads work again",
+        async () => (await server.call("GET", "/shop")).metadata.name === "shop",
+      );
+    });
+  },
+);
 
-test("the manual's commands move Kubernetes from etcd to dqpbft with TLS, with its objects and leases, at higher revisions", HANG, async ({ skip }) => {
-  needs({ skip }, "kube-apiserver", "etcd", "etcdctl");
-  const folder = mkdtempSync(join(tmpdir(), "destiny-kubernetes-"));
-  const [etcd, gateway] = [await startEtcd(folder), await freeAddress()];
-  const commands = manualCommands(etcd, gateway, await freeAddress());
-  const [program, otherFlags, ...flags] = commands.pop()?.split(" ") ?? [];
-  expect([program, otherFlags]).toEqual(["kube-apiserver", "$OTHER_FLAGS"]);
-  const before = await startApiServer(folder, flags.map((flag) => flag.replace(gateway, etcd)));
-  // With the deleted objects, etcd's revision is far above its number of keys.
-  await before.createConfigMaps("gone", 100);
-  await before.call("DELETE", "/gone/configmaps");
-  await before.createConfigMaps("shop", 300);
-  await before.call("POST", MAPS, LARGE);
-  const last = Number((await before.call("POST", "/shop/events", EVENT)).metadata.resourceVersion);
-  const maps = await before.list(MAPS);
-  before.stop();
+test(
+  "the manual's commands move Kubernetes from etcd to dqpbft with TLS, with its objects and leases, at higher revisions",
+  HANG,
+  async ({ skip }) => {
+    needs({ skip }, "kube-apiserver", "etcd", "etcdctl");
+    const folder = mkdtempSync(join(tmpdir(), "destiny-kubernetes-"));
+    const [etcd, gateway] = [await startEtcd(folder), await freeAddress()];
+    const commands = manualCommands(etcd, gateway, await freeAddress());
+    const [program, otherFlags, ...flags] = commands.pop()?.split(" ") ?? [];
+    expect([program, otherFlags]).toEqual(["kube-apiserver", "$OTHER_FLAGS"]);
+    const before = await startApiServer(
+      folder,
+      flags.map((flag) => flag.replace(gateway, etcd)),
+    );
+    // With the deleted objects, etcd's revision is far above its number of keys.
+    await before.createConfigMaps("gone", 100);
+    await before.call("DELETE", "/gone/configmaps");
+    await before.createConfigMaps("shop", 300);
+    await before.call("POST", MAPS, LARGE);
+    const last = Number((await before.call("POST", "/shop/events", EVENT)).metadata.resourceVersion);
+    const maps = await before.list(MAPS);
+    before.stop();
 
-  for (const line of commands) await runCommand(folder, line);
-  const after = await startApiServer(folder, flags);
+    for (const line of commands) await runCommand(folder, line);
+    const after = await startApiServer(folder, flags);
 
-  const resourceVersion = expect.toSatisfy((version: string) => Number(version) > last);
-  expect(await after.list(MAPS)).toEqual(maps.map((map) => ({ ...map, metadata: { ...map.metadata, resourceVersion } })));
-  const resumed = await watch(after, `resourceVersion=${last}`);
-  await expect.poll(() => resumed, POLL).toMatchObject([{ type: "ERROR", object: { code: 410 } }]);
-  await expectWatchedUpdates(after);
-  const etcdctl = (address: string, line: string): Promise<string> =>
-    run(folder, ...`etcdctl --endpoints=https://${address} --cacert=ca.crt --cert=client.crt --key=client.key --dial-timeout=30s --command-timeout=30s ${line}`.split(" "));
-  const [, lease = ""] = /"lease":(\d+)/.exec(await etcdctl(etcd, "get /registry/events/shop/started -w json")) ?? [];
-  expect(await etcdctl(gateway, `lease timetolive --keys ${BigInt(lease).toString(16)}`)).toMatch(/TTL\(3660s\).*shop\/started/);
-});
+    const resourceVersion = expect.toSatisfy((version: string) => Number(version) > last);
+    expect(await after.list(MAPS)).toEqual(
+      maps.map((map) => ({ ...map, metadata: { ...map.metadata, resourceVersion } })),
+    );
+    const resumed = await watch(after, `resourceVersion=${last}`);
+    await expect.poll(() => resumed, POLL).toMatchObject([{ type: "ERROR", object: { code: 410 } }]);
+    await expectWatchedUpdates(after);
+    const etcdctl = (address: string, line: string): Promise<string> =>
+      run(
+        folder,
+        ...`etcdctl --endpoints=https://${address} --cacert=ca.crt --cert=client.crt --key=client.key --dial-timeout=30s --command-timeout=30s ${line}`.split(
+          " ",
+        ),
+      );
+    const [, lease = ""] =
+      /"lease":(\d+)/.exec(await etcdctl(etcd, "get /registry/events/shop/started -w json")) ?? [];
+    expect(await etcdctl(gateway, `lease timetolive --keys ${BigInt(lease).toString(16)}`)).toMatch(
+      /TTL\(3660s\).*shop\/started/,
+    );
+  },
+);

@@ -65,4 +65,3 @@ export async function serveEtcd(
   await untilReady(gateway);
   return gateway;
 }
-

@@ -37,6 +37,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   approve: async () => (await import("./commands/approve.ts")).approveCommand(),
   change: async () => (await import("./commands/change.ts")).changeCommand(),
   gateway: async () => (await import("./commands/gateway.ts")).gatewayCommand(),
+  "import-etcd": async () => (await import("./commands/import-etcd.ts")).importEtcdCommand(),
   put: async () => (await import("./commands/put.ts")).putCommand(),
   get: async () => (await import("./commands/get.ts")).getCommand(),
   del: async () => (await import("./commands/del.ts")).delCommand(),

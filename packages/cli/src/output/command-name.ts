@@ -31,7 +31,7 @@ export const COMMAND_GROUPS = {
     "approve",
     "change",
   ],
-  "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock"],
+  "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock", "import-etcd"],
   "Use a service of your own:": ["call", "events"],
   "Use it from any language:": ["gateway"],
   "Look at it:": ["status", "inspect", "verify", "follow", "audit"],

@@ -1,0 +1,23 @@
+import { Bundler } from "@destiny/client/calls/bundler";
+import type { Client } from "@destiny/client/calls/client";
+import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
+import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
+import { EtcdStore } from "../gateway/etcd/etcd-store.ts";
+import { askFacts } from "./ask-facts.ts";
+
+/** The requests of etcd's API for a command that serves no port. */
+export async function openEtcdStore(client: Client, deadlineMillis: number): Promise<EtcdStore> {
+  const facts = await askFacts(client, undefined, AbortSignal.timeout(deadlineMillis));
+  const { cluster } = client.cluster;
+  const bundler = new Bundler(client);
+  return new EtcdStore({
+    deadlineMillis,
+    backend: {
+      execute: (operation, millis, _, resultBytesMax) =>
+        bundler.execute(operation, { deadlineMillis: millis, resultBytesMax }).then(replyOf),
+      reads: new VerifiedReads(client, cluster, { waitMillisMax: deadlineMillis }),
+      service: () => facts,
+      events: gatewayEvents(client, cluster),
+    },
+  });
+}
