@@ -154,6 +154,26 @@ test("a stream above the limit is refused over HTTP/2 until another has closed",
   await expect.poll(renew, HANG).toContain('"result"');
 });
 
+test("a watch over HTTP/2 answers each request while its body is open, and frees its place when its client goes", async () => {
+  await open({ callsMax: 1 });
+  const session = connectHttp2(`http://127.0.0.1:${server.port}`);
+  clients.push(session);
+  const begin = () =>
+    session.request({ ":method": "POST", ":path": "/v3/watch" }).on("error", () => undefined);
+  const watch = begin();
+  const lines = createInterface(watch)[Symbol.asyncIterator]();
+  watch.write(`${JSON.stringify(WATCH)}\n{"unknown":"\\`);
+  expect((await lines.next()).value).toContain('"created":true');
+  await text(session.request({ ":method": "POST", ":path": "/v3/kv/put" }).end(JSON.stringify(KEY)));
+  expect((await lines.next()).value).toContain('"events"');
+  watch.write('"}","cancel_request":{}}{');
+  expect((await lines.next()).value).toContain('"canceled":true');
+  watch.destroy();
+  await expect.poll(() => text(begin().end("{")), HANG).toContain("no valid WatchRequest");
+  const endless = "{".padEnd(2 * GRPC_LIMITS.messageBytesMax + 1);
+  await expect.poll(async () => `${await once(begin().end(endless), "data")}`, HANG).toContain("too large");
+});
+
 test("pipelined requests are answered in turn, and too many of them close the connection", async () => {
   await open();
   const line = "GET /version HTTP/1.1\r\nHost: localhost\r\n";

@@ -119,14 +119,24 @@ export class JsonApi {
 }
 
 async function serveMethod(call: JsonCall, method: GrpcMethod): Promise<void> {
-  const body = (await call.receive()).trim() || "{}";
-  const requests = requestsOf(method.request, body, call.isStreaming ? JSON_LIMITS.requestsMax : 1);
-  if ("unary" in method) return call.respond(method.response, await method.unary(requests[0] as never, call));
-  const send = (response: object): void => call.send(method.response, response);
-  await method.streaming({ call, requests: whileOpen(call, requests), send });
-  call.end();
+  const texts = call.isDuplex ? call.receiveEach() : [(await call.receive()).trim() || "{}"];
+  const requests = whileOpen(call, method, texts);
+  if ("unary" in method) {
+    for await (const request of requests)
+      await call.respond(method.response, await method.unary(request, call));
+  } else {
+    await method.streaming({ call, requests, send: (response) => call.send(method.response, response) });
+    call.end();
+  }
 }
 
-async function* whileOpen(call: Call, requests: readonly unknown[]): AsyncGenerator<never> {
-  for (const request of requests) if (!call.isOver) yield request as never;
+async function* whileOpen(
+  call: JsonCall,
+  method: GrpcMethod,
+  texts: AsyncIterable<string> | readonly string[],
+): AsyncGenerator<never> {
+  for await (const text of texts) {
+    for (const request of requestsOf(method.request, text, call.isStreaming ? JSON_LIMITS.requestsMax : 1))
+      if (!call.isOver) yield request as never;
+  }
 }

@@ -9,6 +9,7 @@ import { etcdError, GrpcError, Status } from "../errors.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { LongResponse } from "../long-response.ts";
 import { errorBodyOf, jsonOf, jsonPiecesOf } from "./json-codec.ts";
+import { ObjectSplitter } from "./object-splitter.ts";
 
 /** Base64 makes the largest request a third longer, and the names of fields add to that. */
 const BODY_BYTES_MAX = 2 * GRPC_LIMITS.messageBytesMax;
@@ -69,6 +70,12 @@ export class JsonCall implements Call {
     return this.#isClosed || destroyed || closed || this.#response.writableEnded;
   }
 
+  /** Whether the client may wait for responses before it ends its body. */
+  get isDuplex(): boolean {
+    const { httpVersionMajor, headers } = this.#request;
+    return this.isStreaming && httpVersionMajor === 2 && headers["content-length"] === undefined;
+  }
+
   onClose(listener: () => void): void {
     if (this.#isClosed) listener();
     else this.#closeListeners.push(listener);
@@ -96,6 +103,29 @@ export class JsonCall implements Call {
     } finally {
       free();
       if (!this.isOver) clearTimeout(this.#stallTimer);
+    }
+  }
+
+  /** Yields each object of the body when it has arrived. Throws a {@link GrpcError}. */
+  async *receiveEach(): AsyncGenerator<string> {
+    const splitter = new ObjectSplitter();
+    const parts = this.#request.setEncoding("utf8").iterator({ destroyOnReturn: false });
+    try {
+      while (!this.isOver) {
+        if (splitter.rest.length > BODY_BYTES_MAX) throw etcdError("too large");
+        const free = this.#take(splitter.rest.length);
+        const next = await parts
+          .next()
+          .catch(() => undefined)
+          .finally(free);
+        if (next === undefined || next.done === true) break;
+        yield* splitter.split(next.value);
+      }
+      yield splitter.rest;
+    } finally {
+      // A stream with an unread body would not close.
+      await parts.return?.();
+      this.#request.resume();
     }
   }
 

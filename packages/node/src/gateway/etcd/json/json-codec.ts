@@ -3,6 +3,7 @@ import protojson from "protobufjs/ext/protojson.js";
 import { etcdError, GrpcError, Status } from "../errors.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { LongList } from "../long-response.ts";
+import { ObjectSplitter } from "./object-splitter.ts";
 
 /** An error about a request may quote a long value. */
 const REASON_LENGTH_MAX = 200;
@@ -11,15 +12,13 @@ const REASON_LENGTH_MAX = 200;
 export function requestsOf(type: protobuf.Type, body: string, countMax: number): unknown[] {
   const requests: unknown[] = [];
   try {
-    for (let rest = body.trim(); rest !== ""; ) {
+    for (const text of objectsOf(body)) {
       if (requests.length === countMax) throw new Error(`the body may have at most ${countMax} of them`);
-      const end = endOfObject(rest);
-      const message = protojson.fromJson(type, knownPartOf(type, JSON.parse(rest.slice(0, end))));
+      const message = protojson.fromJson(type, knownPartOf(type, JSON.parse(text)));
       // Decoding gives nested messages their defaults, so a method gets the same request as over gRPC.
       const bytes = type.encode(message).finish();
       if (bytes.length > GRPC_LIMITS.messageBytesMax) throw etcdError("too large");
       requests.push(type.decode(bytes));
-      rest = rest.slice(end);
     }
   } catch (error) {
     if (error instanceof GrpcError) throw error;
@@ -81,16 +80,10 @@ function hasLongList(value: unknown): boolean {
   return value instanceof LongList || Object.values(value).some(hasLongList);
 }
 
-/** The position after the brace that closes the first object, or the length of the text. */
-function endOfObject(text: string): number {
-  let [depth, isQuoted] = [0, false];
-  for (const { 0: mark, index } of text.matchAll(/\\.|["{}]/g)) {
-    if (mark === '"') isQuoted = !isQuoted;
-    if (isQuoted) continue;
-    depth += Number(mark === "{") - Number(mark === "}");
-    if (depth === 0) return index + 1;
-  }
-  return text.length;
+function* objectsOf(body: string): Generator<string> {
+  const splitter = new ObjectSplitter();
+  yield* splitter.split(body);
+  if (splitter.rest !== "") yield splitter.rest;
 }
 
 /**
