@@ -102,6 +102,8 @@ const FIRST_LEVEL = {
   largeValues: 5,
   /** A deletion of etcd's API and the end of a lease may leave keys to steps, which remove them at the same revision. */
   largeDeletions: 5,
+  /** A client can raise the etcd revision, to continue above the revisions of an imported etcd. */
+  skippedRevisions: 5,
   /** A key of etcd's API may have any bytes. */
   binaryKeys: 5,
 } as const;

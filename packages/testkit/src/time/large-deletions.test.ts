@@ -122,6 +122,7 @@ test.each([
       { type: "feed", keys: prefix(""), after: 1, withValues: false },
       { type: "leaseKeys", lease: 2, from: NO_BYTES },
       { type: "compact", revision: 2 },
+      { type: "skip", revision: 2 },
     ];
     const waiting = [
       ...ofEtcd.map(encodeEtcdRequest),

@@ -90,11 +90,11 @@ export class ChangeHistory {
     this.#marks.compacted = Math.max(this.#marks.compacted, revision);
   }
 
-  /** Continues above every revision of the cluster that was exported. */
-  skipPast(restoreMark: number): void {
-    this.#marks.revision = restoreMark + 1;
-    this.#marks.wholeFrom = restoreMark + 1;
-    this.compact(restoreMark + 1);
+  /** Continues above the last revision of an exported cluster or an imported etcd. */
+  skipPast(last: number): void {
+    this.#marks.revision = last + 1;
+    this.#marks.wholeFrom = last + 1;
+    this.compact(last + 1);
   }
 
   /** Makes the following changes a part of the newest revision. They must be deletions, and there must be at least one. */

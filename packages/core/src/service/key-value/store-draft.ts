@@ -121,7 +121,9 @@ export class StoreDraft {
     this.#scanPosition = (flags & IS_INDEXED) === 0 ? input.raw(input.remaining) : null;
     if (input.remaining === 0) return;
     this.#history = ChangeHistory.read(this.#writes, input, this.rules);
-    if (storedRevision < restoreMark) this.#history.skipPast(restoreMark);
+    // An import can have put the etcd revision ahead of the store's own, and a restore keeps that distance.
+    if (storedRevision < restoreMark)
+      this.#history.skipPast(restoreMark + Math.max(0, this.#history.revision - storedRevision - 1));
   }
 
   /** The store's revision after the operation; 0 while the store keeps none. */

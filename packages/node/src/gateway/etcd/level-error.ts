@@ -20,6 +20,10 @@ function errorsAtLevel4(part: EtcdRequest | EtcdStep): GrpcError[] {
   if (part.type === "lease" && part.chosen !== undefined)
     return [part.request.type === "grant" ? chosenIdError() : etcdError("lease not found")];
   if (part.type === "put" && typeof part.lease === "bigint") return [etcdError("lease not found")];
+  if (part.type === "skip")
+    return [
+      etcdError("not capable", "an import needs feature level 5 (destiny upgrade), and revisions up to 2^46"),
+    ];
   if (part.type === "put") return errorsOfPut(part);
   if (part.type === "puts") return part.puts.flatMap(errorsOfPut);
   if (part.type !== "transaction") return [];

@@ -31,6 +31,7 @@ const REQUESTS = [
   "chosenLease",
   "leasePage",
   "leaseKeys",
+  "skip",
 ] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
@@ -40,6 +41,8 @@ const WIDE_LEASE = 255;
 const BOUND_BYTES_MAX = KEY_BYTES_MAX + 1;
 /** The size of an encoded {@link BlindPut} without its key and value. */
 const BLIND_PUT_BYTES = 14;
+/** The highest revision that can be skipped, which leaves most of the 48 bits for later writes and restores. */
+const SKIPPED_MAX = 2 ** 46;
 
 /** The highest number in a request. No revision, version or lease id reaches this number. */
 export const NUMBER_MAX: number = 2 ** 48 - 2;
@@ -112,6 +115,8 @@ export type EtcdRequest =
   /** Asks for the size of the state. From feature level 5 on. */
   | { readonly type: "size" }
   | { readonly type: "compact"; readonly revision: number }
+  /** Continues at an unused revision above `revision`, and compacts up to there. From feature level 5 on. */
+  | { readonly type: "skip"; readonly revision: number }
   /** Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next change. */
   | { readonly type: "locate"; readonly keys: Interval; readonly revision: number }
   /** Continues a range, also at a compacted revision that is still stored. From feature level 5 on. */
@@ -141,7 +146,7 @@ export function isEtcdQuery(request: EtcdRequest): boolean {
   if (request.type === "transaction")
     return !hasStep(request, ({ type }) => type === "put" || type === "delete");
   if (request.type === "lease") return request.request.type === "timeToLive";
-  return request.type !== "compact" && request.type !== "puts";
+  return request.type !== "compact" && request.type !== "skip" && request.type !== "puts";
 }
 
 /** Encodes a request. The caller must keep the limits, as the store takes a request above them as malformed. */
@@ -156,9 +161,9 @@ export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
   else if (request.type === "lease") out.raw(encodeRequest(request.request));
   else if (request.type === "leasePage") out.u48(request.from);
   else if (request.type === "leaseKeys") writeChosenId(out, request.lease).bytes(request.from);
-  else if (request.type === "compact") out.u48(request.revision);
   else if (request.type === "locate") writeInterval(out, request.keys).u48(request.revision);
   else if (request.type === "page") writeStep(out, { ...request, type: "range" });
+  else if ("revision" in request) out.u48(request.revision);
   else if ("after" in request)
     writeInterval(out, request.keys).u48(request.after).u8(Number(request.withValues));
   return out.finish();
@@ -239,6 +244,8 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
       return { type };
     case "compact":
       return { type, revision: input.u48() };
+    case "skip":
+      return { type, revision: readSkipped(input, rules) };
     case "locate":
       return { type, keys: readInterval(input), revision: input.u48() };
     case "page":
@@ -265,6 +272,13 @@ function readLeaseId(input: Reader): EtcdLeaseId {
   const id = readChosenId(input);
   if (id === 0) throw new DecodeError("a lease with the id 0");
   return id;
+}
+
+function readSkipped(input: Reader, rules: Rules): number {
+  if (!rules.skippedRevisions) throw new DecodeError("an unknown operation");
+  const revision = input.u48();
+  if (revision > SKIPPED_MAX) throw new DecodeError("a revision above 2^46");
+  return revision;
 }
 
 function readTransaction(

@@ -79,6 +79,20 @@ test("after a restore, revisions continue above the mark, and older revisions an
   expect(ask(store, changes(5000)).answer).toMatchObject({ changes: [{ number: 5001, revision: 5002 }] });
 });
 
+test("a skip needs level 5 and the right to all keys, and neither a lower skip nor a restore takes the revision back", () => {
+  const store = new StoreInMemory();
+  const skip = (revision: number): number => ask(store, { type: "skip", revision }, ANN).revision;
+  store.featureLevel = 4;
+  expect(() => skip(90_000)).toThrow(MalformedOperation);
+  store.featureLevel = 5;
+  expect(() => skip(2 ** 46 + 1)).toThrow(MalformedOperation);
+  expect([skip(90_000), skip(7), ask(store, steps(put("a"))).revision]).toEqual([90_001, 90_002, 90_003]);
+  store.restoreMark = 5_000;
+  expect(ask(store, steps(put("a"))).revision).toBe(95_002);
+  store.service.restrict([{ clients: [ANN], read: [""], write: ["ann/"] }]);
+  expect(() => skip(100_000)).toThrow(/may not/);
+});
+
 test("access rules cover every branch, comparisons, watches, compaction and the leases of others", () => {
   const store = new StoreInMemory();
   store.service.restrict([

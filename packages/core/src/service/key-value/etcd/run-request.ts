@@ -14,7 +14,14 @@ import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.t
 import { EtcdTransactionRun } from "./run-transaction.ts";
 
 /** These requests could see a part of a pending deletion without reading one of its keys. */
-const AWAIT_DELETION = new Set<EtcdRequest["type"]>(["compact", "locate", "changes", "feed", "leaseKeys"]);
+const AWAIT_DELETION = new Set<EtcdRequest["type"]>([
+  "compact",
+  "skip",
+  "locate",
+  "changes",
+  "feed",
+  "leaseKeys",
+]);
 
 /** Executes a request of etcd's API atomically, and returns its encoded result. The first command turns on the index and the history. */
 export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: RequestContext): Uint8Array {
@@ -44,7 +51,8 @@ function expectedChanges(request: EtcdRequest): number {
 function checkAccess(request: EtcdRequest, rights: Rights): void {
   if (request.type === "transaction") checkTransaction(request, rights);
   else if (request.type === "puts") for (const { key } of request.puts) rights.checkKey("write", key);
-  else if (request.type === "compact") rights.checkInterval("write", intervalOfPrefix(NO_BYTES));
+  else if (request.type === "compact" || request.type === "skip")
+    rights.checkInterval("write", intervalOfPrefix(NO_BYTES));
   else if ("keys" in request) rights.checkInterval("read", request.keys);
   rights.checkAny("read", "read the store's revision");
 }
@@ -78,6 +86,10 @@ function run(
       if (request.revision <= history.compacted) return "compacted";
       if (request.revision > history.revision) return "future revision";
       draft.compact(request.revision);
+      return { type: "done" };
+    case "skip":
+      history.skipPast(Math.max(request.revision, history.revision));
+      draft.compact(history.revision);
       return { type: "done" };
     case "locate":
       return locate(history, request.revision, draft.revision);
