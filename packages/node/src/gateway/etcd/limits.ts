@@ -2,6 +2,8 @@
 export const GRPC_LIMITS = {
   /** The maximum size of a request: 1.5 MiB, as in etcd. */
   messageBytesMax: 1_572_864,
+  /** The maximum size of a request's headers in HTTP/2, with 32 bytes for each header. */
+  headerBytesMax: 16_384,
   /** The maximum size of the ranges in one response. Protocol Buffers allow no message of 2 GiB. */
   responseBytesMax: 2_146_435_072,
   /** The maximum size of the keys and values that one call sorts in memory: 64 MiB. */

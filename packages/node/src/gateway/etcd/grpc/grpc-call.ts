@@ -1,7 +1,10 @@
-import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
+import type { IncomingHttpHeaders } from "node:http2";
 import protobuf from "protobufjs";
 import type { AddressShares } from "../../http/address-shares.ts";
 import { etcdError, GrpcError, Status } from "../errors.ts";
+import { ErrorCode } from "../http2/frames.ts";
+import { encodeHeaders } from "../http2/header-codec.ts";
+import type { Http2Stream } from "../http2/http2-stream.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { LongResponse } from "../long-response.ts";
 import { encodeLong } from "./long-encoding.ts";
@@ -10,9 +13,10 @@ import { encodeLong } from "./long-encoding.ts";
 const PREFIX_BYTES = 5;
 /** A message up to this size is not counted against the limit of held bytes. */
 const SMALL_BYTES = 16_384;
-const RESPONSE_HEADERS = { ":status": 200, "content-type": "application/grpc" };
-const WITH_TRAILERS = { waitForTrailers: true, sendDate: false };
-const OK = { "grpc-status": "0" };
+/** An error's text is cut here, so that its percent-encoding fits into one frame. */
+const ERROR_CHARACTERS_MAX = 1_500;
+const RESPONSE_HEADERS = encodeHeaders({ ":status": "200", "content-type": "application/grpc" });
+const OK = encodeHeaders({ "grpc-status": "0" });
 
 /** The codecs of a method's requests and responses. */
 export interface MessageTypes {
@@ -26,37 +30,33 @@ export class GrpcCall {
   readonly address: string;
   /** The time by which the client must have sent its request or read the response; infinite while the call waits for neither. */
   dueAt: number = Number.POSITIVE_INFINITY;
-  readonly #stream: ServerHttp2Stream;
+  readonly #stream: Http2Stream;
   readonly #heldBytes: AddressShares;
-  readonly #endListeners: (() => void)[] = [];
   /** The prefix or the message that has partly arrived. */
   #partial: { readonly bytes: Buffer; filled: number; readonly free: (() => void) | null } | null = null;
   #drained: Promise<void> | undefined;
-  #isOver = false;
+  /** Rejects the promise of `receiveOne`, while the request is arriving. */
+  #rejectRequest: ((error: unknown) => void) | undefined;
 
   constructor(
-    stream: ServerHttp2Stream,
-    headers: IncomingHttpHeaders,
+    stream: Http2Stream,
     address: string,
     heldBytes: AddressShares,
   ) {
     this.#stream = stream;
-    this.headers = headers;
+    this.headers = stream.headers;
     this.address = address;
     this.#heldBytes = heldBytes;
-    // An error of a stream means that the client has gone, and `close` follows.
-    stream.on("error", ignore);
-    stream.on("close", () => {
-      this.#isOver = true;
+    stream.onClose(() => {
       this.#partial?.free?.();
       this.#partial = null;
-      for (const listener of this.#endListeners.splice(0)) listener();
+      this.#rejectRequest?.(malformed("the request is incomplete"));
     });
   }
 
   /** Whether the response is complete, or the client has gone. */
   get isOver(): boolean {
-    return this.#isOver || this.#stream.destroyed || this.#stream.closed;
+    return this.#stream.isOver;
   }
 
   /** Whether the client wants its stream to end while the cluster has no quorum. */
@@ -66,14 +66,13 @@ export class GrpcCall {
 
   /** The address at which the client has reached the gateway. */
   get localAddress(): { readonly host: string; readonly port: number } {
-    const socket = this.#stream.session?.socket;
-    return { host: socket?.localAddress ?? "", port: socket?.localPort ?? 0 };
+    const { socket } = this.#stream;
+    return { host: socket.localAddress ?? "", port: socket.localPort ?? 0 };
   }
 
-  /** Calls `listener` once when the stream has closed, or at once if it is destroyed. */
+  /** Calls `listener` once when the stream has closed, or at once if it is closed. */
   onClose(listener: () => void): void {
-    if (this.#stream.destroyed) listener();
-    else this.#endListeners.push(listener);
+    this.#stream.onClose(listener);
   }
 
   /** Counts bytes against the address's share until the stream closes. Throws a {@link GrpcError} if they exceed the share. */
@@ -86,37 +85,41 @@ export class GrpcCall {
     this.#expectClient();
     return new Promise((resolve, reject) => {
       const messages: Buffer[] = [];
-      let isComplete = false;
-      this.#stream.on("data", (chunk: Buffer) => {
-        try {
-          if (!this.#isOver) this.#split(chunk, messages);
-          if (messages.length > 1) throw malformed("a unary call has one request, and not several");
-        } catch (error) {
-          this.#isOver = true;
-          reject(error);
-        }
-      });
-      this.onClose(() => isComplete || reject(malformed("the request is incomplete")));
-      this.#stream.on("end", () => {
-        isComplete = true;
-        try {
-          const [message] = messages;
-          if (this.isOver || message === undefined || this.#partial !== null)
-            throw malformed("the request is incomplete");
-          if (message.length > SMALL_BYTES) this.hold(message.length);
-          this.dueAt = Number.POSITIVE_INFINITY;
-          resolve(decode(type, message));
-        } catch (error) {
-          reject(error);
-        }
-      });
+      this.#rejectRequest = reject;
+      this.#stream.receiver = {
+        onData: (chunk) => {
+          try {
+            this.#split(chunk, messages);
+            if (messages.length > 1) throw malformed("a unary call has one request, and not several");
+          } catch (error) {
+            this.#stream.receiver = undefined;
+            reject(error);
+          }
+        },
+        onEnd: () => {
+          this.#rejectRequest = undefined;
+          try {
+            resolve(this.#completeRequest(type, messages[0]));
+          } catch (error) {
+            reject(error);
+          }
+        },
+      };
     });
+  }
+
+  #completeRequest(type: protobuf.Type, message: Buffer | undefined): unknown {
+    if (this.isOver || message === undefined || this.#partial !== null)
+      throw malformed("the request is incomplete");
+    if (message.length > SMALL_BYTES) this.hold(message.length);
+    this.dueAt = Number.POSITIVE_INFINITY;
+    return decode(type, message);
   }
 
   /** The requests of a streaming call. The client can send more only as fast as the caller takes them. Throws a {@link GrpcError}. */
   async *receiveAll(type: protobuf.Type): AsyncGenerator<unknown> {
-    this.#begin();
-    const chunks = this.#stream.iterator({ destroyOnReturn: false });
+    this.#stream.respond(RESPONSE_HEADERS);
+    const chunks = this.#stream.chunks();
     for (;;) {
       const next = await chunks.next().catch(() => undefined);
       if (next === undefined || next.done === true || this.isOver) break;
@@ -134,16 +137,12 @@ export class GrpcCall {
 
   /** Resolves when the client has read enough of the responses, or has gone. */
   drained(): Promise<void> | undefined {
-    if (this.isOver || !this.#stream.writableNeedDrain) return undefined;
-    this.#drained ??= new Promise((resolve) => {
-      this.#expectClient();
-      const done = (): void => {
-        this.#stream.off("drain", done).off("close", done);
-        if (!this.#isOver) this.dueAt = Number.POSITIVE_INFINITY;
-        this.#drained = undefined;
-        resolve();
-      };
-      this.#stream.on("drain", done).on("close", done);
+    const drained = this.isOver ? undefined : this.#stream.drained();
+    if (drained === undefined) return undefined;
+    if (this.#drained === undefined) this.#expectClient();
+    this.#drained ??= drained.then(() => {
+      if (!this.isOver) this.dueAt = Number.POSITIVE_INFINITY;
+      this.#drained = undefined;
     });
     return this.#drained;
   }
@@ -155,34 +154,29 @@ export class GrpcCall {
     const bytes = encode(type, message);
     // The command has executed, so a response is counted and never refused.
     if (bytes.length > SMALL_BYTES) this.onClose(this.#heldBytes.take(this.address, bytes.length));
-    this.#begin();
-    this.#finish(OK, bytes);
+    this.#stream.respond(RESPONSE_HEADERS);
+    this.#stream.write(bytes);
+    this.end();
     return undefined;
   }
 
   /** Ends the call with an error, or a streaming call without one. */
   end(error?: GrpcError): void {
-    const stream = this.#stream;
-    if (stream.destroyed || stream.closed || stream.writableEnded) return;
-    const trailers =
-      error === undefined
-        ? OK
-        : { "grpc-status": `${error.status}`, "grpc-message": percentEncoded(error.message) };
-    if (stream.headersSent) return this.#finish(trailers);
-    this.#isOver = true;
+    if (this.isOver) return;
+    const trailers = error === undefined ? OK : trailersOf(error);
     this.#expectClient();
-    stream.respond({ ...RESPONSE_HEADERS, ...trailers }, { endStream: true });
+    this.#stream.end(this.#stream.hasResponded ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]));
   }
 
   destroy(): void {
-    this.#stream.destroy(new Error("the client has stalled"));
+    this.#stream.reset(ErrorCode.Internal);
   }
 
   async #respondInChunks(type: protobuf.Type, { message }: LongResponse): Promise<void> {
     const { length, chunks } = encodeLong(type, message);
     const prefix = Buffer.alloc(PREFIX_BYTES);
     prefix.writeUInt32BE(length, 1);
-    this.#begin();
+    this.#stream.respond(RESPONSE_HEADERS);
     this.#stream.write(prefix);
     for await (const chunk of chunks) {
       if (this.isOver) return;
@@ -190,16 +184,6 @@ export class GrpcCall {
       await this.drained();
     }
     this.end();
-  }
-
-  #begin(): void {
-    if (!this.isOver) this.#stream.respond(RESPONSE_HEADERS, WITH_TRAILERS);
-  }
-
-  #finish(trailers: Readonly<Record<string, string>>, last?: Uint8Array): void {
-    this.#isOver = true;
-    this.#expectClient();
-    this.#stream.on("wantTrailers", () => this.#stream.sendTrailers(trailers)).end(last);
   }
 
   #expectClient(): void {
@@ -222,6 +206,7 @@ export class GrpcCall {
           ? PREFIX_BYTES + lengthOf(rest)
           : Number.POSITIVE_INFINITY;
       if (end <= rest.length) messages.push(rest.subarray(PREFIX_BYTES, end));
+      if (end === rest.length) return;
       rest = rest.subarray(end <= rest.length ? end : this.#fill(rest, messages));
     }
   }
@@ -271,6 +256,11 @@ function encode(type: protobuf.Type, message: object): Uint8Array {
 
 function malformed(reason: string): GrpcError {
   return new GrpcError(Status.InvalidArgument, reason);
+}
+
+function trailersOf({ status, message }: GrpcError): Uint8Array {
+  const text = percentEncoded(message.slice(0, ERROR_CHARACTERS_MAX));
+  return encodeHeaders({ "grpc-status": `${status}`, "grpc-message": text });
 }
 
 function percentEncoded(text: string): string {

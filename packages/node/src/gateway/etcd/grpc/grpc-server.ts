@@ -1,13 +1,4 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import {
-  createServer,
-  type Http2Server,
-  Http2ServerRequest,
-  Http2ServerResponse,
-  type IncomingHttpHeaders,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from "node:http2";
 import type { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -20,6 +11,9 @@ import { createHttpServer } from "../../http/http-server.ts";
 import { refuseSurplus } from "../../http/refuse-connection.ts";
 import type { Call } from "../call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
+import { http1ObjectsOf } from "../http2/http1-objects.ts";
+import { Http2Connection } from "../http2/http2-connection.ts";
+import type { Http2Stream } from "../http2/http2-stream.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { GrpcCall, type MessageTypes } from "./grpc-call.ts";
 import { isGrpc, refusePlainSession, refuseSession } from "./refuse-http2.ts";
@@ -29,9 +23,6 @@ const SWEEP_MILLIS = 1_000;
 const CLOSING_MILLIS = 2_000;
 /** The limit of handshakes, as a multiple of the limit of calls. */
 const HANDSHAKES_PER_CALL = 4;
-const CONNECTION_WINDOW_BYTES = 4_194_304;
-/** Node's limit on the memory of one connection, in MB. It is above the gateway's own limits, whose refusals are clearer. */
-const CONNECTION_MEGABYTES = 512;
 
 /** The requests of a streaming call, and the way to respond. */
 export interface CallStream<Request> {
@@ -52,7 +43,7 @@ export interface GrpcServerOptions {
   /** Finds the method of a call, or throws the call's refusal. */
   readonly route: (call: GrpcCall) => GrpcMethod;
   /**
-   * Serves HTTP/1.1, and requests of HTTP/2 that are not gRPC, which come as Node's compatible objects. The server
+   * Serves HTTP/1.1, and requests of HTTP/2 that are not gRPC, which come from `http1ObjectsOf`. The server
    * limits connections and headers. The handler limits its requests, their bodies and their stalls.
    */
   readonly http1?: (request: IncomingMessage, response: ServerResponse) => void;
@@ -69,8 +60,7 @@ export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #acceptor: Acceptor;
   readonly #http1: Server;
-  readonly #http2: Http2Server;
-  readonly #sessions = new Set<ServerHttp2Session>();
+  readonly #sessions = new Set<Http2Connection>();
   readonly #sockets = new Set<Socket>();
   readonly #calls = new Set<GrpcCall>();
   readonly #streamingCalls = new Set<GrpcCall>();
@@ -83,10 +73,6 @@ export class GrpcServer {
     this.#options = options;
     const share = (): AddressShares => new AddressShares(options.callsMax);
     this.#shares = { connections: share(), calls: share(), streams: share() };
-    // A client queues calls above `maxConcurrentStreams` without a word, so the setting is above the limits that refuse.
-    const settings = { maxConcurrentStreams: 2 * options.callsMax + 100, maxHeaderListSize: 16_384 };
-    this.#http2 = createServer({ settings, maxSessionMemory: CONNECTION_MEGABYTES });
-    this.#http2.on("session", (session) => this.#onSession(session));
     this.#http1 = createHttpServer(GRPC_LIMITS.stallMillis, (request, response) =>
       this.#onRequest(request, response),
     );
@@ -95,7 +81,7 @@ export class GrpcServer {
       handshakesMax: HANDSHAKES_PER_CALL * options.callsMax,
       http1: (socket) => this.#admit(socket, refuseSurplus) && this.#http1.emit("connection", socket),
       http2: {
-        serve: (socket) => this.#admit(socket, refuseSession) && this.#http2.emit("connection", socket),
+        serve: (socket) => this.#serveHttp2(socket),
         refusePlain: refusePlainSession,
       },
     });
@@ -120,7 +106,6 @@ export class GrpcServer {
     for (const call of this.#streamingCalls) call.end(etcdError("stopped"));
     for (const session of this.#sessions) session.close();
     await Promise.race([closed, pause(CLOSING_MILLIS, undefined, { ref: false })]);
-    for (const session of this.#sessions) session.destroy();
     for (const socket of this.#sockets) socket.destroy();
   }
 
@@ -155,21 +140,19 @@ export class GrpcServer {
     return true;
   }
 
-  #onSession(session: ServerHttp2Session): void {
-    const address = session.socket.remoteAddress ?? "";
-    this.#sessions.add(session);
-    session.on("close", () => this.#sessions.delete(session));
-    session.setLocalWindowSize(CONNECTION_WINDOW_BYTES);
-    session.on("stream", (stream, headers) => {
-      if (isGrpc(headers)) void this.#onStream(stream, headers, address);
-      else this.#onOtherStream(stream, headers);
+  #serveHttp2(socket: Socket): boolean {
+    if (!this.#admit(socket, refuseSession)) return false;
+    const address = socket.remoteAddress ?? "";
+    const session = new Http2Connection(socket, {
+      // A client queues calls above this setting without a word, so it is above the limits that refuse.
+      streamsMax: 2 * this.#options.callsMax + 100,
+      onStream: (stream) =>
+        isGrpc(stream.headers) ? this.#onCall(stream, address) : this.#onRequest(...http1ObjectsOf(stream)),
+      unexpected: this.#options.unexpected,
     });
-  }
-
-  #onOtherStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
-    const request = new Http2ServerRequest(stream, { host: headers[":authority"], ...headers }, {}, []);
-    const response = new Http2ServerResponse(stream);
-    this.#onRequest(request as unknown as IncomingMessage, response as unknown as ServerResponse);
+    this.#sessions.add(session);
+    socket.once("close", () => this.#sessions.delete(session));
+    return true;
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
@@ -184,33 +167,32 @@ export class GrpcServer {
     }
   }
 
-  async #onStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, address: string): Promise<void> {
-    const call = new GrpcCall(stream, headers, address, this.#heldBytes);
+  #onCall(stream: Http2Stream, address: string): void {
+    const call = new GrpcCall(stream, address, this.#heldBytes);
     this.#calls.add(call);
-    call.onClose(() => this.#calls.delete(call));
+    stream.onClose(() => this.#calls.delete(call));
+    void this.#serve(call);
+  }
+
+  /** A call counts until its work is done and its stream has closed, so a client gains no room by cancelling calls or by reading nothing. */
+  async #serve(call: GrpcCall): Promise<void> {
+    let free: (() => void) | undefined;
     try {
       const method = this.#options.route(call);
-      await ("streaming" in method ? this.#serveStream(call, method) : this.#serveUnary(call, method));
+      free = this.#take("streaming" in method ? "streams" : "calls", call);
+      if ("streaming" in method) return await this.#serveStream(call, method);
+      const request = await call.receiveOne(method.request);
+      await call.respond(method.response, await method.unary(request as never, call));
     } catch (error) {
       const known = grpcErrorOf(error);
       if (known === undefined) this.#options.unexpected(error);
       call.end(known ?? new GrpcError(Status.Internal, "the gateway failed"));
-    }
-  }
-
-  /** A call counts until its work is done and its stream has closed, so a client gains no room by cancelling calls or by reading nothing. */
-  async #serveUnary(call: GrpcCall, method: Extract<GrpcMethod, { unary: unknown }>): Promise<void> {
-    const free = this.#take("calls", call);
-    try {
-      const request = await call.receiveOne(method.request);
-      await call.respond(method.response, await method.unary(request as never, call));
     } finally {
-      call.onClose(free);
+      if (free !== undefined) call.onClose(free);
     }
   }
 
   async #serveStream(call: GrpcCall, method: Extract<GrpcMethod, { streaming: unknown }>): Promise<void> {
-    const free = this.#take("streams", call);
     this.#streamingCalls.add(call);
     try {
       const requests = call.receiveAll(method.request) as AsyncIterable<never>;
@@ -218,7 +200,6 @@ export class GrpcServer {
       call.end();
     } finally {
       this.#streamingCalls.delete(call);
-      call.onClose(free);
     }
   }
 

@@ -1,5 +1,5 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
-import { Http2ServerResponse, type IncomingHttpHeaders } from "node:http2";
+import type { IncomingHttpHeaders } from "node:http2";
 import type protobuf from "protobufjs";
 import type { AddressShares } from "../../http/address-shares.ts";
 import { HttpError } from "../../http/http-error.ts";
@@ -65,8 +65,7 @@ export class JsonCall implements Call {
   }
 
   get isOver(): boolean {
-    const response: unknown = this.#response;
-    const { destroyed, closed } = response instanceof Http2ServerResponse ? response.stream : this.#response;
+    const { destroyed, closed } = this.#response;
     return this.#isClosed || destroyed || closed || this.#response.writableEnded;
   }
 
