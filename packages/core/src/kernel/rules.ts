@@ -98,6 +98,8 @@ const FIRST_LEVEL = {
   keptHistory: 5,
   /** The replicated state keeps the outcomes of calls that have an idempotency key. */
   idempotencyKeys: 5,
+  /** The replicated state does not keep the results of a request whose operations all have the kind `Read`. */
+  unkeptReads: 5,
   /** The store takes values of 1.5 MiB through etcd's API. Operations, results, events and entries of the state have room for them. */
   largeValues: 5,
   /** A deletion of etcd's API and the end of a lease may leave keys to steps, which remove them at the same revision. */

@@ -5,12 +5,13 @@ import { MalformedOperation, type Service } from "../service/service.ts";
 import { encodeBatch, noop } from "../wire/batch.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { AssignRequest } from "../wire/messages.ts";
-import { decodeOutcome, OutcomeCode, type ProvenReply, rootOfReply } from "../wire/reply.ts";
+import { decodeOutcome, OutcomeCode, type ProvenReply, RefusalCode, rootOfReply } from "../wire/reply.ts";
 import { Request } from "../wire/request.ts";
 import { Value } from "../wire/value.ts";
 import { ClientTable } from "./client-table.ts";
 import { type ClientPolicy, Executor } from "./executor.ts";
 import { Membership } from "./membership.ts";
+import { answerAgain } from "./replies.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 
@@ -22,6 +23,7 @@ const client = (name: string, defaultCoordinator = 0): string =>
 const large = new Uint8Array(LIMITS.resultBytesMax);
 const COMMAND = 0;
 const QUERY = 1;
+const READ = 8;
 
 /** Executors over a service that notes what it is asked. */
 class Stage {
@@ -119,6 +121,27 @@ test("the commands of a request execute in order, once, and its reply is kept wi
     const proof = { type: "proven", client, aggregate: new Uint8Array(0), ...kept } as ProvenReply;
     expect(rootOfReply(proof, digestOf)).toBe(execution?.root);
   }
+});
+
+test("a request of reads has a provable reply at every replica, keeps no result, and is refused when it comes again", () => {
+  const stage = new Stage({ featureLevel: 5 });
+  const b = client("b", 1);
+  const reads = request(b, 1, [READ, 1], [READ, 2]);
+  const execution = stage.run(1, reads);
+  expect(stage.asked).toEqual(["query 1", "query 2"]);
+  const reply = { type: "proven", client: b, ...execution?.answered[0]?.reply } as ProvenReply;
+  expect(rootOfReply(reply, digestOf)).toBe(execution?.root);
+  expect(stage.outcomes(b, 1)).toEqual([]);
+  const clients = new ClientTable(N, 4);
+  clients.loadRecords(stage.clients.takeRecords(true).flatMap(([, record]) => (record ? [record] : [])));
+  expect(answerAgain(reads, { clients } as never)).toBe(RefusalCode.TimestampUsed);
+});
+
+test("a read keeps its result beside a command, and is malformed at feature level 4", () => {
+  const [newer, older] = [new Stage({ featureLevel: 5 }), new Stage({ featureLevel: 4 })];
+  newer.run(0, request(a, 1, [READ, 1], [COMMAND, 2]));
+  older.run(0, request(a, 1, [READ, 1]));
+  expect([newer.outcomes(a, 1), older.outcomes(a, 1)]).toEqual([[[7], [2]], [OutcomeCode.Malformed]]);
 });
 
 test("a request executes once, in whatever entries it comes again", () => {

@@ -2,6 +2,7 @@ import { CLOCK_TIMESTAMP_MAX, type Digest, type ReplicaId, type SequenceNumber }
 import { invariant } from "../kernel/invariant.ts";
 import { rulesOf } from "../kernel/rules.ts";
 import type { BatchObserver, Delivery } from "../ordering/orderer.ts";
+import { OperationKind } from "../service/operation.ts";
 import { admissionOf } from "../wire/admission.ts";
 import { requestsOf } from "../wire/batch.ts";
 import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../wire/client-id.ts";
@@ -77,7 +78,8 @@ export interface Answered {
   readonly client: Digest;
   readonly timestamp: number;
   /**
-   * The reply to send, held here because the client table may evict it first. Null if other replicas answer.
+   * The reply to send, held here because the client table may evict it first. Null if other replicas answer
+   * and the table has the results.
    */
   readonly reply: KeptReply | null;
   /** Whether the request has waited for the agreed time, so that its coordinator need not be the entry's. */
@@ -160,10 +162,11 @@ export class Executor {
         // Reuses the results cached on the request, if any, to save memory: a reply is kept per request.
         results: request.outcome?.results ?? results,
       };
-      clients.record(client, reply);
+      const isUnkept = request.firstKind === OperationKind.Read && this.#onlyReads(request);
+      clients.record(client, isUnkept ? { ...reply, path: [], results: [] } : reply);
       this.#commands += results.length;
       if (wasDeferred === true) return { client, timestamp, reply, wasDeferred };
-      return { client, timestamp, reply: answers ? reply : null };
+      return { client, timestamp, reply: answers || isUnkept ? reply : null };
     });
     this.#evict();
     return { root: tree.root, answered };
@@ -245,6 +248,11 @@ export class Executor {
     }
     this.#runner.endEntry(entry);
     return entry.executed;
+  }
+
+  #onlyReads({ operations }: Request): boolean {
+    const { unkeptReads } = rulesOf(this.#options.parameters);
+    return unkeptReads && operations.every((operation) => operation[0] === OperationKind.Read);
   }
 
   /** Whether the request may follow its client's latest timestamp. A readmission waits for no predecessor. */

@@ -21,6 +21,7 @@ export interface KeptReply {
   readonly index: number;
   readonly count: number;
   readonly path: readonly Digest[];
+  /** Empty for a request of `OperationKind.Read`, which cannot be answered again. */
   readonly results: readonly Uint8Array[];
 }
 

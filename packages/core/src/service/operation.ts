@@ -8,6 +8,8 @@ export const OperationKind = {
   Receipt: 4,
   /** A command with an idempotency key (`KeyedCommand`), which may also follow `Receipt`. From feature level 5 on. */
   Keyed: 7,
+  /** A query whose result is sent once and not kept, if its request has no other kind. From feature level 5 on. */
+  Read: 8,
   /** Takes a position in the order for reads. Every version answers it as malformed, without calling the service. */
   Barrier: 255,
 } as const;

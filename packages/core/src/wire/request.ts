@@ -65,6 +65,8 @@ export class Request implements Authenticity {
    * False if the request is certainly for the service, so that no check for a control operation is needed.
    */
   readonly mayBeControl: boolean;
+  /** The first byte of the first operation, which is known without decoding a bundle. Any byte if that operation is empty. */
+  readonly firstKind: number | undefined;
   signature: Uint8Array;
   /** The digest that the client signs: the SHA-256 of all bytes before the signature. */
   readonly digest: Digest;
@@ -95,6 +97,7 @@ export class Request implements Authenticity {
     this.count = fields.count;
     this.soleOperation = fields.soleOperation;
     this.mayBeControl = mayBeControl(fields.soleOperation);
+    this.firstKind = fields.bytes[(this.client === this.identity ? HEADER_BYTES : SESSION_HEADER_BYTES) + 4];
     this.signature = fields.signature;
     this.digest = fields.digest;
     this.bytes = fields.bytes;

@@ -172,7 +172,11 @@ export class StandaloneGateway {
           .execute(operation, { deadlineMillis: millis, resultBytesMax, sequencing: { isUrgent } })
           .then(replyOf),
       executeForReceipt: receiptIssuer(client, bundler),
-      reads: new VerifiedReads(client, cluster, queueing),
+      reads: new VerifiedReads(client, cluster, {
+...queueing,
+rules: () => rulesOf(client.cluster),
+isStore: () => this.#watch.facts?.kind === "store",
+}),
       service: this.#watch.service,
       events: gatewayEvents(client, cluster),
       streams: new EventStreams({

@@ -4,7 +4,7 @@ import { withDetails } from "../../service/failure-details.ts";
 import { failureText } from "../../service/failure-text.ts";
 import { DeletionPending } from "../../service/key-value/pending-deletion.ts";
 import { isKeyValue } from "../../service/key-value.ts";
-import { OperationKind } from "../../service/operation.ts";
+import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import { InvalidArguments, MalformedOperation, type Service } from "../../service/service.ts";
 import { WORK, type WorkMeter } from "../../service/work.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
@@ -111,6 +111,8 @@ export class OperationRunner {
   /** Runs one operation. Returns null if the operation must wait for the agreed time or a deletion; nothing has changed then. */
   runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
     if (operation.length > this.#operationBytesMax) return MALFORMED;
+    if (operation[0] === OperationKind.Read && rulesOf(this.#options.parameters).unkeptReads)
+      return this.runOne(encodeOperation(OperationKind.Query, operation.subarray(1)), occasion, index, isBundled);
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
       return this.#runKeyed(operation, occasion, index, isBundled);
     this.#invocation?.begin(occasion, index, isBundled);

@@ -1,4 +1,6 @@
 import type { Client } from "@destiny/client/calls/client";
+import { SupersededError } from "@destiny/client/client-errors";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { OperationKind } from "@destiny/core/service/operation";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
@@ -21,7 +23,7 @@ async function read(
     });
     return { client: "", timestamp: 1, seq: 1, entry: 0, outcomes, proof: null };
   };
-  const reads = new VerifiedReads({ submit }, "c".repeat(32), {});
+  const reads = new VerifiedReads({ submit }, "c".repeat(32), { rules: rulesOf, isStore: () => false });
   const replies = Array.from({ length: count }, () => reads.read(Uint8Array.of(OperationKind.Query), 10_000));
   return { outcomes: (await Promise.all(replies)).map(({ outcome }) => outcome), requests };
 }
@@ -39,4 +41,45 @@ test("a read whose result did not fit into the shared reply is repeated", async 
 test("a result above the limit is reported after one repeat", async () => {
   const { outcomes, requests } = await read(1, LIMITS.resultBytesMax + 1);
   expect([outcomes, requests]).toEqual([[{ ok: false, code: OutcomeCode.ResultTooLarge }], [1, 1]]);
+});
+
+/** A store that answers each query with its body, once `answer` has resolved. */
+function echoing(featureLevel: number, answer: (count: number) => unknown = () => undefined) {
+  const requests: string[] = [];
+  const submit: Client["submit"] = async (given) => {
+    const operations = [given].flat();
+    await answer(requests.push(operations.join(" ")));
+    const outcomes = operations.map((each): Outcome => ({ ok: true, result: each.subarray(1) }));
+    return { client: "", timestamp: 1, seq: 1, entry: 0, outcomes, proof: null };
+  };
+  const rules = () => rulesOf({ featureLevel });
+  const reads = new VerifiedReads({ submit }, "c".repeat(32), { rules, isStore: () => true });
+  const ask = async (body: number): Promise<unknown> => {
+    const { outcome } = await reads.read(Uint8Array.of(OperationKind.Query, body), 60_000);
+    return outcome.ok && outcome.result[0];
+  };
+  return { requests, ask };
+}
+
+test.each([
+  [4, OperationKind.Query],
+  [5, OperationKind.Read],
+])("equal reads that wait together at level %i are sent once, with the kind %i", async (level, kind) => {
+  const { requests, ask } = echoing(level);
+  expect(await Promise.all([3, 4, 3, 3, 4].map(ask))).toEqual([3, 4, 3, 3, 4]);
+  expect(requests).toEqual([`${kind},3 ${kind},4`]);
+});
+
+test("a read does not take the result of an equal read that was sent before it arrived", async () => {
+  const later: Promise<unknown>[] = [];
+  const store: ReturnType<typeof echoing> = echoing(5, (count) => count === 1 && later.push(store.ask(3)));
+  await store.ask(3);
+  await later[0];
+  expect(store.requests).toHaveLength(2);
+});
+
+test("a read whose reply was lost is repeated as a query whose result replicas keep", async () => {
+  const { requests, ask } = echoing(5, (count) => count === 1 && Promise.reject(new SupersededError("lost")));
+  expect(await ask(3)).toBe(3);
+  expect(requests).toEqual([`${OperationKind.Read},3`, `${OperationKind.Query},3`]);
 });
