@@ -173,10 +173,10 @@ export class StandaloneGateway {
           .then(replyOf),
       executeForReceipt: receiptIssuer(client, bundler),
       reads: new VerifiedReads(client, cluster, {
-...queueing,
-rules: () => rulesOf(client.cluster),
-isStore: () => this.#watch.facts?.kind === "store",
-}),
+        ...queueing,
+        rules: () => rulesOf(client.cluster),
+        isStore: () => this.#watch.facts?.kind === "store",
+      }),
       service: this.#watch.service,
       events: gatewayEvents(client, cluster),
       streams: new EventStreams({

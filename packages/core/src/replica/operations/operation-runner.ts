@@ -112,7 +112,12 @@ export class OperationRunner {
   runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
     if (operation.length > this.#operationBytesMax) return MALFORMED;
     if (operation[0] === OperationKind.Read && rulesOf(this.#options.parameters).unkeptReads)
-      return this.runOne(encodeOperation(OperationKind.Query, operation.subarray(1)), occasion, index, isBundled);
+      return this.runOne(
+        encodeOperation(OperationKind.Query, operation.subarray(1)),
+        occasion,
+        index,
+        isBundled,
+      );
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
       return this.#runKeyed(operation, occasion, index, isBundled);
     this.#invocation?.begin(occasion, index, isBundled);

@@ -57,18 +57,18 @@ export class VerifiedReads implements Reads {
       bundler.execute(operation, { deadlineMillis: deadline - performance.now() }).then(replyOf);
     const recover = (error: unknown): Promise<GatewayReply> =>
       error instanceof SupersededError ? repeat(this.#keeping) : Promise.reject(error);
-    return this.#bundler.execute(operation, { deadlineMillis, resultBytesMax: this.#estimate }).then(
-      (executed) => {
+    return this.#bundler
+      .execute(operation, { deadlineMillis, resultBytesMax: this.#estimate })
+      .then((executed) => {
         const reply = replyOf(executed);
         const { outcome } = reply;
-        if (!outcome.ok) return outcome.code === OutcomeCode.ResultTooLarge ? repeat(this.#bundler).catch(recover) : reply;
+        if (!outcome.ok)
+          return outcome.code === OutcomeCode.ResultTooLarge ? repeat(this.#bundler).catch(recover) : reply;
         const decayed = Math.floor(this.#estimate * ESTIMATE_DECAY);
         const bundledBytes = Math.min(outcome.result.length, LIMITS.resultBytesMax);
         this.#estimate = Math.max(ESTIMATE_BYTES_MIN, bundledBytes, decayed);
         return reply;
-      },
-      recover,
-    );
+      }, recover);
   }
 
   alsoAsBarrier<Reply>(reply: Promise<Reply>): Promise<Reply> {

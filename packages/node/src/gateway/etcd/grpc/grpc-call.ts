@@ -38,11 +38,7 @@ export class GrpcCall {
   /** Rejects the promise of `receiveOne`, while the request is arriving. */
   #rejectRequest: ((error: unknown) => void) | undefined;
 
-  constructor(
-    stream: Http2Stream,
-    address: string,
-    heldBytes: AddressShares,
-  ) {
+  constructor(stream: Http2Stream, address: string, heldBytes: AddressShares) {
     this.#stream = stream;
     this.headers = stream.headers;
     this.address = address;

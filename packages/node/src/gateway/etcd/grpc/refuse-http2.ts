@@ -18,7 +18,10 @@ export function isGrpc(headers: IncomingHttpHeaders): boolean {
 
 /** Ends a connection that is above a limit, and names the limit. */
 export function refuseSession(socket: Socket, limit: string): void {
-  new Http2Connection(socket, { streamsMax: 0, onStream: () => undefined }).fail(ErrorCode.ExcessiveLoad, limit);
+  new Http2Connection(socket, { streamsMax: 0, onStream: () => undefined }).fail(
+    ErrorCode.ExcessiveLoad,
+    limit,
+  );
 }
 
 /** Tells a client without TLS what to do. The advice is a call's status, because gRPC's clients retry a closed connection silently. */
