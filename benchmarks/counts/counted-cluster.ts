@@ -45,7 +45,10 @@ export interface Counts {
 export interface CountsRecord {
   readonly node: string;
   readonly idlePerSecond: Work;
-  readonly loads: readonly (Omit<Counts, "coordinator" | "backup" | "gateway"> & { readonly load: string })[];
+  readonly loads: readonly (Omit<Counts, "coordinator" | "backup" | "gateway"> & {
+    readonly load: string;
+    readonly gatewayCalls?: number;
+  })[];
 }
 
 interface Period {

@@ -1,5 +1,6 @@
 import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import { type Clients, HTTP_CALLS, type HttpCall, httpClients, signingClients } from "../cluster/clients.ts";
+import { grpcClients } from "../cluster/grpc-clients.ts";
 
 /** A closed-loop load: each client sends its next request when it has the answer. */
 export interface Load {
@@ -11,7 +12,7 @@ export interface Load {
   connect(cluster: BenchCluster): Promise<Clients>;
 }
 
-/** Parses `CLIENTSxBUNDLE`, such as `16x200`, or `CALL-CONNECTIONS` for the gateway, such as `put-64`. `gateway-put-64` uses `destiny gateway`. */
+/** Parses `CLIENTSxBUNDLE`, such as `16x200`, or `CALL-CONNECTIONS` for the gateway, such as `put-64`. `gateway-put-64` and `grpc-put-64` use `destiny gateway`. */
 export function parseLoad(name: string): Load {
   const [, clients, commands] = /^([1-9]\d*)x([1-9]\d*)$/.exec(name) ?? [];
   if (clients !== undefined) {
@@ -20,9 +21,18 @@ export function parseLoad(name: string): Load {
     return { name, bundle, rounds, connect: (cluster) => signingClients(cluster, count, bundle) };
   }
   const [, verified, call = "", connections] = /^(gateway-)?(.+)-([1-9]\d*)$/.exec(name) ?? [];
-  if (!Object.hasOwn(HTTP_CALLS, call))
-    throw new Error(`${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1`);
   const count = Number(connections);
+  if (call === "grpc-put" || call === "grpc-range") {
+    const method = call === "grpc-put" ? "Put" : "Range";
+    return {
+      name,
+      bundle: 1,
+      rounds: roundsOf(count),
+      connect: (cluster) => grpcClients(cluster, count, method),
+    };
+  }
+  if (!Object.hasOwn(HTTP_CALLS, call))
+    throw new Error(`${name} is no load. Examples: 1x1, 16x200, put-64, get-64, local-get-1, grpc-put-64`);
   const connect: Load["connect"] = (cluster) =>
     httpClients(cluster, count, call as HttpCall, verified !== undefined);
   return { name, bundle: 1, rounds: roundsOf(count), connect };

@@ -14,7 +14,8 @@ import { parseLoad } from "./loads.ts";
 
 const ABOUT = `
 A load is CLIENTSxBUNDLE, or CALL-CONNECTIONS for the gateway: 1x1, 64x1, 16x200, put-64, get-64, local-get-1. Values have 512 bytes.
-gateway-put-64 and gateway-get-64 go through destiny gateway, whose work is counted too.
+gateway-put-64, gateway-get-64, grpc-put-64 and grpc-range-64 go through destiny gateway, whose work is counted too.
+Name the loads of gRPC last, because the store keeps a history from their first call on.
 The loads run one after the other on one new cluster. Counts are for one command, and for all replicas together.
 Calls are those of the replicas' main threads. Reads, writes and bytes include all threads and the signers' processes.
 Timers and status messages add more to each command on a slower machine, so each load also has a row without them.
@@ -60,9 +61,10 @@ async function run(names: readonly string[], options: Options): Promise<void> {
 }
 
 function recordOf(counted: ReadonlyMap<string, Counts>, idlePerSecond: Work): CountsRecord {
-  const loads = [...counted].map(([load, { coordinator: _, backup: __, gateway: ___, ...sums }]) => ({
+  const loads = [...counted].map(([load, { coordinator: _, backup: __, gateway, ...sums }]) => ({
     load,
     ...sums,
+    ...(/^(gateway|grpc)-/.test(load) && { gatewayCalls: callsOf(gateway) }),
   }));
   return { node: process.version, idlePerSecond, loads };
 }

@@ -53,11 +53,17 @@ function peersPart(record: PeersRecord): string[] {
 }
 
 function countsPart({ loads }: CountsRecord): string[] {
-  const rows = loads.map(({ load, all }) => [
+  const rows = loads.map(({ load, all, gatewayCalls }) => [
     `\`${load}\``,
     ...[all.calls, all.reads + all.writes, all.bytesWritten].map(numberText),
+    gatewayCalls === undefined ? "" : numberText(gatewayCalls),
   ]);
-  return [markdownOf([["Load", "JavaScript calls", "Reads and writes", "Bytes written"], rows])];
+  return [
+    markdownOf([
+      ["Load", "JavaScript calls", "Reads and writes", "Bytes written", "Calls in `destiny gateway`"],
+      rows,
+    ]),
+  ];
 }
 
 function markdownOf([headings, rows]: Table): string {

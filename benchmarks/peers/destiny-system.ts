@@ -26,7 +26,9 @@ export async function startDestiny(plan: ClusterPlan, warmupSeconds = 4): Promis
   return {
     takes: ({ isVerified }) => !isVerified || plan.checkout === undefined,
     turn: (load, seconds) =>
-      load.way === "grpc-put" ? etcdApi.turn(load, seconds) : turn(cluster, load, load.way, seconds),
+      load.way === "grpc-put" || load.way === "grpc-range"
+        ? etcdApi.turn(load, seconds)
+        : turn(cluster, load, load.way, seconds),
     stop: () => {
       cluster.stop();
       etcdApi.stop();
@@ -37,7 +39,7 @@ export async function startDestiny(plan: ClusterPlan, warmupSeconds = 4): Promis
 async function turn(
   cluster: BenchCluster,
   load: Load,
-  way: Exclude<Load["way"], "grpc-put">,
+  way: Exclude<Load["way"], `grpc-${string}`>,
   seconds: number,
 ): Promise<Figures> {
   const { clients, bundle } = load;

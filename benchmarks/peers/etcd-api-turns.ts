@@ -17,7 +17,7 @@ export class EtcdApiTurns {
     this.#warmupSeconds = warmupSeconds;
   }
 
-  /** The first turn starts the cluster and warms it up. */
+  /** The first turn starts the cluster and warms it up with puts, half of the time from one client. */
   async turn(load: Load, seconds: number): Promise<Figures> {
     const isFirst = this.#cluster === undefined;
     this.#cluster ??= await BenchCluster.start(this.#plan);
@@ -28,7 +28,8 @@ export class EtcdApiTurns {
       return (page as { revision: number }).revision;
     };
     const target = { folder, url: etcdUrl, pids: [...serverPids, pid], revision };
-    if (isFirst) await grpcTurn(target, load, this.#warmupSeconds);
+    for (const clients of isFirst ? [1, load.clients] : [])
+      await grpcTurn(target, { ...load, way: "grpc-put", clients }, this.#warmupSeconds / 2);
     return grpcTurn(target, load, seconds);
   }
 

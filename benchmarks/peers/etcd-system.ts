@@ -1,5 +1,5 @@
-import { randomBytes } from "node:crypto";
 import { VALUE_BYTES } from "../cluster/clients.ts";
+import { grpcRequestOf } from "../cluster/grpc-clients.ts";
 import { EtcdCluster } from "./etcd-cluster.ts";
 import { type Calls, runH2load } from "./h2load.ts";
 import { isRead, type Load } from "./loads.ts";
@@ -53,18 +53,8 @@ function callsOf(server: string, method: "Put" | "Range", clients: number): Call
   const headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
   return {
     url: `${server}/etcdserverpb.KV/${method}`,
-    body: requestOf(method),
+    body: grpcRequestOf(method, "load-0"),
     options: ["-c", `${connections}`, "-m", `${clients / connections}`, ...headers],
     answerBytes: method === "Range" ? VALUE_BYTES : 0,
   };
-}
-
-/** A gRPC message whose field 1 is the key. Field 2 of a put is the value, which must have 128 to 16,383 bytes. */
-function requestOf(method: "Put" | "Range"): Buffer {
-  const key = Buffer.from("load-0");
-  const value = [Buffer.of(0x12, 0x80 | (VALUE_BYTES % 128), VALUE_BYTES >> 7), randomBytes(VALUE_BYTES)];
-  const fields = [Buffer.of(0x0a, key.length), key, ...(method === "Put" ? value : [])];
-  const message = Buffer.concat([Buffer.alloc(5), ...fields]);
-  message.writeUInt32BE(message.length - 5, 1);
-  return message;
 }

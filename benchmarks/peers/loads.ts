@@ -5,7 +5,7 @@ export interface Load {
   readonly name: string;
   readonly title: string;
   /** How the clients reach Destiny: each with a key of its own, through four `connect()` clients, or by a call of the gateway. */
-  readonly way: "keys" | "connections" | "grpc-put" | HttpCall;
+  readonly way: "keys" | "connections" | "grpc-put" | "grpc-range" | HttpCall;
   /** Whether the calls go to `destiny gateway` instead of a replica's gateway. */
   readonly isVerified?: true;
   /** The requests that are under way. */
@@ -47,11 +47,19 @@ export const LOADS: readonly Load[] = [
     clients: 64,
     bundle: 1,
   },
+  {
+    name: "grpc-range-64",
+    title: "verified gRPC Range, 64 calls",
+    way: "grpc-range",
+    isVerified: true,
+    clients: 64,
+    bundle: 1,
+  },
   { name: "get-1", title: "HTTP GET, 1 connection", way: "get", clients: 1, bundle: 1 },
   { name: "local-get-1", title: "local GET, 1 connection", way: "local-get", clients: 1, bundle: 1 },
   { name: "16x200", title: "16 clients, bundles of 200", way: "keys", clients: 16, bundle: 200 },
 ];
 
 export function isRead({ way }: Load): boolean {
-  return way === "get" || way === "local-get";
+  return way === "get" || way === "local-get" || way === "grpc-range";
 }

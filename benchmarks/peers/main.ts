@@ -24,7 +24,7 @@ Servers and clients run on this machine (Linux), with values of 512 bytes. The w
   etcd      three members with its defaults: a synced log, no TLS, no signatures
 Each cluster starts once and is warmed up once, half of the time by one client, because V8 optimises the code of a slot
 only after thousands of slots. Under each load the systems take turns, so that all see the same machine.
-The loads gateway-put-64 and gateway-get-64 go through destiny gateway, whose processor time counts among the servers'.
+The loads gateway-* and grpc-* go through destiny gateway, whose processor time counts among the servers'.
 The native client h2load calls etcd and the gateways. Figures are medians over the rounds, and a ratio is the median of the rounds' ratios.
 A turn that fails is reported and left out, and the exit status is then 1.`;
 
@@ -67,7 +67,7 @@ await command.parseAsync().catch((error: Error) => command.error(`error: ${error
 async function run(options: Options): Promise<void> {
   const loads = LOADS.filter(({ name }) => options.loads.includes(name));
   const record = newRecord(options);
-  if (record.etcd !== null || loads.some(({ way }) => way in HTTP_CALLS || way === "grpc-put"))
+  if (record.etcd !== null || loads.some(({ way }) => way in HTTP_CALLS || way.startsWith("grpc-")))
     expectH2load();
   const systems = await startSystems(loads, options, record);
   for (const load of loads) await takeTurns(systems, load, record, options.out);
