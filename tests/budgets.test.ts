@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { rounded } from "../benchmarks/cluster/statistics.ts";
+import { rounded, sumOf } from "../benchmarks/cluster/statistics.ts";
 import { CountedCluster } from "../benchmarks/counts/counted-cluster.ts";
 import { parseLoad } from "../benchmarks/counts/loads.ts";
 import { PAGE, renewedPage } from "../benchmarks/page/speed-page.ts";
@@ -13,6 +14,14 @@ const BUDGETS = [
   { load: "put-64", rounds: 16, calls: 1_800, readsAndWrites: 6, bytesWritten: 11_000 },
   { load: "get-64", rounds: 16, calls: 1_300, readsAndWrites: 5, bytesWritten: 1_500 },
 ];
+
+// The most JavaScript calls of `destiny gateway` for one call. These loads come last, because etcd's API turns on the store's history.
+const GATEWAY_BUDGETS = [
+  { load: "gateway-put-64", calls: 1_000 },
+  { load: "gateway-get-64", calls: 1_050 },
+  { load: "grpc-put-64", calls: 450 },
+  { load: "grpc-range-64", calls: 700 },
+].slice(IS_FULL_RUN ? 0 : -1);
 
 describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
   let cluster: CountedCluster | undefined;
@@ -33,6 +42,14 @@ describe.runIf(process.platform === "linux")("a cluster with the defaults of des
     expect(Math.min(...Object.values(all)), "the least count").toBeGreaterThan(0);
     for (const name of ["calls", "readsAndWrites", "bytesWritten"] as const)
       expect.soft(counts[name], name).toBeLessThanOrEqual(budget[name]);
+  });
+
+  test.for(GATEWAY_BUDGETS)("has a verifying gateway within its budget under $load", async (budget) => {
+    if (cluster === undefined) throw new Error("the cluster has not started");
+    const { gateway } = await cluster.count(parseLoad(budget.load), 8);
+    const calls = sumOf(gateway.map((each) => each.calls));
+    expect(calls).toBeGreaterThan(0);
+    expect(calls).toBeLessThanOrEqual(budget.calls);
   });
 });
 
