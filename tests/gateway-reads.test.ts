@@ -1,16 +1,18 @@
 import { join } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { Session } from "@destiny/client/session/session";
 import { present } from "@destiny/core/kernel/invariant";
 import { START } from "@destiny/core/replica/reads/order-position";
 import { encodeGet, encodePut } from "@destiny/core/service/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/operation";
+import { RefusalCode } from "@destiny/core/wire/reply";
 import { ownerOf } from "@destiny/node/gateway/idempotency/identities";
 import { openLog } from "@destiny/node/observability/logger";
 import { urlOf } from "@destiny/node/operator/local/fetch-status";
 import { StandaloneGateway } from "@destiny/node/process/standalone-gateway";
 import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
 import { verifyReceipt } from "destiny";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const PUT = encodeOperation(OperationKind.Command, encodePut("other", Uint8Array.of(1)));
@@ -111,6 +113,25 @@ test("destiny gateway serves the store, and hundreds of its puts or gets share o
   }
   expect(await takeEvents(watch, 1)).toMatchObject([{ type: "put", key: "other", value: "new" }]);
   expect(await (await fetch(`${url}/kv/other?consistency=local`)).text()).toBe("new");
+});
+
+test("destiny gateway repeats a read whose reply is lost, because no replica has kept the result", async () => {
+  const { backend } = (await openStandalone(cluster.local.description)).context;
+  await backend.execute(PUT, 30_000);
+  const { receive } = Session.prototype;
+  let lost: number | undefined;
+  const spy = vi.spyOn(Session.prototype, "receive");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: Session, from, reply, now) {
+    // Only the read's outcome ends with two ones: the key exists, and has the value 1.
+    const isValue = reply.type !== "refusal" && reply.results[0]?.subarray(-2).join() === "1,1";
+    if (isValue) lost ??= reply.timestamp;
+    if (!isValue || reply.timestamp !== lost) receive.call(this, from, reply, now);
+  });
+  const { outcome } = await backend.reads.read(GET, 30_000, null);
+  expect(outcome).toMatchObject({ result: Uint8Array.of(1, 1) });
+  const refusal = expect.objectContaining({ timestamp: lost, code: RefusalCode.TimestampUsed });
+  expect(spy.mock.calls.map(([, reply]) => reply)).toContainEqual(refusal);
 });
 
 test("destiny gateway believes no write, read, event or description on one replica's word", async () => {
