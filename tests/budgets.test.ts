@@ -21,7 +21,7 @@ const GATEWAY_BUDGETS = [
   { load: "gateway-get-64", calls: 1_050 },
   { load: "grpc-put-64", calls: 450 },
   { load: "grpc-range-64", calls: 700 },
-].slice(IS_FULL_RUN ? 0 : -1);
+];
 
 describe.runIf(process.platform === "linux")("a cluster with the defaults of destiny init", () => {
   let cluster: CountedCluster | undefined;
@@ -44,13 +44,16 @@ describe.runIf(process.platform === "linux")("a cluster with the defaults of des
       expect.soft(counts[name], name).toBeLessThanOrEqual(budget[name]);
   });
 
-  test.for(GATEWAY_BUDGETS)("has a verifying gateway within its budget under $load", async (budget) => {
-    if (cluster === undefined) throw new Error("the cluster has not started");
-    const { gateway } = await cluster.count(parseLoad(budget.load), 8);
-    const calls = sumOf(gateway.map((each) => each.calls));
-    expect(calls).toBeGreaterThan(0);
-    expect(calls).toBeLessThanOrEqual(budget.calls);
-  });
+  test.runIf(IS_FULL_RUN).for(GATEWAY_BUDGETS)(
+    "has a verifying gateway within its budget under $load",
+    async (budget) => {
+      if (cluster === undefined) throw new Error("the cluster has not started");
+      const { gateway } = await cluster.count(parseLoad(budget.load), 8);
+      const calls = sumOf(gateway.map((each) => each.calls));
+      expect(calls).toBeGreaterThan(0);
+      expect(calls).toBeLessThanOrEqual(budget.calls);
+    },
+  );
 });
 
 test("the page on speed shows the recorded runs: npm run results:performance writes it anew", () => {

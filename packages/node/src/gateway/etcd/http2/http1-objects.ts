@@ -11,6 +11,7 @@ export function http1ObjectsOf(stream: Http2Stream): [IncomingMessage, ServerRes
   const body = Readable.from(stream.chunks(), { objectMode: false }).on("error", () => undefined);
   const request = Object.assign(body, {
     socket,
+    httpVersionMajor: 2,
     method: headers[":method"],
     url: headers[":path"],
     headers: { host: headers[":authority"], ...headers },
