@@ -35,7 +35,9 @@ export function answerAgain(request: RequestName, parts: ReplySources): RefusalC
     return deferred.request.digest === request.digest ? null : RefusalCode.TimestampUsed;
   const kept = clients.reply(request.client, request.timestamp);
   if (kept === undefined) return refusalCodeOf(request, clients);
-  if (kept.request !== request.digest || kept.results.length === 0) return RefusalCode.TimestampUsed;
+  if (kept.request !== request.digest) return RefusalCode.TimestampUsed;
+  // The results of reads are not kept.
+  if (kept.results.length === 0) return RefusalCode.TimestampUsed;
 
   // Receipts need a verified proof. So do replies from earlier epochs, whose proofs are gone: browsers accept
   // no plain replies.

@@ -1,5 +1,6 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
 import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { EtcdStore } from "../gateway/etcd/etcd-store.ts";
@@ -15,7 +16,11 @@ export async function openEtcdStore(client: Client, deadlineMillis: number): Pro
     backend: {
       execute: (operation, millis, _, resultBytesMax) =>
         bundler.execute(operation, { deadlineMillis: millis, resultBytesMax }).then(replyOf),
-      reads: new VerifiedReads(client, cluster, { waitMillisMax: deadlineMillis }),
+      reads: new VerifiedReads(client, cluster, {
+        waitMillisMax: deadlineMillis,
+        rules: () => rulesOf(client.cluster),
+        isStore: () => facts.kind === "store",
+      }),
       service: () => facts,
       events: gatewayEvents(client, cluster),
     },
