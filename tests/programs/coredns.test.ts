@@ -1,5 +1,5 @@
 import { Resolver } from "node:dns/promises";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test } from "vitest";
@@ -9,7 +9,7 @@ import { until } from "../support/until.ts";
 
 test.for(versionsOf("coredns", "-version"))(
   "CoreDNS %s resolves names from the store, until their lease ends",
-  async ([, path], { skip, annotate }) => {
+  async ([, path], { skip }) => {
     needs({ skip }, "coredns");
     const [cluster, hosts, dns] = [await startCluster(), await freeAddress(), await freeAddress()];
     await serveEtcd(cluster, hosts);
@@ -19,19 +19,12 @@ test.for(versionsOf("coredns", "-version"))(
     await client.put("/skydns/test/shop/web/a").value('{"host":"192.0.2.1","port":8080}');
     await client.put("/skydns/test/shop/web/b").value('{"host":"192.0.2.2","port":8081}').lease(ID);
     const { directory } = cluster.local;
-    // etcd's Go client 3.5.0 sends this text as its authority, which HTTP/2 forbids (docs/etcd.md).
-    const endpoint = readFileSync(path).includes("#initially=") ? await freeAddress() : hosts;
-    if (endpoint !== hosts) {
-      needs({ skip }, "etcd");
-      await annotate("this CoreDNS has etcd's client 3.5.0, and goes through etcd grpc-proxy");
-      serve(directory, "etcd", "grpc-proxy", "start", `--endpoints=${hosts}`, `--listen-addr=${endpoint}`);
-    }
     const lines = [
       `shop.test:${dns.split(":")[1]} {`,
       "bind 127.0.0.1",
       "errors",
       "etcd {",
-      `endpoint http://${endpoint}`,
+      `endpoint http://${hosts}`,
       "}",
       "}",
     ];
