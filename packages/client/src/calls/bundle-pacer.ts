@@ -7,6 +7,15 @@ import type { Countdown, Timing } from "@destiny/system/time/running-time";
 export const HOLD_MILLIS = 20;
 /** After this time, operations that still arrive in every turn of the event loop no longer delay a request. */
 const GATHER_MILLIS = 5;
+/** Longest time for which a request waits for the next operations of callers in other processes. */
+const RETURN_MILLIS = 2;
+/** Callers are awaited after a bundle of this many operations or bytes, until this share of its bytes has come. */
+const RETURN = { operationsMin: 8, bytesMin: 4_096, share: 0.9 };
+
+/** The bytes to await after a bundle's reply. Without that wait, remote callers form two groups with a slot each. */
+export function returningBytesOf(operations: number, bytes: number): number {
+  return operations >= RETURN.operationsMin || bytes >= RETURN.bytesMin ? RETURN.share * bytes : 0;
+}
 
 /**
  * Decides when a bundler sends its queued operations. A request costs a signature and usually a slot, however
@@ -20,6 +29,9 @@ export class BundlePacer {
   #isScheduled = false;
   #hold: Pick<Countdown, "stop"> | undefined;
   #queuedCount = 0;
+  /** The bytes of operations that the answered callers are still expected to queue. */
+  #awaitedBytes = 0;
+  #returnWait: Pick<Countdown, "stop"> | undefined;
 
   constructor(timing: Timing, send: () => void) {
     this.#timing = timing;
@@ -27,8 +39,14 @@ export class BundlePacer {
   }
 
   /** Called when an operation was queued. Unless `mayWait`, the queue is sent as soon as the caller's code has run. */
-  onQueued(mayWait: boolean): void {
+  onQueued(mayWait: boolean, bytes = 0): void {
     this.#queuedCount += 1;
+    this.#awaitedBytes -= bytes;
+    if (this.#returnWait !== undefined && this.#awaitedBytes <= 0) {
+      this.#returnWait.stop();
+      this.#returnWait = undefined;
+      this.#timing.atEndOfTurn(this.#release);
+    }
     if (this.#isScheduled) return;
     if (mayWait) {
       this.#hold ??= new this.#timing.Countdown(HOLD_MILLIS, this.#release);
@@ -38,16 +56,23 @@ export class BundlePacer {
     queueMicrotask(this.#release);
   }
 
-  /** Called when a request has ended and several callers are active. Sends after the first turn of the event loop that adds no operation. */
-  gather(): void {
+  /**
+   * Called when a request has ended and several callers are active. Sends after the first turn of the event loop that
+   * adds no operation, and waits {@link RETURN_MILLIS} longer unless operations of `awaitedBytes` have come.
+   */
+  gather(awaitedBytes: number): void {
     if (this.#isScheduled) return;
     this.#markScheduled();
+    this.#awaitedBytes = awaitedBytes;
     const end = this.#timing.runningMillis() + GATHER_MILLIS;
     const awaitTurn = (): void => {
       const before = this.#queuedCount;
-      this.#timing.atEndOfTurn(() =>
-        this.#queuedCount > before && this.#timing.runningMillis() < end ? awaitTurn() : this.#release(),
-      );
+      this.#timing.atEndOfTurn(() => {
+        if (this.#timing.runningMillis() >= end) this.#release();
+        else if (this.#queuedCount > before) awaitTurn();
+        else if (this.#awaitedBytes <= 0) this.#release();
+        else this.#returnWait = new this.#timing.Countdown(RETURN_MILLIS, this.#release);
+      });
     };
     // The present turn does not count, because the sockets are not read again before it ends.
     this.#timing.atEndOfTurn(awaitTurn);
@@ -61,6 +86,7 @@ export class BundlePacer {
   readonly #release = (): void => {
     this.#isScheduled = false;
     this.#hold = undefined;
+    this.#returnWait = undefined;
     this.#send();
   };
 }

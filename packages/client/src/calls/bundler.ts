@@ -8,7 +8,7 @@ import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { DeadlineError, OverloadedError, SupersededError } from "../client-errors.ts";
 import type { Executed, VerifiedReply } from "../proofs/verified-reply.ts";
 import { Backlog } from "../session/backlog.ts";
-import { BundlePacer } from "./bundle-pacer.ts";
+import { BundlePacer, returningBytesOf } from "./bundle-pacer.ts";
 import type { Client } from "./client.ts";
 import { Deadlines } from "./deadlines.ts";
 import { type BundledOperation, nextBundle } from "./next-bundle.ts";
@@ -59,6 +59,8 @@ export interface BundlerOptions {
   readonly waitMillisMax?: number;
   /** Whether a query must never see the effect of a command that was submitted after it; false by default. */
   readonly isOrdered?: boolean;
+  /** Whether the callers are in other processes, so that their next operations come a moment after a reply. */
+  readonly hasRemoteCallers?: boolean;
   readonly timing?: Timing;
 }
 
@@ -89,6 +91,7 @@ export class Bundler {
   readonly #client: Submitter;
   readonly #waitMillisMax: number;
   readonly #isOrdered: boolean;
+  readonly #hasRemoteCallers: boolean;
   #queue = new Set<PendingOperation>();
   /** The queued operations that are sent before all others. They are also in `#queue`. */
   readonly #urgent = new Set<PendingOperation>();
@@ -111,12 +114,14 @@ export class Bundler {
     {
       waitMillisMax = Number.POSITIVE_INFINITY,
       isOrdered = false,
+      hasRemoteCallers = false,
       timing = REAL_TIMING,
     }: BundlerOptions = {},
   ) {
     this.#client = client;
     this.#timing = timing;
     this.#isOrdered = isOrdered;
+    this.#hasRemoteCallers = hasRemoteCallers;
     this.#pacer = new BundlePacer(timing, () => {
       this.#sendBundles();
       if (this.#isBacklogged && this.#queue.size === 0) this.#backlog.restart();
@@ -165,7 +170,7 @@ export class Bundler {
       this.#queue.add(pending);
       this.#backlog.bytes += pending.bytes;
       if (isUrgent) this.#urgent.add(pending);
-      this.#pacer.onQueued(!isUrgent && this.#bundlesInFlight.size > 0);
+      this.#pacer.onQueued(!isUrgent && this.#bundlesInFlight.size > 0, pending.bytes);
     });
   }
 
@@ -288,7 +293,8 @@ export class Bundler {
     } finally {
       this.#bytesInFlight -= bytes;
       this.#bundlesInFlight.delete(bundle);
-      if (bundle.length > 1 || this.#queue.size > 0) this.#pacer.gather();
+      if (bundle.length > 1 || this.#queue.size > 0)
+        this.#pacer.gather(this.#hasRemoteCallers ? returningBytesOf(bundle.length, bytes) : 0);
     }
   }
 

@@ -159,7 +159,7 @@ export class StandaloneGateway {
   }: StandaloneOptions): GatewayBackend {
     const client = this.#client;
     const { cluster } = client.cluster;
-    const queueing = { waitMillisMax: deadlineMillis / 4 };
+    const queueing = { waitMillisMax: deadlineMillis / 4, hasRemoteCallers: true };
     const isPinned = coordinator !== "nearest";
     const bundler = new Bundler(isPinned ? client : new SessionGroup(client), queueing);
     const warn = (message: string): void => logger.warn(message);
