@@ -30,6 +30,7 @@ export function plansOf(scenario: Scenario, choice: Choice): Plan[] {
 /**
  * Each replica that proposes gets calls for several batches. More calls would only wait at a single leader until they time out.
  * Larger clusters are measured for longer, because a batch takes longer to reach all replicas, and clients take longer to spread.
+ * Their warm-up is longer too, because each replica's process compiles its code on the same cores.
  */
 function loadOf(
   scenario: Scenario,
@@ -40,5 +41,5 @@ function loadOf(
     return { clients: 1, calls: hasOneLeader(system) ? 32 : 128, warmup: 10, seconds: 15 };
   const seconds = scenario === "overload" ? 60 : 6 + Math.round(replicas / 2);
   if (hasOneLeader(system)) return { clients: 4, calls: 8, warmup: 2 + Math.round(replicas / 6), seconds };
-  return { clients: 2 * replicas, calls: 12, warmup: 5 + Math.round(replicas / 2), seconds };
+  return { clients: 2 * replicas, calls: 12, warmup: 5 + Math.round(replicas ** 2 / 10), seconds };
 }
