@@ -14,6 +14,7 @@ export function renewedPage(): string {
   const parts = {
     links: partOf("links", linksPart),
     peers: partOf("peers", peersPart),
+    gateway: partOf("gateway", (record: PeersRecord) => peersPart({ ...record, firstTurns: {} })),
     workloads: partOf("workloads", (record: WorkloadRecord) => [
       record.conditions,
       markdownOf(workloadTable(record)),
