@@ -166,6 +166,7 @@ export class KeyValue implements Service {
     if (entries?.tree === undefined || entries.tree.generation() === this.#plainGeneration) return null;
     if (entries.get(HEADER_KEY) !== undefined) return entries;
     this.#plainGeneration = entries.tree.generation();
+    this.#settledGeneration = this.#plainGeneration;
     return null;
   }
 }
