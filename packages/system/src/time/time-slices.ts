@@ -19,9 +19,11 @@ export class TimeSlices {
     return this.#interruptedAt !== null;
   }
 
-  begin(): void {
+  /** Without `mayBeLong`, the slice has the shortest length. */
+  begin(mayBeLong = true): void {
     const now = performance.now();
-    const pause = this.#interruptedAt === null ? 0 : now - TimeSlices.#slicedMillis - this.#interruptedAt;
+    const pause =
+      this.#interruptedAt === null || !mayBeLong ? 0 : now - TimeSlices.#slicedMillis - this.#interruptedAt;
     this.#start = now;
     this.#end = now + Math.max(SLICE_MILLIS, Math.min(BACKLOG.factor * pause, BACKLOG.millisMax));
     this.#interruptedAt = null;

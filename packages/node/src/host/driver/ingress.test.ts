@@ -151,17 +151,21 @@ function openWithBacklog(senders: readonly ReplicaId[]): Witness & { readonly cl
 }
 
 test.each([
-  [0, 3],
-  [20.25, 41],
-  [5_000, 101],
-])("after a sync of %d ms, the next turn handles %i waiting frames of 1 ms", async (syncMillis, frames) => {
-  const { clock, done } = openWithBacklog([FLOODER]);
-  await turn();
-  done.length = 0;
-  clock.millis += syncMillis;
-  await turn();
-  expect(done.length).toBe(frames);
-});
+  [0, 2, 3],
+  [20.25, 2, 41],
+  [5_000, 2, 101],
+  [5_000, 1, 3],
+])(
+  "after a sync of %d ms with a backlog of %i of 2 peers, a turn handles %i frames",
+  async (syncMillis, peers, frames) => {
+    const { clock, done } = openWithBacklog([FLOODER, CORRECT].slice(0, peers));
+    await turn();
+    done.length = 0;
+    clock.millis += syncMillis;
+    await turn();
+    expect(done.length).toBe(frames);
+  },
+);
 
 test.each([
   ["one", false, [FLOODER]],

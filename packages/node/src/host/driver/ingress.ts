@@ -112,7 +112,8 @@ export class Ingress {
 
   /** Processes frames for one time slice, after all pending network input has been queued. */
   #processSlice(): void {
-    this.#sliceTime.begin();
+    // A long slice delays the reading of all sockets, so flooding peers alone must not cause one.
+    this.#sliceTime.begin(this.isBacklogged);
     this.#waitsForReplica = this.#options.behind();
     if (this.#waitsForReplica) return;
     while (!this.#closed) {
