@@ -1,11 +1,10 @@
 import type { SecureContextOptions } from "node:tls";
-import { openClient } from "@destiny/client/calls/open-client";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import type { EtcdStore } from "@destiny/node/gateway/etcd/etcd-store";
 import { EtcdImport, type ImportReport } from "@destiny/node/gateway/etcd/import/etcd-import";
 import { EtcdSource } from "@destiny/node/gateway/etcd/import/etcd-source";
 import { readCertificates, readPrivateKey } from "@destiny/node/gateway/http/pem-files";
-import { openEtcdStore } from "@destiny/node/process/open-etcd-store";
+import { withEtcdStore } from "@destiny/node/process/open-etcd-store";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
   type ClientOptions,
@@ -60,23 +59,20 @@ function parseUrl(text: string): string {
 
 async function importEtcd(url: string, options: ImportOptions): Promise<void> {
   const [tls, deadlineMillis] = [tlsOf(url, options), Math.ceil(options.deadline * 1_000)];
-  const client = await openClient({
+  const connection = {
     cluster: findCluster(options),
     seed: readClientKey(options.key),
     onEpoch: keepClientFile(descriptionPath(options)),
-  });
-  try {
-    const store = await openEtcdStore(client, deadlineMillis);
-    const report = await copy(new EtcdSource(url, deadlineMillis, tls), store, options);
-    const { keys, leases, expired, revision } = report;
-    if (options.json) printJson(report);
-    else
-      printLine(
-        `keys copied: ${keys}, leases: ${leases}, keys expired meanwhile: ${expired}, revision: ${revision}`,
-      );
-  } finally {
-    await client.close();
-  }
+  };
+  const report = await withEtcdStore(connection, deadlineMillis, (store) =>
+    copy(new EtcdSource(url, deadlineMillis, tls), store, options),
+  );
+  const { keys, leases, expired, revision } = report;
+  if (options.json) printJson(report);
+  else
+    printLine(
+      `keys copied: ${keys}, leases: ${leases}, keys expired meanwhile: ${expired}, revision: ${revision}`,
+    );
 }
 
 async function copy(source: EtcdSource, store: EtcdStore, options: ImportOptions): Promise<ImportReport> {

@@ -1,13 +1,27 @@
 import { Bundler } from "@destiny/client/calls/bundler";
 import type { Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { gatewayEvents } from "../gateway/backend/gateway-events.ts";
 import { replyOf, VerifiedReads } from "../gateway/backend/verified-reads.ts";
 import { EtcdStore } from "../gateway/etcd/etcd-store.ts";
 import { askFacts } from "./ask-facts.ts";
 
-/** The requests of etcd's API for a command that serves no port. */
-export async function openEtcdStore(client: Client, deadlineMillis: number): Promise<EtcdStore> {
+/** Connects a command that serves no port to etcd's API of a cluster, until `use` has ended. */
+export async function withEtcdStore<Result>(
+  options: Parameters<typeof openClient>[0],
+  deadlineMillis: number,
+  use: (store: EtcdStore) => Promise<Result>,
+): Promise<Result> {
+  const client = await openClient(options);
+  try {
+    return await use(await openEtcdStore(client, deadlineMillis));
+  } finally {
+    await client.close();
+  }
+}
+
+async function openEtcdStore(client: Client, deadlineMillis: number): Promise<EtcdStore> {
   const facts = await askFacts(client, undefined, AbortSignal.timeout(deadlineMillis));
   const { cluster } = client.cluster;
   const bundler = new Bundler(client);
