@@ -102,6 +102,8 @@ const FIRST_LEVEL = {
   unkeptReads: 5,
   /** The store takes values of 1.5 MiB through etcd's API. Operations, results, events and entries of the state have room for them. */
   largeValues: 5,
+  /** The store's index has the size of each value that it does not copy. */
+  indexedSizes: 5,
   /** A deletion of etcd's API and the end of a lease may leave keys to steps, which remove them at the same revision. */
   largeDeletions: 5,
   /** A client can raise the etcd revision, to continue above the revisions of an imported etcd. */

@@ -3,8 +3,8 @@ import { LIMITS } from "../../wire/limits.ts";
 import { fromDigest } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import type { Rights } from "./access.ts";
-import { compareBytes, type Interval, NO_BYTES } from "./bytes.ts";
-import type { EtcdComparison, EtcdTransaction } from "./etcd/requests.ts";
+import { compareBytes, type Interval } from "./bytes.ts";
+import type { EtcdComparison, EtcdTransaction, WithValues } from "./etcd/requests.ts";
 import { KeyReader } from "./key-reader.ts";
 import { deleteInterval } from "./large-deletions.ts";
 import { CHOSEN_ID_BYTES } from "./lease-id.ts";
@@ -83,14 +83,14 @@ export class Evaluator<Step extends { readonly type: string }> {
   }
 
   /** Counts keys and lists the first `take`, until the result is full or the transaction may visit no more keys. */
-  list(keys: Iterable<VisitedKey>, take: number, withValues: boolean): Keys {
+  list(keys: Iterable<VisitedKey>, take: number, withValues: WithValues): Keys {
     const entries: Listed[] = [];
     let count = 0;
     for (const visited of keys) {
       const { key, revisions } = visited;
       if (!this.reader.mayVisit()) return { count, entries, next: key };
       if (count < take) {
-        const entry = { key, revisions, value: withValues ? this.reader.valueOf(visited) : NO_BYTES };
+        const entry = { key, revisions, value: this.reader.listedOf(visited, withValues) };
         if (!this.takeRoomFor(entry)) return { count, entries, next: key };
         entries.push(entry);
       }

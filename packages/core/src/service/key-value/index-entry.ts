@@ -1,3 +1,4 @@
+import type { Rules } from "../../kernel/rules.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readChosenId, writeChosenId } from "./lease-id.ts";
@@ -12,6 +13,8 @@ const HAS_REVISIONS = 1;
 const HAS_VALUE = 2;
 const HAS_ETCD_REVISIONS = 4;
 const HAS_CHOSEN_LEASE = 8;
+const HAS_SIZE = 16;
+const SIZE_BYTES = 4;
 const REVISIONS_BYTES = 24;
 const ETCD_REVISIONS_BYTES = 12;
 
@@ -23,26 +26,34 @@ interface IndexEntry {
   readonly etcdRevisions: Revisions | null;
   /** A view of the key's value, if the index has a copy. */
   readonly copy: Uint8Array | undefined;
+  /** The size of a value without a copy, if the entry was written from feature level 5 on. */
+  readonly size: number | undefined;
 }
 
-/** Encodes the index's entry for a key. The arguments are as in {@link IndexEntry}. */
+/** Encodes the index's entry for a key. The revisions are as in {@link IndexEntry}. */
 export function encodeIndexEntry(
+  { indexedSizes }: Rules,
   value: Uint8Array,
   revisions: Revisions | null,
   etcdRevisions: Revisions | null = null,
 ): Uint8Array {
   const isCopied = value.length <= COPIED_BYTES_MAX;
+  const sizeFlag = Number(indexedSizes) * HAS_SIZE;
   const numberBytes =
     (revisions === null ? 0 : REVISIONS_BYTES) + (etcdRevisions === null ? 0 : ETCD_REVISIONS_BYTES);
-  const out = new Writer(1 + numberBytes + (isCopied ? value.length : 0));
+  const out = new Writer(1 + numberBytes + (isCopied ? value.length : SIZE_BYTES));
   const numberFlags =
     (revisions === null ? 0 : HAS_REVISIONS) | (etcdRevisions === null ? 0 : HAS_ETCD_REVISIONS);
   const chosenLease = etcdRevisions?.chosenLease;
-  out.u8(numberFlags | (isCopied ? HAS_VALUE : 0) | (chosenLease === undefined ? 0 : HAS_CHOSEN_LEASE));
+  out.u8(
+    numberFlags | (isCopied ? HAS_VALUE : sizeFlag) | (chosenLease === undefined ? 0 : HAS_CHOSEN_LEASE),
+  );
   if (revisions !== null) writeRevisions(out, revisions);
   if (etcdRevisions !== null) out.u48(etcdRevisions.createRevision).u48(etcdRevisions.modRevision);
   if (chosenLease !== undefined) writeChosenId(out, chosenLease);
-  return (isCopied ? out.raw(value) : out).finish();
+  if (isCopied) out.raw(value);
+  else if (indexedSizes) out.u32(value.length);
+  return out.finish();
 }
 
 /** The inverse of {@link encodeIndexEntry}. */
@@ -59,6 +70,7 @@ export function decodeIndexEntry(bytes: Uint8Array): IndexEntry {
   return {
     revisions,
     etcdRevisions,
+    size: (flags & HAS_SIZE) === 0 ? undefined : input.u32(),
     copy: (flags & HAS_VALUE) === 0 ? undefined : input.raw(input.remaining),
   };
 }

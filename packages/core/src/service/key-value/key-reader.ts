@@ -1,6 +1,8 @@
 import { present } from "../../kernel/invariant.ts";
-import { contains, type Interval, remainderOf } from "./bytes.ts";
+import { Writer } from "../../wire/writer.ts";
+import { contains, type Interval, NO_BYTES, remainderOf } from "./bytes.ts";
 import type { ChangeHistory } from "./change-history.ts";
+import type { WithValues } from "./etcd/requests.ts";
 import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
 import { endOfRevision, type PastKey, rewound, undone, type VisitedKey } from "./past-keys.ts";
 import { StoreRefusal } from "./refusal.ts";
@@ -37,6 +39,12 @@ export class KeyReader {
     return value;
   }
 
+  /** The bytes that a range lists for a key's value. */
+  listedOf(visited: VisitedKey, withValues: WithValues): Uint8Array {
+    if (withValues !== "sizes") return withValues ? this.valueOf(visited) : NO_BYTES;
+    return new Writer(4).u32(visited.size ?? this.valueOf(visited).length).finish();
+  }
+
   /**
    * The keys of an interval in ascending order, as they were at an etcd revision that is not compacted. The revision 0 is the newest.
    * Once `mayVisit` fails, a key only tells where to continue.
@@ -51,7 +59,8 @@ export class KeyReader {
   *#currentKeys(interval: Interval): Generator<VisitedKey> {
     for (let rest = interval; ; ) {
       const batch = this.#draft.list(rest, BATCH_KEYS);
-      for (const { key, etcdRevisions, copy } of batch) yield { key, revisions: etcdRevisions, copy };
+      for (const { key, etcdRevisions, copy, size } of batch)
+        yield { key, revisions: etcdRevisions, copy, size };
       const last = batch[BATCH_KEYS - 1];
       if (last === undefined) return;
       rest = remainderOf(rest, last.key, false);

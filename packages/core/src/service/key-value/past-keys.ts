@@ -4,11 +4,12 @@ import type { PastChange, Position } from "./history-records.ts";
 import { nameOf } from "./pending-writes.ts";
 import type { Revisions, Stored } from "./results.ts";
 
-/** A key with its revisions. `copy` is the value, if that is at hand. */
+/** A key with its revisions. `copy` and `size` are the value and its size, if they are at hand. */
 export interface VisitedKey {
   readonly key: Uint8Array;
   readonly revisions: Revisions;
   readonly copy: Uint8Array | undefined;
+  readonly size?: number | undefined;
 }
 
 /** A key as it was at some time. Absent keys are listed too, so that a reader can stop between any two keys. */

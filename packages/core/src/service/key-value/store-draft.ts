@@ -51,10 +51,11 @@ interface Found extends Stored {
   readonly etcdRevisions: Revisions;
 }
 
-/** A key of the index. `copy` is the value, if the index has a copy. */
+/** A key of the index. `copy` and `size` are the value and its size, if the index has them. */
 export interface Indexed extends Omit<Found, "value"> {
   readonly key: Uint8Array;
   readonly copy: Uint8Array | undefined;
+  readonly size?: number | undefined;
 }
 
 /**
@@ -250,7 +251,7 @@ export class StoreDraft {
       this.#scanPosition = page.next;
       this.#hasNewHeader = true;
     }
-    for (const { key, value } of found) this.#index.set(key, encodeIndexEntry(value, null), true);
+    for (const { key, value } of found) this.#index.set(key, encodeIndexEntry(this.rules, value, null), true);
   }
 
   value(key: Uint8Array): Uint8Array | undefined {
@@ -271,10 +272,10 @@ export class StoreDraft {
   /** Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete. */
   list(interval: Interval, count: number, reverse = false): Indexed[] {
     return this.#index.list(interval, count, reverse).map(({ key, value }) => {
-      const entry = decodeIndexEntry(value);
-      const revisions = entry.revisions ?? this.#olderRevisions();
+      const { revisions: own, etcdRevisions, copy, size } = decodeIndexEntry(value);
+      const revisions = own ?? this.#olderRevisions();
       if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
-      return { key, revisions, etcdRevisions: entry.etcdRevisions ?? revisions, copy: entry.copy };
+      return { key, revisions, etcdRevisions: etcdRevisions ?? revisions, copy, size };
     });
   }
 
@@ -388,7 +389,7 @@ export class StoreDraft {
       let etcdRevisions = history && revisionsAfter(before?.etcdRevisions, history.revision, lease);
       if (lease >= CHOSEN_BASE)
         etcdRevisions &&= { ...etcdRevisions, chosenLease: this.leases.get(lease).chosen };
-      this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions, etcdRevisions));
+      this.#index.set(key, encodeIndexEntry(this.rules, stored.value, stored.revisions, etcdRevisions));
     }
     const type = stored === null ? EventType.Delete : EventType.Put;
     this.#events.push({ type, key, data: encodeChange({ revision: this.revision, stored }) });

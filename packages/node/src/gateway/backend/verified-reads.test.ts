@@ -54,11 +54,13 @@ function echoing(featureLevel: number, answer: (count: number) => unknown = () =
   };
   const rules = () => rulesOf({ featureLevel });
   const reads = new VerifiedReads({ submit }, "c".repeat(32), { rules, isStore: () => true });
-  const ask = async (body: number): Promise<unknown> => {
-    const { outcome } = await reads.read(Uint8Array.of(OperationKind.Query, body), 60_000);
-    return outcome.ok && outcome.result[0];
-  };
-  return { requests, ask };
+  const by =
+    (method: "read" | "readLarge") =>
+    async (body: number): Promise<unknown> => {
+      const { outcome } = await reads[method](Uint8Array.of(OperationKind.Query, body), 60_000);
+      return outcome.ok && outcome.result[0];
+    };
+  return { requests, ask: by("read"), askLarge: by("readLarge") };
 }
 
 test.each([
@@ -78,8 +80,25 @@ test("a read does not take the result of an equal read that was sent before it a
   expect(store.requests).toHaveLength(2);
 });
 
-test("a read whose reply was lost is repeated as a query whose result replicas keep", async () => {
-  const { requests, ask } = echoing(5, (count) => count === 1 && Promise.reject(new SupersededError("lost")));
-  expect(await ask(3)).toBe(3);
-  expect(requests).toEqual([`${OperationKind.Read},3`, `${OperationKind.Query},3`]);
+test.each(["ask", "askLarge"] as const)(
+  "a read whose reply was lost is repeated as a query whose result replicas keep: %s",
+  async (method) => {
+    const { requests, [method]: ask } = echoing(
+      5,
+      (count) => count === 1 && Promise.reject(new SupersededError("lost")),
+    );
+    expect(await ask(3)).toBe(3);
+    expect(requests).toEqual([`${OperationKind.Read},3`, `${OperationKind.Query},3`]);
+  },
+);
+
+test("large reads have requests of their own, two at a time, and a short read passes the waiting ones", async () => {
+  const held: ((value: unknown) => void)[] = [];
+  const { requests, ask, askLarge } = echoing(5, (count) => count <= 2 && new Promise((go) => held.push(go)));
+  const large = Promise.all([1, 2, 3, 4].map(askLarge));
+  await expect.poll(() => held.length).toBe(2);
+  expect(await ask(5)).toBe(5);
+  expect(requests).toEqual([1, 2, 5].map((body) => `${OperationKind.Read},${body}`));
+  for (const go of held) go(null);
+  expect(await large).toEqual([1, 2, 3, 4]);
 });

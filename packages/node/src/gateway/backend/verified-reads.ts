@@ -19,6 +19,9 @@ const ESTIMATE_DECAY = 0.99;
 /** Longer queries are not compared with each other. */
 const SHARED_BYTES_MAX = 4_096;
 
+/** The large reads in flight. The replicas execute one while the gateway verifies the other. */
+const LARGE_READS_MAX = 2;
+
 type Submitter = Pick<Client, "submit">;
 
 interface VerifiedReadsOptions extends BundlerOptions {
@@ -43,12 +46,19 @@ export class VerifiedReads implements Reads {
   readonly #bundler: Bundler;
   /** Repeats a read whose reply was lost. Replicas keep these results, so that a coordinator cannot withhold them again. */
   readonly #keeping: Bundler;
+  /** Each sends one large read at a time. Other reads do not wait in these queues. */
+  readonly #large: readonly Bundler[];
+  #largeReads = 0;
   #estimate = ESTIMATE_BYTES_MIN;
 
   constructor(client: Submitter, cluster: Digest, options: VerifiedReadsOptions) {
     this.tokens = new WriteTokens(cluster);
     this.#bundler = new Bundler(readerOf(client, options), options);
     this.#keeping = new Bundler(client, options);
+    this.#large = Array.from(
+      { length: LARGE_READS_MAX },
+      () => new Bundler(readerOf(client, options), options),
+    );
   }
 
   read(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply> {
@@ -69,6 +79,21 @@ export class VerifiedReads implements Reads {
         this.#estimate = Math.max(ESTIMATE_BYTES_MIN, bundledBytes, decayed);
         return reply;
       }, recover);
+  }
+
+  readLarge(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply> {
+    const deadline = performance.now() + deadlineMillis;
+    const send = (bundler: Bundler): Promise<Executed> =>
+      bundler.execute(operation, {
+        deadlineMillis: deadline - performance.now(),
+        resultBytesMax: LIMITS.largeBytesMax,
+      });
+    this.#largeReads += 1;
+    return send(this.#large[this.#largeReads % LARGE_READS_MAX] as Bundler)
+      .catch((error: unknown) =>
+        error instanceof SupersededError ? send(this.#keeping) : Promise.reject(error),
+      )
+      .then(replyOf);
   }
 
   alsoAsBarrier<Reply>(reply: Promise<Reply>): Promise<Reply> {

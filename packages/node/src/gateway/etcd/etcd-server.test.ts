@@ -287,40 +287,69 @@ test("a range of many pages has one revision, while other keys change between th
   expect(await ask("KV/Txn", { success: [{ range }, { range }] })).toMatchObject({ responses });
 });
 
-/** Puts seven keys that fill four pages, and leaves the gateway no room to keep a page. */
+/** Puts seven keys that fill four short pages, and leaves the gateway no room to keep a page. */
 async function openWithLongRange(level = 5): Promise<void> {
   await open();
   store.featureLevel = level;
   for (let i = 0; i < 7; i += 1) await ask("KV/Put", { key: b(`${i}`), value: Buffer.alloc(100_000, i) });
   vi.spyOn(AddressShares.prototype, "hasRoom").mockImplementation(
-    (_, bytes = 1) => bytes < 100_000 || bytes > 300_000,
+    (_, bytes = 1) => bytes < 100_000 || bytes >= 2 ** 20,
   );
 }
 
-test("a range whose pages are read twice has its order, filter and limit, also in a nested transaction", async () => {
+test.each([
+  { level: 4, reads: 9 },
+  { level: 5, reads: 4 },
+])(
+  "at level $level, a range that is not kept has its order, filter and limit, also in a nested transaction",
+  async ({ level, reads }) => {
+    await openWithLongRange(level);
+    const kvs = (...keys: number[]): object[] =>
+      keys.map((i) => ({
+        key: b(`${i}`),
+        value: expect.toSatisfy((value) => Buffer.alloc(100_000, i).equals(value)),
+      }));
+    const queries = vi.spyOn(store, "query");
+    expect(await ask("KV/Range", ALL)).toMatchObject({ count: 7, kvs: kvs(0, 1, 2, 3, 4, 5, 6) });
+    expect(queries).toHaveBeenCalledTimes(reads);
+    const nested = { success: [{ range: { ...ALL, sortOrder: 2, maxModRevision: 6 } }] };
+    const success = [{ range: { ...ALL, limit: 4, minModRevision: 3 } }, { txn: nested }];
+    expect(await ask("KV/Txn", { success })).toMatchObject({
+      header: { revision: 8 },
+      succeeded: true,
+      responses: [
+        { range: { count: 7, more: true, kvs: kvs(1, 2, 3, 4) } },
+        { txn: { responses: [{ range: { count: 7, kvs: kvs(4, 3, 2, 1, 0) } }] } },
+      ],
+    });
+  },
+);
+
+test("a range of 9 MB that is not kept fetches its values once, and ends with the error of a later part", async () => {
   await openWithLongRange();
-  const kvs = (...keys: number[]): object[] =>
-    keys.map((i) => ({
-      key: b(`${i}`),
-      value: expect.toSatisfy((value) => Buffer.alloc(100_000, i).equals(value)),
-    }));
+  const sizes = [0, 1, 110, 127, 128, 129, 16_370, 16_383, 16_384, 1_500_000, ...Array(28).fill(250_000)];
+  for (const [i, size] of sizes.entries())
+    { const put = { key: b(`${700 + i}`), value: Buffer.alloc(size, i + 1), lease: 0 };
+store.apply(encodeEtcdRequest({ type: "puts", puts: [put] })); }
+  const query = store.query.bind(store);
   const queries = vi.spyOn(store, "query");
-  expect(await ask("KV/Range", ALL)).toMatchObject({ count: 7, kvs: kvs(0, 1, 2, 3, 4, 5, 6) });
-  expect(queries).toHaveBeenCalledTimes(8);
-  const nested = { success: [{ range: { ...ALL, sortOrder: 2, maxModRevision: 6 } }] };
-  const success = [{ range: { ...ALL, limit: 4, minModRevision: 3 } }, { txn: nested }];
-  expect(await ask("KV/Txn", { success })).toMatchObject({
-    header: { revision: 8 },
-    succeeded: true,
-    responses: [
-      { range: { count: 7, more: true, kvs: kvs(1, 2, 3, 4) } },
-      { txn: { responses: [{ range: { count: 7, kvs: kvs(4, 3, 2, 1, 0) } }] } },
-    ],
+  const { kvs } = (await ask("KV/Range", ALL)) as { kvs: { value?: Buffer }[] };
+  expect(sizes.filter((size, i) => !Buffer.alloc(size, i + 1).equals(kvs[7 + i]?.value ?? b("")))).toEqual(
+    [],
+  );
+  expect(queries.mock.results.reduce((sum, { value }) => sum + value.length, 0)).toBeLessThan(9_500_000);
+  expect(queries).toHaveBeenCalledTimes(12);
+
+  const failed = encodeEtcdResult({
+    revision: 1,
+    answer: { type: "failed", failure: "future revision", compacted: 0 },
   });
+  queries.mockImplementation((...given) => (queries.mock.calls.length > 15 ? failed : query(...given)));
+  expect(await ask("KV/Range", ALL)).toMatch(/future revision/);
 });
 
 test.each([
-  { level: 5, page: 4, key: "5", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
+  { level: 5, page: 2, key: "5", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
   { level: 5, page: 1, key: "55", revision: 8, result: { header: { revision: 8 }, count: 7 } },
   { level: 4, page: 1, key: "55", revision: 0, result: { header: { revision: 9 }, count: 8 } },
   { level: 4, page: 4, key: "45", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },

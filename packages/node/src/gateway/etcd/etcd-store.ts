@@ -100,9 +100,7 @@ export class EtcdStore {
       const operation = encodeOperation(isQuery ? OperationKind.Query : OperationKind.Command, body);
       const result = this.#resultOf(
         request,
-        await (isQuery
-          ? backend.reads.read(operation, millis, null)
-          : this.#submit(request, operation, millis)),
+        await (isQuery ? this.#read(request, operation, millis) : this.#submit(request, operation, millis)),
       );
       if (result.answer.type !== "indexing") return result;
       isQuery &&= result.revision > 0;
@@ -117,6 +115,12 @@ export class EtcdStore {
     const result = decodeEtcdResult(outcome.result);
     for (const listener of this.answerListeners) listener(request, result.revision);
     return result;
+  }
+
+  #read({ type }: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {
+    const { reads } = this.#context.backend;
+    if (type === "page" && reads.readLarge !== undefined) return reads.readLarge(operation, millis);
+    return reads.read(operation, millis, null);
   }
 
   #submit(request: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {

@@ -8,7 +8,7 @@ export const GRPC_LIMITS = {
   responseBytesMax: 2_146_435_072,
   /** The maximum size of the keys and values that one call sorts in memory: 64 MiB. */
   sortedBytesMax: 67_108_864,
-  /** The ranges of one address keep pages of this size until they are sent, and read further pages twice: 32 MiB. */
+  /** The ranges of one address keep 32 MiB until they are sent, and read further values while sending. */
   keptBytesMax: 33_554_432,
   /** The bytes of large requests and responses that the calls of one address may hold: 128 MiB. */
   heldBytesMax: 134_217_728,

@@ -1,10 +1,18 @@
 import type { Interval } from "@destiny/core/service/key-value/bytes";
 import { type EtcdRange, NUMBER_MAX } from "@destiny/core/service/key-value/etcd/requests";
 import type { KeysResult } from "@destiny/core/service/key-value/etcd/results";
+import { LARGE_VALUE_BYTES_MAX } from "@destiny/core/service/key-value/limits";
 import type { Listed } from "@destiny/core/service/key-value/results";
+import { Reader } from "@destiny/core/wire/reader";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { isUnknownRequest } from "./level-error.ts";
+
+/** Stands in for the values of which only the sizes are known. */
+const ZEROS = new Uint8Array(LARGE_VALUE_BYTES_MAX);
+
+/** With `hasOnlySizes`, each value has its true length but not its bytes. */
+type Page = KeysResult & { readonly hasOnlySizes?: true };
 
 /** A range without a revision has lost the revision of its first page. The call can be repeated. */
 export class OvertakenError extends GrpcError {
@@ -22,6 +30,8 @@ export class RangePages {
   readonly #step: EtcdRange;
   readonly #first: KeysResult;
   readonly #revision: number;
+  /** False once the cluster has refused the request `page`, which needs feature level 5. */
+  #knowsPages = true;
 
   constructor(store: EtcdStore, call: { readonly isOver: boolean }, step: EtcdRange, first: KeysResult) {
     this.#store = store;
@@ -31,12 +41,15 @@ export class RangePages {
     this.#revision = step.revision || first.revision;
   }
 
-  async *all(): AsyncGenerator<readonly Listed[]> {
+  /** Visits the pages in their order. `sizesSuffice` is asked before each further page. */
+  async all(visit: (page: Page) => void, sizesSuffice?: () => boolean): Promise<void> {
+    const count = (page: Page): void => {
+      this.count += page.count;
+      visit(page);
+    };
     try {
-      for await (const page of this.#read({ ...this.#step, revision: this.#revision }, this.#first)) {
-        this.count += page.count;
-        yield page.entries;
-      }
+      count(this.#first);
+      await this.#read(restOf({ ...this.#step, revision: this.#revision }, this.#first), count, sizesSuffice);
     } catch (error) {
       throw isCompacted(error) ? this.#lossOfRevision() : error;
     }
@@ -48,8 +61,8 @@ export class RangePages {
       entry.revisions.modRevision <= this.#revision && isSelected(entry);
     const readAt = async (revision: number): Promise<Listed[]> => {
       const found: Listed[] = [];
-      for await (const { entries } of this.#read({ ...this.#step, keys, revision, take: NUMBER_MAX }))
-        found.push(...entries.filter(isWanted));
+      const step = { ...this.#step, keys, revision, take: NUMBER_MAX };
+      await this.#read(step, ({ entries }) => found.push(...entries.filter(isWanted)));
       return found;
     };
     const entries = await readAt(this.#revision).catch((error: unknown) =>
@@ -59,34 +72,49 @@ export class RangePages {
     return entries;
   }
 
-  async *#read(step: EtcdRange, first?: KeysResult): AsyncGenerator<KeysResult> {
-    let page = first ?? (await this.#page(step));
-    yield page;
-    for (let { take } = step; page.next !== null; ) {
+  /** Holds no page while it waits for the next, because many calls may wait. */
+  async #read(
+    whole: EtcdRange | null,
+    visit: (page: Page) => void,
+    sizesSuffice?: () => boolean,
+  ): Promise<void> {
+    const advance = async (step: EtcdRange): Promise<EtcdRange | null> => {
       if (this.#call.isOver) throw etcdError("stopped");
-      take = Math.max(0, take - page.count);
-      const keys = { start: page.next.length === 0 ? step.keys.start : page.next, end: step.keys.end };
-      page = await this.#page({ ...step, keys, take });
-      yield page;
-    }
+      const page = await this.#page(step, step.withValues && sizesSuffice?.());
+      visit(page);
+      return restOf(step, page);
+    };
+    for (let rest = whole; rest !== null; ) rest = await advance(rest);
   }
 
   /** From feature level 5, a range outlasts the compaction of its revision while the changes are still stored. */
-  async #page(step: EtcdRange): Promise<KeysResult> {
+  async #page(step: EtcdRange, wantsSizes = false): Promise<Page> {
+    if (!this.#knowsPages) return await this.#store.runAlone(step);
     try {
-      return await this.#store.runAlone(step);
+      const withValues = wantsSizes ? "sizes" : step.withValues;
+      const { answer } = await this.#store.ask({ ...step, type: "page", withValues }, "transaction");
+      const page = answer.results[0] as KeysResult;
+      return wantsSizes ? { ...page, entries: page.entries.map(withZeros), hasOnlySizes: true } : page;
     } catch (error) {
-      if (!isCompacted(error)) throw error;
-      const { answer } = await this.#store
-        .ask({ ...step, type: "page" }, "transaction")
-        .catch((other: unknown) => Promise.reject(isUnknownRequest(other) ? error : other));
-      return answer.results[0] as KeysResult;
+      if (!isUnknownRequest(error)) throw error;
+      this.#knowsPages = false;
+      return await this.#page(step);
     }
   }
 
   #lossOfRevision(): GrpcError {
     return this.#step.revision === 0 ? new OvertakenError() : etcdError("compacted");
   }
+}
+
+function restOf(step: EtcdRange, { next, count }: KeysResult): EtcdRange | null {
+  if (next === null) return null;
+  const start = next.length === 0 ? step.keys.start : new Uint8Array(next);
+  return { ...step, keys: { start, end: step.keys.end }, take: Math.max(0, step.take - count) };
+}
+
+function withZeros({ key, revisions, value: size }: Listed): Listed {
+  return { key, revisions, value: ZEROS.subarray(0, new Reader(size).u32()) };
 }
 
 function isCompacted(error: unknown): boolean {

@@ -5,7 +5,7 @@ import type { AddressShares } from "../http/address-shares.ts";
 import type { Call } from "./call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
-import { encodeKeyValues } from "./grpc/long-encoding.ts";
+import { encodedBytesOf } from "./grpc/long-encoding.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { LongList, LongResponse } from "./long-response.ts";
 import {
@@ -21,8 +21,10 @@ import { rangeOf, SORT_ORDERS, SORT_TARGETS } from "./store-steps.ts";
 
 /** The memory that a listed key takes in the gateway, apart from the bytes of the key and the value. */
 const ENTRY_OVERHEAD_BYTES = 256;
-/** A response has this many pages under way while it is sent, and counts these bytes for them. */
-const READ_AHEAD = { pages: 4, bytes: 1_048_576 };
+/** A response is sent in parts of this size in memory, or of one larger key. */
+const PART_BYTES = 1_048_576;
+/** A response above this size reads further parts while it sends one. They count against its address. */
+const READ_AHEAD = { aboveBytes: 8 * PART_BYTES, parts: 2 };
 
 /** The longest time for which the previous values of a deletion wait until its keys are removed. */
 const REMOVAL_MILLIS = 600_000;
@@ -36,7 +38,7 @@ const UNFILTERED = {
   },
 };
 
-/** A page of a response, or the function that reads it again. */
+/** Some keys of a response, or the function that reads them. */
 type Part = readonly Listed[] | (() => Promise<readonly Listed[]>);
 
 /** The keys of a response. `more` says whether the limit has left keys out. */
@@ -97,31 +99,45 @@ export class RangeResponses {
   /** The response of the call, given its message with the completed ranges. */
   finish(message: object): object {
     if (!this.#isLong) return message;
-    this.#call.hold(READ_AHEAD.bytes);
+    this.#call.hold((1 + this.#partsAhead) * PART_BYTES);
     return new LongResponse(message);
   }
 
-  /** Finds the size of a range in the order of its keys. Pages for which there is no room are read again when they are sent. */
+  get #partsAhead(): number {
+    return this.#encodedBytes > READ_AHEAD.aboveBytes ? READ_AHEAD.parts : 0;
+  }
+
+  /**
+   * Finds the size of a range in the order of its keys. Once there is no room to keep a part, it reads only
+   * the sizes of the values. Those values are read when they are sent.
+   */
   async #measure(request: RangeRequest, pages: RangePages): Promise<Selected> {
     const [isSelected, before] = [filterOf(request), this.#encodedBytes];
     const parts: Part[] = [];
     let left = limitOf(request);
-    for await (const page of pages.all()) {
-      const selected = page.filter(isSelected);
-      const entries = selected.slice(0, Math.max(0, left));
-      left -= selected.length;
-      if (entries.length === 0) continue;
-      this.#encodedBytes += encodeKeyValues(keyValuesOf(request, entries)).length;
-      if (this.#encodedBytes > GRPC_LIMITS.responseBytesMax)
-        throw etcdError(
-          "too large",
-          `a response may have ${GRPC_LIMITS.responseBytesMax} bytes: give a limit`,
-        );
-      parts.push(this.#keep(entries) ?? readerOf(pages, entries, isSelected));
-    }
+    const sizesSuffice = (): boolean => left <= 0 || typeof parts.at(-1) === "function";
+    await pages.all((page) => {
+      // Reading a part also reads the keys that the filter leaves out, so they count towards its size.
+      for (const part of partsOf(page.entries)) {
+        const selected = part.filter(isSelected);
+        const entries = selected.slice(0, Math.max(0, left));
+        left -= selected.length;
+        if (entries.length === 0) continue;
+        this.#count(keyValuesOf(request, entries));
+        const kept = !page.hasOnlySizes && this.#keep(entries);
+        parts.push(kept || readerOf(pages, entries, isSelected));
+      }
+    }, sizesSuffice);
     if (isDescending(request)) parts.reverse();
     this.#isLong = true;
-    return { kvs: new LongList(this.#encodedBytes - before, () => pagesOf(request, parts)), more: left < 0 };
+    const kvs = new LongList(this.#encodedBytes - before, () => pagesOf(request, parts, this.#partsAhead));
+    return { kvs, more: left < 0 };
+  }
+
+  #count(kvs: readonly KeyValue[]): void {
+    this.#encodedBytes += encodedBytesOf(kvs);
+    if (this.#encodedBytes > GRPC_LIMITS.responseBytesMax)
+      throw etcdError("too large", `a response may have ${GRPC_LIMITS.responseBytesMax} bytes: give a limit`);
   }
 
   #keep(entries: readonly Listed[]): Part | undefined {
@@ -135,8 +151,8 @@ export class RangeResponses {
   async #sort(request: RangeRequest, pages: RangePages): Promise<Selected> {
     const [wanted, best]: [number, Listed[]] = [limitOf(request) + 1, []];
     let bytes = this.#sortedBytes;
-    for await (const page of pages.all()) {
-      const entries = page.filter(filterOf(request)).map(copyOf);
+    await pages.all((page) => {
+      const entries = page.entries.filter(filterOf(request)).map(copyOf);
       best.push(...entries);
       bytes += memoryOf(entries);
       if (best.length > wanted) bytes -= memoryOf(best.sort(orderOf(request)).splice(wanted));
@@ -146,7 +162,7 @@ export class RangeResponses {
       }
       if (bytes > this.#sortedBytes) this.#call.hold(bytes - this.#sortedBytes);
       this.#sortedBytes = Math.max(this.#sortedBytes, bytes);
-    }
+    });
     return sorted(request, best);
   }
 }
@@ -162,16 +178,37 @@ function readerOf(
   return () => pages.again(keys, count, isSelected);
 }
 
-async function* pagesOf(request: RangeRequest, parts: readonly Part[]): AsyncGenerator<KeyValue[]> {
-  for (let at = 0; at < parts.length; at += READ_AHEAD.pages) {
-    const reads = parts
-      .slice(at, at + READ_AHEAD.pages)
-      .map((part) => (typeof part === "function" ? part() : part));
-    for (const entries of await Promise.all(reads)) {
-      const kvs = keyValuesOf(request, entries);
-      yield isDescending(request) ? kvs.reverse() : kvs;
+function* partsOf(entries: readonly Listed[]): Generator<Listed[]> {
+  let [part, bytes]: [Listed[], number] = [[], 0];
+  for (const entry of entries) {
+    const size = memoryOf([entry]);
+    if (bytes + size > PART_BYTES) {
+      yield part;
+      [part, bytes] = [[], 0];
     }
+    part.push(entry);
+    bytes += size;
   }
+  yield part;
+}
+
+async function* pagesOf(
+  request: RangeRequest,
+  parts: readonly Part[],
+  ahead: number,
+): AsyncGenerator<KeyValue[]> {
+  const read = async (part: Part): Promise<KeyValue[]> => {
+    const kvs = keyValuesOf(request, typeof part === "function" ? await part() : part);
+    return isDescending(request) ? kvs.reverse() : kvs;
+  };
+  const reads: Promise<KeyValue[]>[] = [];
+  for (const part of parts) {
+    const reading = read(part);
+    // A read may fail before its turn, or after the client has gone.
+    reading.catch(() => undefined);
+    if (reads.push(reading) > ahead) yield* reads.splice(0, 1);
+  }
+  yield* reads;
 }
 
 function sorted(request: RangeRequest, entries: Listed[]): Selected {

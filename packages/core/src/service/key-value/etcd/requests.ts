@@ -34,6 +34,7 @@ const REQUESTS = [
   "skip",
 ] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
+const WITH_VALUES = [false, true, "sizes"] as const;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
 /** From feature level 5, this value in place of a comparison's target or of a put's flag says that a lease's id of 64 bits follows. */
 const WIDE_LEASE = 255;
@@ -54,6 +55,9 @@ export type EtcdComparison = { readonly keys: Interval; readonly operator: Opera
   | { readonly target: "lease"; readonly operand: EtcdLeaseId }
 );
 
+/** Whether a range lists values. With `"sizes"`, it lists each value's size in four bytes instead. */
+export type WithValues = (typeof WITH_VALUES)[number];
+
 /** Counts the keys of an interval, and lists the first `take` keys in ascending order. */
 export interface EtcdRange {
   readonly type: "range";
@@ -61,7 +65,8 @@ export interface EtcdRange {
   /** The revision to read; 0 for the newest. */
   readonly revision: number;
   readonly take: number;
-  readonly withValues: boolean;
+  /** Only the request `page` may ask for sizes. */
+  readonly withValues: WithValues;
 }
 
 export interface EtcdPut {
@@ -119,7 +124,7 @@ export type EtcdRequest =
   | { readonly type: "skip"; readonly revision: number }
   /** Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next change. */
   | { readonly type: "locate"; readonly keys: Interval; readonly revision: number }
-  /** Continues a range, also at a compacted revision that is still stored. From feature level 5 on. */
+  /** From feature level 5: continues a range with a large result, also at a stored compacted revision. */
   | (Omit<EtcdRange, "type"> & { readonly type: "page" })
   /** Asks for the changes of `keys` after the event with the number `after`. A feed, from feature level 5 on, adds the keys and new values. */
   | {
@@ -204,7 +209,7 @@ function writeStep(out: Writer, step: EtcdStep): void {
   if (step.type === "transaction") writeTransaction(out, step);
   else if (step.type === "delete") writeInterval(out, step.keys).u8(Number(step.withPrevious));
   else if (step.type === "range") {
-    writeInterval(out, step.keys).u48(step.revision).u48(step.take).u8(Number(step.withValues));
+    writeInterval(out, step.keys).u48(step.revision).u48(step.take).u8(WITH_VALUES.indexOf(step.withValues));
   } else {
     out.bytes(step.key).u8(Number(step.withPrevious));
     if (typeof step.lease === "bigint") writeChosenId(out.u8(WIDE_LEASE), step.lease);
@@ -254,7 +259,7 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
         keys: readInterval(input),
         revision: input.u48(),
         take: input.u48(),
-        withValues: input.flag(),
+        withValues: readChoice(input, WITH_VALUES),
       };
     case "feed":
     case "changes":

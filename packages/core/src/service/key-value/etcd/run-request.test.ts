@@ -124,6 +124,24 @@ test("access rules cover every branch, comparisons, watches, compaction and the 
   expect(store.dump()).toEqual(before);
 });
 
+test.each([
+  { level: 4, count: 162 },
+  { level: 5, count: 170 },
+])(
+  "a page of sizes lists $count of 170 values of level $level, since it reads only those of level 4",
+  ({ level, count }) => {
+    const store = new StoreInMemory();
+    store.featureLevel = level;
+    for (let i = 100; i < 270; i += 1) ask(store, steps(put(`${i}`, LARGE)));
+    store.featureLevel = 5;
+    const revision = ask(store, steps(put("100"))).revision - 1;
+    const page = { type: "page", keys: prefix(""), revision, take: 999 } as const;
+    const entries = Array(count).fill({ value: Uint8Array.of(0x90, 0xd0, 3, 0) });
+    expect(ask(store, { ...page, withValues: "sizes" }).answer).toMatchObject({ results: [{ entries }] });
+    expect(ask(store, { ...page, withValues: true }).answer).toMatchObject({ results: [{ count: 7 }] });
+  },
+);
+
 test("a request that is cut short or above a limit, a write as a query and an expiry are malformed", () => {
   const store = new StoreInMemory();
   ask(store, GRANT);

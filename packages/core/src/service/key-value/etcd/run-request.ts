@@ -96,7 +96,8 @@ function run(
     case "page": {
       history.allowCompacted();
       const success = [{ ...request, type: "range" }] as const;
-      return run(draft, history, { type: "transaction", compare: [], success, failure: [] }, context);
+      const transaction = { type: "transaction", compare: [], success, failure: [] } as const;
+      return new EtcdTransactionRun(draft, history, transaction, true).run(context.caller);
     }
     case "feed":
     case "changes":

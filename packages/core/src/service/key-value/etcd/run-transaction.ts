@@ -31,10 +31,10 @@ export class EtcdTransactionRun {
   readonly #request: EtcdTransaction;
   #keptBytes = 0;
 
-  constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction) {
+  constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction, isPage = false) {
     this.#draft = draft;
     this.#history = history;
-    this.#evaluator = new Evaluator(draft, BOUNDS, isEtcdQuery(request) ? "one value" : "any");
+    this.#evaluator = new Evaluator(draft, BOUNDS, isEtcdQuery(request) && !isPage ? "one value" : "any");
     this.#request = request;
   }
 

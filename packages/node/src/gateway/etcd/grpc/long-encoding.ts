@@ -11,9 +11,21 @@ const WITH_LENGTH = 2;
 /** Bytes, or a list with the function that encodes a page of its field. */
 type Piece = Uint8Array | { readonly list: LongList; encode(kvs: readonly KeyValue[]): Uint8Array };
 
-/** Encodes keys as a part of a `RangeResponse`. They have the same size in a `DeleteResponse`. */
-export function encodeKeyValues(kvs: readonly KeyValue[]): Uint8Array {
-  return messageType("RangeResponse").encode({ kvs }).finish();
+/** The size of keys in a `RangeResponse` or a `DeleteResponse`. Uses only the lengths of their values. */
+export function encodedBytesOf(kvs: readonly KeyValue[]): number {
+  const type = messageType("KeyValue");
+  let bytes = 0;
+  for (const kv of kvs) {
+    const { length } = kv.value;
+    const rest = type.encode(length === 0 ? kv : { ...kv, value: undefined }).finish();
+    bytes += fieldBytesOf(rest.length + (length === 0 ? 0 : fieldBytesOf(length)));
+  }
+  return bytes;
+}
+
+/** A field has a tag of one byte, its length with seven bits in each byte, and its content. */
+function fieldBytesOf(length: number): number {
+  return 1 + Math.ceil((32 - Math.clz32(length | 1)) / 7) + length;
 }
 
 /** Encodes the message of a `LongResponse`. gRPC needs the length before the first chunk. */
