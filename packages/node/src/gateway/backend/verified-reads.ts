@@ -81,12 +81,13 @@ export class VerifiedReads implements Reads {
       }, recover);
   }
 
-  readLarge(operation: Uint8Array, deadlineMillis: number): Promise<GatewayReply> {
+  readLarge(operation: Uint8Array, deadlineMillis: number, isUrgent = false): Promise<GatewayReply> {
     const deadline = performance.now() + deadlineMillis;
     const send = (bundler: Bundler): Promise<Executed> =>
       bundler.execute(operation, {
         deadlineMillis: deadline - performance.now(),
         resultBytesMax: LIMITS.largeBytesMax,
+        sequencing: { isUrgent },
       });
     this.#largeReads += 1;
     return send(this.#large[this.#largeReads % LARGE_READS_MAX] as Bundler)

@@ -328,9 +328,10 @@ test.each([
 test("a range of 9 MB that is not kept fetches its values once, and ends with the error of a later part", async () => {
   await openWithLongRange();
   const sizes = [0, 1, 110, 127, 128, 129, 16_370, 16_383, 16_384, 1_500_000, ...Array(28).fill(250_000)];
-  for (const [i, size] of sizes.entries())
-    { const put = { key: b(`${700 + i}`), value: Buffer.alloc(size, i + 1), lease: 0 };
-store.apply(encodeEtcdRequest({ type: "puts", puts: [put] })); }
+  for (const [i, size] of sizes.entries()) {
+    const put = { key: b(`${700 + i}`), value: Buffer.alloc(size, i + 1), lease: 0 };
+    store.apply(encodeEtcdRequest({ type: "puts", puts: [put] }));
+  }
   const query = store.query.bind(store);
   const queries = vi.spyOn(store, "query");
   const { kvs } = (await ask("KV/Range", ALL)) as { kvs: { value?: Buffer }[] };

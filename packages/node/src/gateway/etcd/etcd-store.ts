@@ -119,7 +119,9 @@ export class EtcdStore {
 
   #read({ type }: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {
     const { reads } = this.#context.backend;
-    if (type === "page" && reads.readLarge !== undefined) return reads.readLarge(operation, millis);
+    // All watches wait for their feed, so it passes the pages of ranges.
+    if ((type === "page" || type === "largeFeed") && reads.readLarge !== undefined)
+      return reads.readLarge(operation, millis, type === "largeFeed");
     return reads.read(operation, millis, null);
   }
 

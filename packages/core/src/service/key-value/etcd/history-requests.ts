@@ -16,6 +16,11 @@ import type { EtcdAnswer, WholeChange } from "./results.ts";
 const CHANGES_HEAD_BYTES = 23;
 /** An upper bound on the size of a {@link WholeChange} without its key and values. */
 const WHOLE_BYTES = 96;
+const PAGE_BYTES = {
+  changes: LIMITS.resultBytesMax,
+  feed: LIMITS.resultBytesMax,
+  largeFeed: LIMITS.largeBytesMax,
+};
 
 type ChangesRequest = Extract<EtcdRequest, { readonly after: number }>;
 
@@ -55,14 +60,14 @@ export function readChanges(history: ChangeHistory, request: ChangesRequest, dra
  */
 function select(
   history: ChangeHistory,
-  { keys, after, withValues }: ChangesRequest,
+  { type, keys, after, withValues }: ChangesRequest,
   draft: StoreDraft,
 ): Page<PastChange> {
   const changes: PastChange[] = [];
   const workEnd = draft.rules.keptHistory
     ? history.work.units + ETCD_LIMITS.pageWorkMax
     : Number.POSITIVE_INFINITY;
-  let bytesLeft = LIMITS.resultBytesMax - CHANGES_HEAD_BYTES;
+  let bytesLeft = PAGE_BYTES[type] - CHANGES_HEAD_BYTES;
   let [visited, lastRevision] = [0, 0];
   const endsBefore = ({ revision }: PastChange): boolean =>
     (visited >= ETCD_LIMITS.visitedKeysMax && revision > lastRevision) ||
@@ -98,7 +103,7 @@ function complete(
       change.key.length +
       (stored?.value.length ?? 0) +
       previousBytesOf(change, request.withValues);
-    const isFull = bytes > LIMITS.resultBytesMax || history.work.units > workEnd;
+    const isFull = bytes > PAGE_BYTES[request.type] || history.work.units > workEnd;
     if (isFull && changes.length > 0) return { changes, next: change };
     if (bytes > LIMITS.resultBytesMax) draft.checkIsAlone();
     const lacksValue = change.lacksValue || !request.withValues || bytes > LIMITS.largeBytesMax;

@@ -32,6 +32,7 @@ const REQUESTS = [
   "leasePage",
   "leaseKeys",
   "skip",
+  "largeFeed",
 ] as const;
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const WITH_VALUES = [false, true, "sizes"] as const;
@@ -128,7 +129,8 @@ export type EtcdRequest =
   | (Omit<EtcdRange, "type"> & { readonly type: "page" })
   /** Asks for the changes of `keys` after the event with the number `after`. A feed, from feature level 5 on, adds the keys and new values. */
   | {
-      readonly type: "changes" | "feed";
+      /** A large feed fills a large result. */
+      readonly type: "changes" | "feed" | "largeFeed";
       readonly keys: Interval;
       readonly after: number;
       readonly withValues: boolean;
@@ -226,7 +228,7 @@ function writeInterval(out: Writer, { start, end }: Interval): Writer {
 
 function readRequest(input: Reader, rules: Rules): EtcdRequest {
   const type = readChoice(input, REQUESTS);
-  if ((type === "feed" || type === "page") && !rules.keptHistory)
+  if ((type === "feed" || type === "largeFeed" || type === "page") && !rules.keptHistory)
     throw new DecodeError("an unknown operation");
   switch (type) {
     case "transaction":
@@ -262,6 +264,7 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
         withValues: readChoice(input, WITH_VALUES),
       };
     case "feed":
+    case "largeFeed":
     case "changes":
       return { type, keys: readInterval(input), after: input.u48(), withValues: input.flag() };
   }

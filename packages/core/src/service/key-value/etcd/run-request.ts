@@ -20,6 +20,7 @@ const AWAIT_DELETION = new Set<EtcdRequest["type"]>([
   "locate",
   "changes",
   "feed",
+  "largeFeed",
   "leaseKeys",
 ]);
 
@@ -100,6 +101,7 @@ function run(
       return new EtcdTransactionRun(draft, history, transaction, true).run(context.caller);
     }
     case "feed":
+    case "largeFeed":
     case "changes":
       return readChanges(history, request, draft);
   }

@@ -96,10 +96,10 @@ export class ChangeReader {
   }
 
   /** Delivers one page of the history, and resolves with whether that was the last. Rejects with a {@link CompactedError} or the store's error. */
-  async readPage(): Promise<boolean> {
+  async readPage(feed: "feed" | "largeFeed" = "feed"): Promise<boolean> {
     try {
       await this.#checkEvents();
-      const { revision, answer } = await this.#askForPage();
+      const { revision, answer } = await this.#askForPage(feed);
       if (answer.type === "failed") await this.#passGap(answer.compacted);
       else {
         const page = answer.type === "feed" ? answer : ofType(answer, "changes");
@@ -133,14 +133,14 @@ export class ChangeReader {
     }
   }
 
-  async #askForPage(): Promise<EtcdResult> {
+  async #askForPage(feed: "feed" | "largeFeed"): Promise<EtcdResult> {
     try {
-      const type = this.#isLevel4 ? "changes" : "feed";
+      const type = this.#isLevel4 ? "changes" : feed;
       return await this.#ask({ type, ...this.#selection, after: this.#examined });
     } catch (error) {
       if (this.#isLevel4 || !isUnknownRequest(error)) throw error;
       this.#isLevel4 = true;
-      return this.#askForPage();
+      return this.#askForPage(feed);
     }
   }
 

@@ -122,7 +122,7 @@ export class WatchFeed {
         await this.#work.wait();
         continue;
       }
-      isCurrent = await reader.readPage();
+      isCurrent = await reader.readPage(isCurrent ? "feed" : "largeFeed");
       this.#progress.notify();
       pages += 1;
       if (pages % NARROWING_PAGES === 0) this.#narrow();

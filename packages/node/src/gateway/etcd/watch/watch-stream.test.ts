@@ -244,3 +244,19 @@ test("a stream that requires a leader outlasts an idle cluster, and ends when th
   delayReads(() => new Promise(() => undefined));
   expect(await failuresLater()).toEqual(["etcdserver: no leader", undefined]);
 });
+
+test("a feed that is 15 large values behind catches up in three reads", async () => {
+  const client = new Client();
+  await client.watch("a");
+  await client.progress();
+  const written = new Notifier();
+  const held = written.wait();
+  delayReads(() => held);
+  const execute = vi.spyOn(settings.store, "execute");
+  for (let i = 0; i < 15; i += 1) await put(["a"], LARGE);
+  written.notify();
+  await client.progress();
+  expect(client.revisionsOf(0)).toEqual(eachRevision(15));
+  const reads = execute.mock.calls.map(([{ type }]) => type).filter((type) => /feed/i.test(type));
+  expect(reads).toEqual(["feed", "largeFeed", "largeFeed"]);
+});
