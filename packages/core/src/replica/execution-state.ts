@@ -108,7 +108,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const executor = new Executor({
     ...options,
     quota,
-    ...{ n: faults.n, clients, members, epoch, time, events, schedule: time },
+    ...{ n: faults.n, clients, members, epoch, time, events, schedule: time.commands },
     keyed: rulesOf(parameters).idempotencyKeys ? new KeyedRunner(keys, time, hash) : undefined,
     get partitioned() {
       return isPartitioned();
@@ -121,7 +121,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     const restoredAt = options.epoch?.restoredAt;
     if (restoredAt === undefined) return;
     events.renumberAfter(numberAtRestore(restoredAt, events.count));
-    time.skipScheduledNumbers(events.restoreMark);
+    time.commands.skipNumbers(events.restoreMark);
     time.forgetAgreedTime();
   };
   const parts = {

@@ -54,7 +54,7 @@ class Cluster {
 
   apply(operation: Uint8Array, isScheduled = false): Uint8Array {
     const events = this.state.direct?.[0] as EventLog;
-    const invocation = new RunningInvocation({ hash, events, schedule: this.state.time });
+    const invocation = new RunningInvocation({ hash, events, schedule: this.state.time.commands });
     invocation.begin(
       { caller: digest("7"), origin: digest("8"), isScheduled, seq: 1, entry: 0, time: this.now },
       0,
@@ -160,7 +160,7 @@ test("a lease in the export cannot be used, and its keys stay until it runs out"
 test("a scheduled command keeps its number, from which its id follows, and a new one gets no earlier number", () => {
   const numbersOf = (cluster: Cluster): number[] => {
     cluster.grant();
-    return [1, 2].map(() => cluster.state.time.takeDueCommand().number);
+    return [1, 2].map(() => cluster.state.time.commands.take().number);
   };
   const lost = new Cluster();
   lost.grant();

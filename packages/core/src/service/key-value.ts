@@ -16,7 +16,8 @@ import { decodePlain, encodeExisted, encodeValue, PlainTag } from "./key-value/p
 import { ownRequestRefusal, StoreRefusal } from "./key-value/refusal.ts";
 import { decodeRequest, isStoreRequest } from "./key-value/requests.ts";
 import { atomically, runRequest } from "./key-value/run-request.ts";
-import { HEADER_KEY, StoreDraft } from "./key-value/store-draft.ts";
+import { StoreDraft } from "./key-value/store-draft.ts";
+import { HEADER_KEY } from "./key-value/store-header.ts";
 import { PagedMap } from "./paged-map.ts";
 import { MalformedOperation, type Service, type ServiceId } from "./service.ts";
 import { WORK } from "./work.ts";
@@ -148,7 +149,7 @@ export class KeyValue implements Service {
     try {
       return runEtcdRequest(entries, request.etcd, context);
     } catch (error) {
-      return repeatLater(error);
+      return repeatLater(error, entries, invocation);
     }
   }
 
@@ -175,9 +176,11 @@ export class KeyValue implements Service {
  * Has a gateway repeat a request that would wait long, and throws any other error again. A request that waits in the replicas holds up the
  * gateway's reads and renewals. Near the end it waits there, so that it has a turn before the next deletion.
  */
-function repeatLater(error: unknown): Uint8Array {
+function repeatLater(error: unknown, entries: Entries, invocation: Invocation): Uint8Array {
   if (!(error instanceof DeletionPending) || error.remaining <= DELETION_LIMITS.queueFromKeys) throw error;
-  return encodeEtcdResult({ revision: error.remaining, answer: { type: "indexing" } });
+  const { history } = new StoreDraft(entries, 0, invocation);
+  if (history === null) throw error;
+  return encodeEtcdResult({ revision: history.revision, answer: { type: "deleting" } });
 }
 
 function callerOf(invocation: Invocation | undefined): Digest {

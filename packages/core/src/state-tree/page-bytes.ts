@@ -157,7 +157,7 @@ export function endOf(page: Uint8Array, at: number): number {
 }
 
 /** Compares the key of the entry at offset `at` with `key`, in lexicographic order of bytes. */
-function compareKey(page: Uint8Array, at: number, key: Uint8Array): number {
+export function compareKey(page: Uint8Array, at: number, key: Uint8Array): number {
   const length = keyLength(page, at);
   const common = Math.min(length, key.length);
   for (let i = 0; i < common; i += 1) {

@@ -1,5 +1,8 @@
+import { findProtocol } from "@destiny/core/catalogue";
+import { present } from "@destiny/core/kernel/invariant";
 import { encodeEventRequest } from "@destiny/core/replica/events/event-questions";
 import { proveEntry } from "@destiny/core/replica/proven-entry";
+import type { AgreedTime } from "@destiny/core/replica/time/agreed-time";
 import { WORK_LIMITS } from "@destiny/core/replica/work/limits";
 import { encodeGet, encodePut, KeyValue } from "@destiny/core/service/key-value";
 import { intervalOfPrefix, NO_BYTES } from "@destiny/core/service/key-value/bytes";
@@ -8,7 +11,7 @@ import {
   type EtcdStep,
   encodeEtcdRequest,
 } from "@destiny/core/service/key-value/etcd/requests";
-import { decodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
+import { decodeEtcdResult, encodeEtcdResult } from "@destiny/core/service/key-value/etcd/results";
 import { DELETION_LIMITS } from "@destiny/core/service/key-value/limits";
 import { DELETION_STEP_TAG, DeletionPending } from "@destiny/core/service/key-value/pending-deletion";
 import { encodeRequest, type Step } from "@destiny/core/service/key-value/requests";
@@ -20,6 +23,7 @@ import { decodeOutcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, onTestFinished, test } from "vitest";
+import { Simulation } from "../simulation.ts";
 import { StoreInMemory } from "../state/store-in-memory.ts";
 import { keyOf, request, Stage } from "./stage.ts";
 
@@ -143,13 +147,30 @@ test.each([
     expect(() => store.query(encodeGet(LAST))).toThrow(DeletionPending);
     expect(() => store.apply(Uint8Array.of(DELETION_STEP_TAG))).toThrow(MalformedOperation);
     lowerLimits({ queueFromKeys: 100 });
-    expect(countsOf(store.apply(txn(put("new"))))).toEqual([199, "indexing"]);
+    const putOff = store.apply(txn(put("new")));
+    expect(countsOf(putOff)).toEqual([15, "deleting"]);
+    // A gateway of 0.4.0 repeats a request only for these bytes.
+    expect(putOff).toEqual(encodeEtcdResult({ revision: 15, answer: { type: "indexing" } }));
 
     expect([store.step(), store.step()]).toEqual([true, false]);
     expect(countsOf(store.query(txn(count("k/"), count("k/", 14))))).toEqual([15, [0, KEYS]]);
     for (const operation of waiting) store.apply(operation);
   },
 );
+
+test("steps detach their keys from leases that go on", () => {
+  const store = filledStore(1);
+  for (const operation of [
+    GRANT,
+    txn(put("k/0500", 2), put("k/0501"), put("y", 1), put("z", 2)),
+    txn(del("k/")),
+  ])
+    store.apply(operation);
+  while (store.step());
+  for (const lease of [1, 2])
+    expect(decodeResult(store.apply(encodeRequest({ type: "revoke", lease })))).toMatchObject({ deleted: 1 });
+  expect(countsOf(store.query(txn(count(""))))).toEqual([17, [0]]);
+});
 
 test("a large deletion that is refused changes nothing", () => {
   const store = filledStore();
@@ -182,14 +203,21 @@ function send(stage: Stage, client: string, ...bodies: Uint8Array[]): Uint8Array
 
 const round = (stage: Stage, clock = NOW) => resultsOf(stage.execute(...stage.readings(clock)));
 
-/** Bob has the lease 1, and Ann has just deleted all keys. */
-function deletingStage(): Stage {
+/** Bob has the lease 1, and Ann has just deleted all keys. By default, a round runs one step. */
+function deletingStage(roundWork = 1): Stage {
+  lowerLimits({ roundWork });
   const stage = new Stage({ featureLevel: 5, treeFrom: 0 }, { service: new KeyValue() });
   send(stage, "bob", GRANT, ...writesOfKeys());
   while (stage.state.time.deferred.size > 0) round(stage);
   expect(send(stage, "ann", txn(del("k/"))).map(countsOf)).toEqual([[14, [KEYS]]]);
   return stage;
 }
+
+test("one round runs several steps, at fewer than 40 units of work for a key", () => {
+  const stage = deletingStage(40_000);
+  round(stage);
+  expect(stage.state.time.isDeleting).toBe(false);
+});
 
 test("steps count as their identity's work, and a renewal behind a waiting write keeps its lease however long they take", () => {
   const stage = deletingStage();
@@ -238,4 +266,32 @@ test.each([
   if (epoch !== undefined) return;
   round(steady);
   expect(next.checkpoint().root).toBe(steady.checkpoint().root);
+});
+
+test("a replica that fetches the state in the middle of a deletion runs the remaining steps", () => {
+  lowerLimits({ roundWork: 1, stepBytes: 1 });
+  const cluster = new Simulation({
+    ...{ protocol: present(findProtocol("destiny"), "a protocol"), n: 3, seed: 1, retryMicros: 1_000_000 },
+    service: () => new KeyValue(),
+    parameters: { checkpointPeriod: 4, orderWindow: 8, disseminationWindow: 16 },
+  });
+  const { engine } = cluster.world;
+  const until = (isDone: () => boolean) => engine.run(engine.now + 60_000_000, isDone);
+  const timeOf = (self: number) => cluster.replica(self).time as AgreedTime;
+  const client = cluster.addClient(0);
+  const call = (...steps: EtcdStep[]) => {
+    const submission = client.submit([encodeOperation(OperationKind.Command, txn(...steps))]);
+    until(() => submission.results !== null);
+    return resultsOf([submission.results ?? []]).flatMap(countsOf);
+  };
+  cluster.crash(2);
+  call(...Array.from({ length: 100 }, (_, i) => ({ ...put(`k/${i}`), value: Uint8Array.of(i) })));
+  expect(call(del("k/"))).toEqual([3, [100]]);
+  until(() => timeOf(0).round > 30);
+  cluster.restart(2);
+  until(() => cluster.replica(2).status().transfers > 0);
+  expect([cluster.replica(2).status().transfers, timeOf(2).isDeleting]).toEqual([1, true]);
+  // From here on, a reply needs the share of replica 2.
+  cluster.crash(1);
+  expect(call(put("new"), count("k/"), count("k/", 2))).toEqual([4, [0, 0, 100]]);
 });

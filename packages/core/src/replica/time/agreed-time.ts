@@ -1,24 +1,18 @@
-import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
+import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import { CLOCK_TOLERANCE } from "../../parameters.ts";
-import { earlyCheckOf } from "../../service/key-value/early-check.ts";
-import { LEASE_LIMITS } from "../../service/key-value/limits.ts";
 import type { PendingCommands } from "../../service/versions/scheduled-commands.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { type ClockReading, readingOf } from "../../wire/clock-reading.ts";
 import type { Request } from "../../wire/request.ts";
-import type { ClientChange } from "../epochs/client-change.ts";
-import { NO_TIME } from "../operations/running-invocation.ts";
-import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../operations/schedule-changes.ts";
 import { type DirectPart, Part } from "../tree-parts.ts";
 import type { WorkTurns } from "../work/work-turns.ts";
 import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import { agreementOf, type CountedReading } from "./agreement.ts";
+import { CommandScheduler } from "./command-scheduler.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
 import { ElapsedTime } from "./elapsed-time.ts";
 import { LeaseTime } from "./lease-time.ts";
-import { Schedule } from "./schedule.ts";
 import { decodeTime, encodeTime, readRecord, type TimeParts, writeRecord } from "./time-record.ts";
 
 /**
@@ -30,8 +24,9 @@ import { decodeTime, encodeTime, readRecord, type TimeParts, writeRecord } from 
  * lie within the tolerance. The lowest of these readings becomes the time, and `RequestRunner` runs the
  * scheduled commands that are due and then the deferred requests.
  */
-export class AgreedTime implements DirectPart, ScheduleSink {
+export class AgreedTime implements DirectPart {
   readonly part: Part = Part.Time;
+  readonly commands: CommandScheduler;
   readonly elapsed: ElapsedTime;
   /** Present for the key-value store from feature level 5. */
   readonly leaseTime: LeaseTime | undefined;
@@ -46,14 +41,11 @@ export class AgreedTime implements DirectPart, ScheduleSink {
    * keys.
    */
   #entries: Entries | null = null;
-  #schedule: Schedule | null = null;
   #deferred: DeferredRequests;
   #now = 0;
   #round = 1;
   /** The round whose readings gave `#now`. */
   #agreedRound = 0;
-  /** The number of commands scheduled since the genesis. It gives each scheduled command a unique number. */
-  #scheduledCount = 0;
   /** The newest reading of each replica in this round. */
   readonly #readings = new Map<ReplicaId, CountedReading>();
   /** The timestamp of each replica's last executed reading, of any round. */
@@ -72,6 +64,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   constructor(options: AgreedTimeOptions) {
     this.#options = options;
+    this.commands = new CommandScheduler(options, this);
     this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     this.elapsed = new ElapsedTime(this.toleranceMillis);
     this.hasElapsedTime = options.isForLeases && rulesOf(options.parameters).elapsedTime;
@@ -125,12 +118,12 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   }
 
   get scheduled(): number {
-    return this.#schedule?.size ?? 0;
+    return this.commands.pending?.size ?? 0;
   }
 
   /** Undefined in a cluster without an agreed time. */
   get pendingCommands(): PendingCommands | undefined {
-    return this.#schedule ?? undefined;
+    return this.commands.pending ?? undefined;
   }
 
   /** Whether a request, a scheduled command, an idempotency key or a background step waits for the end of a round. */
@@ -147,17 +140,9 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     return this.#options.hasBackgroundWork?.() === true;
   }
 
-  get runsSteps(): boolean {
-    return this.turns !== undefined && this.#options.isForLeases;
-  }
-
-  /** Whether each round runs a step of the store's pending deletion. No scheduled command is due meanwhile. */
+  /** Whether each round runs steps of the store's pending deletion. No scheduled command is due meanwhile. */
   get isDeleting(): boolean {
     return typeof this.turns?.deleter === "string";
-  }
-
-  get lastNumber(): number {
-    return this.#scheduledCount;
   }
 
   get hasDueCommand(): boolean {
@@ -180,7 +165,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
 
   get #nextDueTime(): number {
     if (this.isDeleting) return Number.POSITIVE_INFINITY;
-    return this.#schedule?.due ?? Number.POSITIVE_INFINITY;
+    return this.commands.pending?.due ?? Number.POSITIVE_INFINITY;
   }
 
   /** Whether the request is a reading under a replica's host key. Client limits and coordinators do not apply to such a request. */
@@ -246,64 +231,9 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#changeCount += 1;
   }
 
-  /** Notes that deferred requests have run. */
-  onResumed(): void {
+  /** Notes that deferred requests have run, or that the scheduled commands have changed. */
+  onChange(): void {
     this.#changeCount += 1;
-  }
-
-  refusal(demand: ScheduleDemand): string | null {
-    return this.#schedule === null ? NO_TIME : this.#schedule.refusal(demand);
-  }
-
-  /**
-   * Schedules a command. A time in the past is moved to just after the agreed time, so that a command that
-   * schedules itself cannot block other commands.
-   */
-  add(scheduled: ScheduledCommand): void {
-    const at = Math.min(Math.max(scheduled.at, this.serviceTime + 1), COUNTER_MAX);
-    this.#scheduledCount += 1;
-    present(this.#schedule, "the schedule must exist").add({ ...scheduled, at }, this.#scheduledCount);
-    this.#changeCount += 1;
-  }
-
-  requestStep(identity: Digest): void {
-    present(this.turns, "turns for a deletion").deleter = identity;
-    this.#changeCount += 1;
-  }
-
-  find(number: number): ScheduledCommand | undefined {
-    return this.#schedule?.find(number);
-  }
-
-  remove(number: number): void {
-    present(this.#schedule, "the schedule must exist").remove(number);
-    this.#changeCount += 1;
-  }
-
-  /** Schedules a command that was just taken once more, under the same number. */
-  postpone({ number, ...scheduled }: ReturnType<Schedule["take"]>, millis: number): void {
-    const at = Math.min(this.serviceTime + millis, COUNTER_MAX);
-    present(this.#schedule, "the schedule must exist").add({ ...scheduled, at }, number);
-  }
-
-  /** Removes and returns the first scheduled command. */
-  takeDueCommand(): ReturnType<Schedule["take"]> {
-    return present(this.#schedule, "the schedule must exist").take();
-  }
-
-  /**
-   * Has the store check at once the leases of the clients from which a change takes something. The scheduled commands of other
-   * services stay, because those services may depend on them.
-   */
-  checkLeases(change: ClientChange): void {
-    if (!this.#options.isForLeases) return;
-    const count = this.#schedule?.bringForward(this.serviceTime + 1, ({ caller, command }) => {
-      const loss = change.lossOf(caller);
-      return loss && earlyCheckOf(command, loss === "admission" ? "expireNow" : "expireIfForbidden");
-    });
-    if (!count) return;
-    this.leaseTime?.allowLongestInterval();
-    this.#changeCount += count;
   }
 
   /** To be called after the requests of each entry. Returns whether the entry has ended a round. */
@@ -320,7 +250,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
       this.#now = Math.max(this.#now, agreed.clock);
       if (this.hasElapsedTime) this.elapsed.advance(agreed);
       if (this.turns?.isBetweenSteps === true) this.leaseTime?.standStill(this.elapsed.now);
-      else this.leaseTime?.advance(this.elapsed.now, this.#schedule?.due ?? Number.POSITIVE_INFINITY);
+      else this.leaseTime?.advance(this.elapsed.now, this.commands.pending?.due ?? Number.POSITIVE_INFINITY);
       this.#options.keys?.advance(this.serviceTime);
       this.#agreedRound = this.#round;
       this.#lastAgreement = { round: this.#round, clock: agreed.clock };
@@ -350,21 +280,11 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     this.#changeCount += 1;
   }
 
-  /** Gives later scheduled commands numbers above `last`, and so ids that no command had before a restore. */
-  skipScheduledNumbers(last: number): void {
-    this.#scheduledCount = Math.max(this.#scheduledCount, last);
-    this.#changeCount += 1;
-  }
-
   open(entries: Entries): void {
-    const { parameters, hostKeys } = this.#options;
-    if (hostKeys.length === 0) return;
+    if (this.#options.hostKeys.length === 0) return;
     this.#entries = entries;
     this.turns = this.#options.turns;
-    const { clientShares, largeLeases } = rulesOf(parameters);
-    // Each lease has one check. The store's own limit must be reached first, also beside checks that a lower level has left.
-    const countMax = this.#options.isForLeases && largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined;
-    this.#schedule = new Schedule(entries, clientShares, countMax);
+    this.commands.open(entries);
     this.#deferred = this.#noDeferredRequests();
     const record = readRecord(entries);
     // A tree without the record is from before the first use of the time, so the fields keep their initial
@@ -372,7 +292,7 @@ export class AgreedTime implements DirectPart, ScheduleSink {
     if (record === null) return;
     const counters = decodeTime(record, this.#parts);
     [this.#now, this.#round, this.#agreedRound] = [counters.now, counters.round, counters.agreedRound];
-    [this.#scheduledCount, this.#isRoundRestarted] = [counters.lastNumber, counters.isRoundRestarted];
+    [this.commands.lastNumber, this.#isRoundRestarted] = [counters.lastNumber, counters.isRoundRestarted];
     this.#changeCount += 1;
     this.#flushedChanges = this.#changeCount;
   }
@@ -384,7 +304,8 @@ export class AgreedTime implements DirectPart, ScheduleSink {
   flush(): void {
     if (this.#entries === null || this.#flushedChanges === this.#changeCount) return;
     this.#flushedChanges = this.#changeCount;
-    const { now, round, agreedRound, lastNumber } = this;
+    const { now, round, agreedRound } = this;
+    const { lastNumber } = this.commands;
     const counters = { now, round, agreedRound, lastNumber, isRoundRestarted: this.#isRoundRestarted };
     writeRecord(this.#entries, encodeTime(counters, this.#parts, rulesOf(this.#options.parameters)));
   }

@@ -2,6 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { retryMillisOf } from "../../service/collections/errors.ts";
+import { DELETION_LIMITS } from "../../service/key-value/limits.ts";
 import { DELETION_STEP_TAG } from "../../service/key-value/pending-deletion.ts";
 import { encodeOperation, OperationKind } from "../../service/operation.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -136,7 +137,7 @@ export class RequestRunner {
     if (time === undefined) return;
     for (const deferred of time.deferred.of(client)) {
       const running = { request: deferred.request, results: [...deferred.results] };
-      time.onResumed();
+      time.onChange();
       this.#finishAtOnce(running, entry);
       time.deferred.remove(deferred);
       end(entry, { ...running, wasDeferred: true });
@@ -168,7 +169,7 @@ export class RequestRunner {
     }
     const { work } = this.#operations;
     work.units = 0;
-    this.#runDeletionStep(time, entry.delivery);
+    this.#runDeletionSteps(time, entry.delivery);
     for (let count = 0; time.hasDueCommand; count += 1) {
       if (count === TIME_LIMITS.scheduledPerEntryMax) break;
       if (time.turns !== undefined && work.units >= WORK_LIMITS.scheduledMax) break;
@@ -188,11 +189,11 @@ export class RequestRunner {
       const { request } = deferred;
       if (change.lossOf(request.identity) !== "admission") continue;
       const results = request.operations.map((_, index) => deferred.results[index] ?? REMOVED_OUTCOME);
-      time.onResumed();
+      time.onChange();
       time.deferred.remove(deferred);
       end(entry, { request, results, wasDeferred: true });
     }
-    time.checkLeases(change);
+    time.commands.checkLeases(change);
   }
 
   /**
@@ -227,7 +228,7 @@ export class RequestRunner {
     if (deferred.needsTime && !hasTime) return true;
 
     const results = [...deferred.results];
-    time.onResumed();
+    time.onChange();
     const awaited = this.#runOperations({ request, results }, entry, hasTime ? time.now : null);
     if (awaited !== null) {
       if (time.deferred.advance(deferred, results, awaited === "time")) return true;
@@ -268,13 +269,17 @@ export class RequestRunner {
     return awaited;
   }
 
-  /** Runs the next step of the store's pending deletion, if there is one. The step itself requests a further step. */
-  #runDeletionStep({ turns, now, serviceTime }: AgreedTime, { seq, entry }: Delivery): void {
+  /** Runs the next steps of the store's pending deletion, if there is one. Each step requests the next. */
+  #runDeletionSteps({ turns, now, serviceTime }: AgreedTime, { seq, entry }: Delivery): void {
     if (turns === undefined || turns.deleter === null) return;
     const caller = turns.deleter;
-    turns.deleter = null;
     const occasion = { caller, origin: caller, isScheduled: true, seq, entry, time: now, serviceTime };
-    const outcome = this.#operations.runOne(DELETION_STEP, occasion, 0);
+    const { work } = this.#operations;
+    let outcome: Outcome | null;
+    do {
+      turns.deleter = null;
+      outcome = this.#operations.runOne(DELETION_STEP, occasion, 0);
+    } while (turns.deleter !== null && work.units < DELETION_LIMITS.roundWork);
     if (outcome?.ok !== true) {
       // The store refuses no step, but a program that wraps the store may.
       turns.deleter = caller;
@@ -282,13 +287,13 @@ export class RequestRunner {
         this.#options.onScheduledFailure?.({ at: now, caller, command: DELETION_STEP.subarray(1) }, outcome);
     }
     turns.isBetweenSteps = turns.deleter !== null;
-    turns.addDebt(caller, Math.min(this.#operations.work.units, WORK_LIMITS.deletionStepMax));
+    turns.addDebt(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
     this.#steps += 1;
   }
 
   #runScheduled(time: AgreedTime, { seq, entry }: Delivery): void {
     const { hash, onScheduledFailure, parameters = {} } = this.#options;
-    const scheduled = time.takeDueCommand();
+    const scheduled = time.commands.take();
     // These bytes are shorter than any request, so no request has this digest.
     const origin = hash(new Writer(32).raw(SCHEDULED_PREFIX).u48(scheduled.number).finish());
     const occasion = {
@@ -302,10 +307,11 @@ export class RequestRunner {
     const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
     if (charged > before) time.turns?.addDebt(scheduled.caller, charged - before);
     if (outcome?.ok !== false) return;
-    if (outcome.code === OutcomeCode.QuotaExceeded) return time.postpone(scheduled, QUOTA_LIMITS.retryMillis);
+    if (outcome.code === OutcomeCode.QuotaExceeded)
+      return time.commands.postpone(scheduled, QUOTA_LIMITS.retryMillis);
     const retryMillis = rulesOf(parameters).largeCollections ? retryMillisOf(outcome) : undefined;
     if (retryMillis === undefined) onScheduledFailure?.(scheduled, outcome);
-    else time.postpone(scheduled, retryMillis);
+    else time.commands.postpone(scheduled, retryMillis);
   }
 }
 

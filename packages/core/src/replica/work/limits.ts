@@ -14,6 +14,6 @@ export const WORK_LIMITS = {
   scheduledMax: 120_000,
   /** Only this much of a round's checks of leases becomes debt, so that their owner still gets turns to renew its other leases. */
   expiryDebtMax: 20_000,
-  /** A step of a deletion adds at most this much to its identity's debt. The rest of the turn is for that identity's reads and renewals. */
+  /** The most debt for a round's steps of a deletion. The rest of the turn is for reads and renewals. */
   deletionStepMax: 30_000,
 } as const;

@@ -126,6 +126,7 @@ export class HistoryChunks {
     const last = this.#openChunkFor(changes[0] as PastChange);
     const out = Writer.pooled(changes.reduce((sum, change) => sum + bytesMaxOf(change), last.length));
     const starts = this.#encode(changes, out.raw(last));
+    this.#versions?.flush();
     const bytes = out.finish();
     for (const [index, start] of starts.entries())
       this.#writes.set(keyOfChunk(marks.lastChunk + index), bytes.subarray(start, starts[index + 1]));
@@ -139,7 +140,7 @@ export class HistoryChunks {
   dropFirst(): number {
     const marks = this.#marks;
     const { bytes, offsets, lastRevision } = this.read(marks.firstChunk);
-    for (const at of offsets) if (isIndexedAt(bytes, at)) this.versions.delete(changeAt(bytes, at));
+    this.versions.delete(offsets.filter((at) => isIndexedAt(bytes, at)).map((at) => changeAt(bytes, at)));
     if (marks.isKept && (marks.firstChunk - marks.indexedChunk) % DIRECTORY_CHUNKS === DIRECTORY_CHUNKS - 1)
       this.#setIndexRecord(this.#keyOfDirectory(marks.firstChunk), undefined);
     this.#writes.set(keyOfChunk(marks.firstChunk), undefined);

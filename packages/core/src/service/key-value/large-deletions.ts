@@ -1,11 +1,12 @@
 import type { Entries } from "../../state-tree/state-tree.ts";
 import type { Invocation } from "../invocation.ts";
 import { type Interval, NO_BYTES } from "./bytes.ts";
+import type { Indexed } from "./key-revisions.ts";
 import type { Lease } from "./leases.ts";
 import { DELETION_LIMITS, STORE_LIMITS } from "./limits.ts";
 import { partsOutside } from "./pending-deletion.ts";
 import { StoreRefusal } from "./refusal.ts";
-import { type Indexed, StoreDraft } from "./store-draft.ts";
+import { StoreDraft } from "./store-draft.ts";
 
 // An operation removes what it can within the limits of one step, and at least one key, which begins its revision. It leaves the
 // other keys to later steps (docs/adr/large-deletions.md).
@@ -25,7 +26,7 @@ export function deleteInterval(
     const room = Math.max(0, STORE_LIMITS.changesMax - reserved - draft.changes);
     const found = draft.list(part, room + 1);
     for (const each of found) {
-      if (draft.changes > 0 && (found.length > room || isFull(draft))) {
+      if (draft.changes > 0 && (found.length > room || draft.isFull)) {
         postponeInterval(draft, part);
         break;
       }
@@ -39,7 +40,7 @@ export function deleteInterval(
 /** Deletes the keys of a lease that ends. This is never refused. */
 export function deleteKeysOf(draft: StoreDraft, lease: Lease): void {
   const count = lease.keys > STORE_LIMITS.changesMax ? 1 : lease.keys;
-  removeUntilFull(draft, draft.leases.keysOf(lease, count));
+  draft.deleteUntilFull(draft.leases.keysOf(lease, count));
   const remaining = lease.keys - draft.changes;
   if (remaining > 0) draft.postpone({ remaining, lease: lease.id, intervals: [] });
 }
@@ -50,9 +51,8 @@ export function runDeletionStep(entries: Entries, invocation: Invocation): Uint8
   const { lease, intervals, remaining } = draft.resumeDeletion();
   const { changesMax } = STORE_LIMITS;
   const keys = lease === 0 ? [] : draft.leases.keysOf({ id: lease }, changesMax);
-  for (const interval of intervals)
-    keys.push(...draft.list(interval, changesMax - keys.length).map(({ key }) => key.slice()));
-  removeUntilFull(draft, keys);
+  for (const interval of intervals) keys.push(...draft.keysOf(interval, changesMax - keys.length));
+  draft.deleteUntilFull(keys);
   if (draft.changes < remaining) draft.postpone({ remaining: remaining - draft.changes, lease, intervals });
   draft.commit(invocation);
   return NO_BYTES;
@@ -67,12 +67,4 @@ function postponeInterval(draft: StoreDraft, keys: Interval): void {
     throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete in parts`);
   }
   draft.postpone({ remaining: (draft.deletion?.remaining ?? 0) + count, lease: 0, intervals });
-}
-
-function removeUntilFull(draft: StoreDraft, keys: readonly Uint8Array[]): void {
-  for (const key of keys) if (!isFull(draft)) draft.delete(key);
-}
-
-function isFull(draft: StoreDraft): boolean {
-  return draft.removedBytes >= DELETION_LIMITS.stepBytes;
 }

@@ -200,12 +200,15 @@ export class Leases {
     this.#attachedKeys.set(joinBytes(bytesOf(id), key), NO_BYTES);
   }
 
-  detach(id: number, key: Uint8Array): void {
+  detach(id: number, keys: readonly Uint8Array[]): void {
     // The steps of a deletion detach keys from a lease that has ended.
     const lease = this.find(id);
-    if (lease !== undefined)
-      this.save({ ...lease, keys: lease.keys - 1, keyBytes: lease.keyBytes - key.length });
-    this.#attachedKeys.delete(joinBytes(bytesOf(id), key));
+    if (lease !== undefined) {
+      const keyBytes = keys.reduce((left, key) => left - key.length, lease.keyBytes);
+      this.save({ ...lease, keys: lease.keys - keys.length, keyBytes });
+    }
+    const prefix = bytesOf(id);
+    this.#attachedKeys.takeAll(keys.map((key) => joinBytes(prefix, key)));
   }
 
   get #isLarge(): boolean {

@@ -61,8 +61,10 @@ export const DELETION_LIMITS = {
   intervalsMax: 128,
   /** A step removes no further key after values of this size: 4 MiB. */
   stepBytes: 4_194_304,
+  /** A round begins no further step after this many units of work. */
+  roundWork: 60_000,
   /** While more keys remain, a request of etcd's API waits in its gateway and not in the replicas. */
-  queueFromKeys: 2_000,
+  queueFromKeys: 6_000,
 } as const;
 
 /** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */

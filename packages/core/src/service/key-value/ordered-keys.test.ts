@@ -1,6 +1,7 @@
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import type { Entry } from "../../state-tree/page-bytes.ts";
 import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import { intervalOf } from "./bytes.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
@@ -50,6 +51,34 @@ test("the tree lists what a sorted array lists while it grows and shrinks, and l
   });
   fc.assert(history, { seed: 1, numRuns: 40 });
 });
+
+test("adding and taking many keys at once leaves the same nodes as one key at a time", () => {
+  const history = fc.property(fc.array(change, { maxLength: 12, size: "max" }), (rounds) => {
+    const [single, batched] = [new StoreInMemory(), new StoreInMemory()];
+    for (const { from, count, stride, isPut } of rounds) {
+      const writes = [new PendingWrites(single.tree), new PendingWrites(batched.tree)] as const;
+      const one = new OrderedKeys(writes[0], RecordKind.IndexNode);
+      const many = new OrderedKeys(writes[1], RecordKind.IndexNode);
+      const entries = Array.from({ length: count }, (_, i) => encodeUtf8(keyOf((from + i * stride) % 151)))
+        .filter((key) => (one.get(key) === undefined) === isPut)
+        .map((key) => ({ key, value: key.slice(0, 3) }));
+      (isPut ? addToBoth : takeFromBoth)(one, many, entries);
+      for (const each of writes) each.commit();
+    }
+    expect(batched.dump()).toEqual(single.dump());
+  });
+  fc.assert(history, { seed: 1, numRuns: 15 });
+});
+
+function addToBoth(one: OrderedKeys, many: OrderedKeys, entries: readonly Entry[]): void {
+  for (const { key, value } of entries) one.set(key, value);
+  many.addAll(entries);
+}
+
+function takeFromBoth(one: OrderedKeys, many: OrderedKeys, entries: readonly Entry[]): void {
+  for (const { key } of entries) one.delete(key);
+  expect(many.takeAll(entries.map(({ key }) => key))).toEqual(entries.map(({ value }) => value));
+}
 
 function expectListing(
   keys: OrderedKeys,

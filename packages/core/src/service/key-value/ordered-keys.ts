@@ -1,17 +1,20 @@
-import { present } from "../../kernel/invariant.ts";
+import { invariant, present } from "../../kernel/invariant.ts";
 import {
+  compareKey,
   EMPTY_PAGE,
   type Entry,
   endOf,
   entriesOf,
   FIRST,
   findEntry,
+  HEAD_BYTES,
   valueAt,
   withEntry,
   withoutEntry,
 } from "../../state-tree/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
+import { WORK } from "../work.ts";
 import { compareBytes, type Interval, joinBytes, NO_BYTES } from "./bytes.ts";
 import { type RecordKind, type Records, recordKey } from "./pending-writes.ts";
 
@@ -64,27 +67,47 @@ export class OrderedKeys {
     const trail = this.#descend(key);
     const { id, node, at } = trail.pop() as Visit;
     if (onlyNew && at >= 0) return;
-    let split = this.#store(id, withEntry(node, at, { key, value }), true);
-    for (let parent = trail.pop(); split !== null && parent !== undefined; parent = trail.pop()) {
-      split = this.#store(parent.id, withEntry(parent.node, ~endOf(parent.node, parent.at), split), false);
+    const split = this.#store(id, withEntry(node, at, { key, value }), true);
+    if (split !== null) this.#addChild(trail, split);
+  }
+
+  /** Adds entries whose keys are new. Ascending neighbours share one search and one write of their leaf. */
+  addAll(entries: readonly Entry[]): void {
+    for (let next = 0; next < entries.length; ) {
+      const trail = this.#descend((entries[next] as Entry).key);
+      const { id, node } = trail.pop() as Visit;
+      const run = runOf(entries, next, trail, NODE_BYTES_MAX - node.length);
+      const split = this.#store(id, withEntries(node, run), true);
+      if (split !== null) this.#addChild(trail, split);
+      // The history earns the work for its trimming here, which may have to take the entries one by one.
+      this.#writes.work.units += (run.length - 1) * 2 * WORK.write;
+      next += run.length;
     }
-    if (split === null) return;
-    const first = withEntry(EMPTY_PAGE, ~FIRST, { key: NO_BYTES, value: this.#header.root });
-    const root = this.#newId();
-    this.#write(root, withEntry(first, ~first.length, split));
-    this.#writeHeader({ ...this.#header, root, height: this.#header.height + 1 });
   }
 
   delete(key: Uint8Array): void {
     const trail = this.#descend(key);
-    if ((trail.at(-1) as Visit).at < 0) return;
-    for (const [level, { id, node, at }] of trail.reverse().entries()) {
-      const rest = withoutEntry(node, at);
-      const isEmpty = rest.length === FIRST;
-      this.#write(id, isEmpty ? undefined : level > 0 && at === FIRST ? withEmptyFirstKey(rest) : rest);
-      if (!isEmpty) break;
+    const { node, at } = trail.at(-1) as Visit;
+    if (at >= 0) this.#storeSmaller(trail, withoutEntry(node, at));
+  }
+
+  /**
+   * Deletes keys that exist, and returns their values. Ascending neighbours share one search and one write of
+   * their leaf.
+   */
+  takeAll(keys: readonly Uint8Array[]): Uint8Array[] {
+    const values: Uint8Array[] = [];
+    while (values.length < keys.length) {
+      const trail = this.#descend(keys[values.length] as Uint8Array);
+      const { node, at } = trail.at(-1) as Visit;
+      invariant(at >= 0, "each key that is taken must exist");
+      let end = at;
+      for (; hasKeyAt(node, end, keys[values.length]); end = endOf(node, end))
+        values.push(valueAt(node, end));
+      this.#storeSmaller(trail, joinBytes(node.subarray(0, at), node.subarray(end)));
     }
-    this.#shrink();
+    this.#writes.work.units += keys.length;
+    return values;
   }
 
   /** The first `count` entries of an interval, or with `reverse` the last ones in descending order. */
@@ -148,6 +171,30 @@ export class OrderedKeys {
     return { key: firstEntry(upper).key, value: upperId };
   }
 
+  /** Enters the upper half of a split node into the inner nodes above it. */
+  #addChild(trail: Visit[], child: Entry): void {
+    let split: Entry | null = child;
+    for (let parent = trail.pop(); split !== null && parent !== undefined; parent = trail.pop()) {
+      split = this.#store(parent.id, withEntry(parent.node, ~endOf(parent.node, parent.at), split), false);
+    }
+    if (split === null) return;
+    const first = withEntry(EMPTY_PAGE, ~FIRST, { key: NO_BYTES, value: this.#header.root });
+    const root = this.#newId();
+    this.#write(root, withEntry(first, ~first.length, split));
+    this.#writeHeader({ ...this.#header, root, height: this.#header.height + 1 });
+  }
+
+  /** Writes the leaf at the end of a trail after a deletion, and removes the nodes that become empty. */
+  #storeSmaller(trail: Visit[], leaf: Uint8Array): void {
+    for (const [level, { id, node, at }] of trail.reverse().entries()) {
+      const rest = level === 0 ? leaf : withoutEntry(node, at);
+      const isEmpty = rest.length === FIRST;
+      this.#write(id, isEmpty ? undefined : level > 0 && at === FIRST ? withEmptyFirstKey(rest) : rest);
+      if (!isEmpty) break;
+    }
+    this.#shrink();
+  }
+
   /** Replaces a root that has one child by that child. So an inner root always has two children, and never becomes empty. */
   #shrink(): void {
     while (this.#header.height > 0) {
@@ -189,6 +236,38 @@ export class OrderedKeys {
       new Writer(16).raw(header.root).u8(header.height).u48(header.ids).finish(),
     );
   }
+}
+
+/** The ascending entries from `first` on that belong to the leaf below `trail`, until they exceed `room`. */
+function runOf(entries: readonly Entry[], first: number, trail: readonly Visit[], room: number): Entry[] {
+  const bound = trail.findLast(({ node, at }) => endOf(node, at) < node.length);
+  let end = first + 1;
+  for (let bytes = 0; end < entries.length; end += 1) {
+    const [previous, { key }] = [entries[end - 1] as Entry, entries[end] as Entry];
+    bytes += HEAD_BYTES + previous.key.length + previous.value.length;
+    if (bytes > room || compareBytes(previous.key, key) > 0) break;
+    if (bound !== undefined && compareKey(bound.node, endOf(bound.node, bound.at), key) <= 0) break;
+  }
+  return entries.slice(first, end);
+}
+
+function hasKeyAt(node: Uint8Array, at: number, key: Uint8Array | undefined): boolean {
+  return key !== undefined && at < node.length && compareKey(node, at, key) === 0;
+}
+
+/** A copy of a leaf with further entries, whose keys are new and ascend. */
+function withEntries(leaf: Uint8Array, entries: readonly Entry[]): Uint8Array {
+  let bytes = leaf.length;
+  for (const { key, value } of entries) bytes += HEAD_BYTES + key.length + value.length;
+  const out = new Writer(bytes);
+  let [copied, at] = [0, FIRST];
+  for (const { key, value } of entries) {
+    while (at < leaf.length && compareKey(leaf, at, key) < 0) at = endOf(leaf, at);
+    if (copied < at) out.raw(leaf.subarray(copied, at));
+    copied = at;
+    out.u16(key.length).u32(value.length).raw(key).raw(value);
+  }
+  return out.raw(leaf.subarray(copied)).finish();
 }
 
 /** The offset of the last entry of an inner node whose key is not above `key`. */

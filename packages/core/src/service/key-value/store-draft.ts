@@ -1,62 +1,37 @@
 import { present } from "../../kernel/invariant.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
-import type { Entry } from "../../state-tree/page-bytes.ts";
 import type { Entries, TreeView } from "../../state-tree/state-tree.ts";
-import { Reader } from "../../wire/reader.ts";
-import { Writer } from "../../wire/writer.ts";
 import type { Invocation, ServiceEvent } from "../invocation.ts";
 import { WORK } from "../work.ts";
-import { type Interval, NO_BYTES, RESERVED } from "./bytes.ts";
+import { type Interval, NO_BYTES } from "./bytes.ts";
 import { ChangeHistory, type Retention } from "./change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
+import { indexNextPages } from "./index-scan.ts";
+import {
+  type Found,
+  type Indexed,
+  NO_REVISIONS,
+  olderRevisions,
+  revisionsAfter,
+  saveFirstRevision,
+} from "./key-revisions.ts";
 import { CHOSEN_BASE } from "./lease-id.ts";
 import { Leases } from "./leases.ts";
-import { STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
+import { DELETION_LIMITS, STORE_LIMITS, VALUE_BYTES_MAX } from "./limits.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
 import {
   covers,
   DELETION_KEY,
   DeletionPending,
-  decodeDeletion,
   encodeDeletion,
   type PendingDeletion,
 } from "./pending-deletion.ts";
-import { PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
+import { PendingWrites, RecordKind } from "./pending-writes.ts";
 import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
-import { EventType, encodeChange, type Revisions, type Stored } from "./results.ts";
-
-/**
- * The key of the store's header, which holds the revision, and then the index's progress or the marks of the
- * history. It exists once revisions are kept.
- */
-export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
-
-/**
- * The key of the revision at which a restored store began to keep revisions. Without this entry, that
- * revision is 1.
- */
-const FIRST_REVISION_KEY = recordKey(RecordKind.FirstRevision);
-
-/** The revisions that are reported for every key while the store keeps no revisions. */
-const NO_REVISIONS: Revisions = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
-
-/** The flags of the header. */
-const IS_INDEXED = 1;
-const HAS_DELETION = 2;
+import { EventType, encodeChange, type Stored } from "./results.ts";
+import { readHeader, writeHeader } from "./store-header.ts";
 
 type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel" | "isBundled" | "requestStep">;
-
-/** A value with the store's revisions, and with the revisions that etcd's API shows. */
-interface Found extends Stored {
-  readonly etcdRevisions: Revisions;
-}
-
-/** A key of the index. `copy` and `size` are the value and its size, if the index has them. */
-export interface Indexed extends Omit<Found, "value"> {
-  readonly key: Uint8Array;
-  readonly copy: Uint8Array | undefined;
-  readonly size?: number | undefined;
-}
 
 /**
  * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
@@ -71,7 +46,7 @@ export class StoreDraft {
   /** The maximum size of the operation's events. */
   changeBytesMax: number = STORE_LIMITS.changeBytesMax;
   /** The size of the values that the operation has removed. */
-  removedBytes = 0;
+  #removedBytes = 0;
   readonly #writes: PendingWrites;
   readonly #index: OrderedKeys;
   readonly #events: ServiceEvent[] = [];
@@ -87,9 +62,6 @@ export class StoreDraft {
   #postponed: PendingDeletion | null = null;
   /** The revision before this operation's changes; 0 while the store keeps none. */
   #baseRevision = 0;
-  /**
-   * The position at which the scan for keys that the index lacks continues; null when the index is complete.
-   */
   #scanPosition: Uint8Array | null = NO_BYTES;
   #history: ChangeHistory | null = null;
   /** Whether the header must be written even if the operation emits no event. */
@@ -109,22 +81,13 @@ export class StoreDraft {
     this.leases = new Leases(this.#writes, invocation);
     this.#restoreMark = restoreMark;
     this.#expectedChanges = expectedChanges;
-    const header = this.#writes.get(HEADER_KEY);
-    if (header === undefined) return;
-    const input = new Reader(header);
-    const storedRevision = input.u48();
-    this.#baseRevision = Math.max(storedRevision, restoreMark);
-    const flags = input.u8();
-    if ((flags & HAS_DELETION) !== 0) {
-      this.#awaited = decodeDeletion(present(this.#writes.get(DELETION_KEY), "the pending deletion"));
-      this.#expectedChanges += this.#awaited.remaining;
-    }
-    this.#scanPosition = (flags & IS_INDEXED) === 0 ? input.raw(input.remaining) : null;
-    if (input.remaining === 0) return;
-    this.#history = ChangeHistory.read(this.#writes, input, this.rules);
-    // An import can have put the etcd revision ahead of the store's own, and a restore keeps that distance.
-    if (storedRevision < restoreMark)
-      this.#history.skipPast(restoreMark + Math.max(0, this.#history.revision - storedRevision - 1));
+    const header = readHeader(this.#writes, invocation);
+    if (header === null) return;
+    this.#baseRevision = header.revision;
+    this.#awaited = header.deletion;
+    this.#expectedChanges += header.deletion?.remaining ?? 0;
+    this.#scanPosition = header.scanPosition;
+    this.#history = header.history;
   }
 
   /** The store's revision after the operation; 0 while the store keeps none. */
@@ -144,6 +107,11 @@ export class StoreDraft {
 
   get mayPostpone(): boolean {
     return this.#invocation.requestStep !== undefined && this.rules.largeDeletions;
+  }
+
+  /** Whether the operation has removed as many bytes as one step may. */
+  get isFull(): boolean {
+    return this.#removedBytes >= DELETION_LIMITS.stepBytes;
   }
 
   get isIndexed(): boolean {
@@ -229,29 +197,14 @@ export class StoreDraft {
   keepRevisions(): void {
     if (this.#baseRevision > 0) return;
     this.#baseRevision = this.#restoreMark + 1;
-    if (this.#restoreMark > 0)
-      this.#writes.set(FIRST_REVISION_KEY, new Writer(6).u48(this.#baseRevision).finish());
+    if (this.#restoreMark > 0) saveFirstRevision(this.#writes, this.#baseRevision);
     this.#events.push({ type: EventType.Start, key: NO_BYTES, data: NO_BYTES });
   }
 
-  /**
-   * Adds the keys of the next pages of the state to the index. A key that is written meanwhile enters the index by that write, so no
-   * key is missed behind the scan.
-   */
   extendIndex(): void {
-    const { indexStepPages, indexStepKeys } = STORE_LIMITS;
-    const found: Entry[] = [];
-    for (
-      let pages = 0;
-      this.#scanPosition !== null && pages < indexStepPages && found.length < indexStepKeys;
-      pages += 1
-    ) {
-      const page = this.tree.scan(this.#scanPosition);
-      found.push(...page.entries.filter(({ key }) => key[0] !== RESERVED));
-      this.#scanPosition = page.next;
-      this.#hasNewHeader = true;
-    }
-    for (const { key, value } of found) this.#index.set(key, encodeIndexEntry(this.rules, value, null), true);
+    if (this.#scanPosition === null) return;
+    this.#scanPosition = indexNextPages(this.tree, this.#index, this.#scanPosition, this.rules);
+    this.#hasNewHeader = true;
   }
 
   value(key: Uint8Array): Uint8Array | undefined {
@@ -264,7 +217,7 @@ export class StoreDraft {
     if (this.#baseRevision === 0) return { value, revisions: NO_REVISIONS, etcdRevisions: NO_REVISIONS };
     const indexed = this.#index.get(key);
     const entry = indexed && decodeIndexEntry(indexed);
-    const revisions = entry?.revisions ?? this.#olderRevisions();
+    const revisions = entry?.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
     if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
     return { value, revisions, etcdRevisions: entry?.etcdRevisions ?? revisions };
   }
@@ -273,10 +226,15 @@ export class StoreDraft {
   list(interval: Interval, count: number, reverse = false): Indexed[] {
     return this.#index.list(interval, count, reverse).map(({ key, value }) => {
       const { revisions: own, etcdRevisions, copy, size } = decodeIndexEntry(value);
-      const revisions = own ?? this.#olderRevisions();
+      const revisions = own ?? olderRevisions(this.#writes, this.#restoreMark);
       if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
       return { key, revisions, etcdRevisions: etcdRevisions ?? revisions, copy, size };
     });
+  }
+
+  /** Copies of the first `count` stored keys of an interval, also of those that await their removal. */
+  keysOf(interval: Interval, count: number): Uint8Array[] {
+    return this.#index.list(interval, count).map(({ key }) => key.slice());
   }
 
   /** The number of keys in an interval, or some number above `max`. */
@@ -304,7 +262,7 @@ export class StoreDraft {
     const before = this.get(key);
     this.#writes.set(key, value);
     const former = before?.revisions.lease ?? 0;
-    if (former !== lease && former !== 0) this.leases.detach(former, key);
+    if (former !== lease && former !== 0) this.leases.detach(former, [key]);
     if (former !== lease && lease !== 0) this.leases.attach(lease, key);
     this.#recordChange(key, before, {
       value,
@@ -319,11 +277,34 @@ export class StoreDraft {
     if (before === null) return false;
     this.awaitDeletion();
     if (before.value.length > VALUE_BYTES_MAX) this.#countLarge();
-    this.removedBytes += before.value.length;
+    this.#removedBytes += before.value.length;
     this.#writes.set(key, undefined);
-    if (before.revisions.lease !== 0) this.leases.detach(before.revisions.lease, key);
+    if (before.revisions.lease !== 0) this.leases.detach(before.revisions.lease, [key]);
+    if (this.#baseRevision > 0) this.#index.delete(key);
     this.#recordChange(key, before, null);
     return true;
+  }
+
+  /** Deletes keys of the index until {@link isFull}. For ascending keys this costs far less than `delete`. */
+  deleteUntilFull(keys: readonly Uint8Array[]): void {
+    const values: Uint8Array[] = [];
+    for (const key of keys) {
+      if (this.isFull) break;
+      this.awaitDeletion();
+      const value = present(this.value(key), "a value for each key of the index");
+      this.#removedBytes += value.length;
+      values.push(value);
+    }
+    const leased = new Map<number, Uint8Array[]>();
+    for (const [at, bytes] of this.#index.takeAll(keys.slice(0, values.length)).entries()) {
+      const [key, value, entry] = [keys[at] as Uint8Array, values[at] as Uint8Array, decodeIndexEntry(bytes)];
+      const revisions = entry.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
+      if (revisions.lease !== 0 && !leased.has(revisions.lease)) leased.set(revisions.lease, []);
+      leased.get(revisions.lease)?.push(key);
+      this.#writes.set(key, undefined);
+      this.#recordChange(key, { value, revisions, etcdRevisions: entry.etcdRevisions ?? revisions }, null);
+    }
+    for (const [lease, attached] of leased) this.leases.detach(lease, attached);
   }
 
   /** Emits the events and then applies the writes. The events come first, because `emit` may throw. */
@@ -342,13 +323,10 @@ export class StoreDraft {
       this.#invocation.requestStep?.();
     }
     if (this.#events.length > 0 || this.#hasNewHeader) {
-      const remaining = (this.#postponed ?? this.#awaited)?.remaining ?? 0;
-      const flags = (this.isIndexed ? IS_INDEXED : 0) | (remaining > 0 ? HAS_DELETION : 0);
-      const header = Writer.pooled(88)
-        .u48(this.revision - remaining)
-        .u8(flags);
-      this.#history?.commit(header);
-      this.#writes.set(HEADER_KEY, header.raw(this.#scanPosition ?? NO_BYTES).finish());
+      const deletion = this.#postponed ?? this.#awaited;
+      const revision = this.revision - (deletion?.remaining ?? 0);
+      const scanPosition = this.#scanPosition;
+      writeHeader(this.#writes, { revision, deletion, scanPosition, history: this.#history });
     }
     this.#writes.commit();
   }
@@ -359,13 +337,6 @@ export class StoreDraft {
     if (this.#largeDeletions <= largeDeletionsMax || !this.rules.largeValues) return;
     const limit = `one operation may delete ${largeDeletionsMax} values above ${VALUE_BYTES_MAX} bytes`;
     throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete in parts`);
-  }
-
-  /** The revisions that are reported for a key that was last written before the store began to keep revisions. */
-  #olderRevisions(): Revisions {
-    const stored = this.#restoreMark === 0 ? undefined : this.#writes.get(FIRST_REVISION_KEY);
-    const first = stored === undefined ? 1 : new Reader(stored).u48();
-    return { createRevision: first, modRevision: first, version: 1, lease: 0 };
   }
 
   #recordChange(key: Uint8Array, before: Found | null, stored: Stored | null): void {
@@ -383,8 +354,7 @@ export class StoreDraft {
       before && { value: before.value, revisions: before.etcdRevisions },
       stored === null,
     );
-    if (stored === null) this.#index.delete(key);
-    else {
+    if (stored !== null) {
       const { lease } = stored.revisions;
       let etcdRevisions = history && revisionsAfter(before?.etcdRevisions, history.revision, lease);
       if (lease >= CHOSEN_BASE)
@@ -394,10 +364,4 @@ export class StoreDraft {
     const type = stored === null ? EventType.Delete : EventType.Put;
     this.#events.push({ type, key, data: encodeChange({ revision: this.revision, stored }) });
   }
-}
-
-/** The revisions of a key after a put at `revision`. `before` is undefined for a new key. */
-function revisionsAfter(before: Revisions | undefined, revision: number, lease: number): Revisions {
-  const [createRevision, version] = [before?.createRevision ?? revision, (before?.version ?? 0) + 1];
-  return { createRevision, modRevision: revision, version, lease };
 }

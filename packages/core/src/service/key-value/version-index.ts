@@ -25,17 +25,24 @@ export interface IndexedKey {
 /** Some of the history's changes in the order of their keys, and for each key in the order of time (docs/adr/etcd-history.md). */
 export class VersionIndex {
   readonly #tree: OrderedKeys;
+  readonly #added: Entry[] = [];
 
   constructor(records: Records) {
     this.#tree = new OrderedKeys(records, RecordKind.VersionNode);
   }
 
+  /** Notes a change, which enters the index at {@link flush}. */
   add(change: PastChange, { chunk, offset }: Place): void {
-    this.#tree.set(entryKeyOf(change.key, change), new Writer(10).u48(chunk).u32(offset).finish());
+    const value = new Writer(10).u48(chunk).u32(offset).finish();
+    this.#added.push({ key: entryKeyOf(change.key, change), value });
   }
 
-  delete(change: PastChange): void {
-    this.#tree.delete(entryKeyOf(change.key, change));
+  flush(): void {
+    this.#tree.addAll(this.#added.splice(0));
+  }
+
+  delete(changes: readonly PastChange[]): void {
+    this.#tree.takeAll(changes.map((change) => entryKeyOf(change.key, change)));
   }
 
   /** The keys of an interval that have indexed changes, in ascending order. */

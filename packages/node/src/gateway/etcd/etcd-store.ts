@@ -25,8 +25,10 @@ import type { Header } from "./messages.ts";
 
 /** The result of this many steps without keys and values has at most `SHORT_RESULT_BYTES`. */
 const SHORT_STEPS_MAX = 32;
-/** Replicas remove fewer deleted keys in a millisecond, so a request that waits for a deletion is repeated before its end. */
-const REMOVED_KEYS_PER_MILLI = 100;
+/** The pause before a request that a pending deletion has put off is repeated. */
+const DELETION_PAUSE_MILLIS = 150;
+/** Pending deletions extend a request's deadline by at most this time. */
+const DELETION_WAIT_MILLIS_MAX = 30_000;
 const NOTHING: EtcdRequest = { type: "transaction", compare: [], success: [], failure: [] };
 
 type Result<Type> = EtcdResult<EtcdAnswer & { readonly type: Type }>;
@@ -74,7 +76,7 @@ export class EtcdStore {
   }
 
   /** The time, by `performance.now()`, at which a request that begins now times out. */
-  deadline(): number {
+  #deadline(): number {
     return performance.now() + this.#context.deadlineMillis;
   }
 
@@ -85,27 +87,38 @@ export class EtcdStore {
     return { revision, answer: ofType<EtcdAnswer, Type>(answer, type) };
   }
 
-  /** Executes a request. While the store builds its index, the request is repeated as a command, which extends the index. During a large deletion it is repeated as it is. */
-  async execute(request: EtcdRequest, deadline: number = this.deadline()): Promise<EtcdResult> {
-    const { backend } = this.#context;
+  /**
+   * Executes a request. While the store builds its index, the request is repeated as a command, which extends
+   * the index. During a large deletion it is repeated as it is, and each answer renews its deadline.
+   */
+  async execute(request: EtcdRequest, deadline: number = this.#deadline()): Promise<EtcdResult> {
     const ready = this.#context.learning?.();
     if (ready !== undefined) await ready;
-    if (backend.service().kind !== "store")
+    const body = this.#encode(request);
+    for (let isQuery = isEtcdQuery(request), end = deadline; ; ) {
+      const millis = Math.floor(end - performance.now());
+      if (millis <= 0) throw etcdError("timed out");
+      const result = this.#resultOf(
+        request,
+        await (isQuery
+          ? this.#read(request, encodeOperation(OperationKind.Query, body), millis)
+          : this.#submit(request, encodeOperation(OperationKind.Command, body), millis)),
+      );
+      if (result.answer.type === "deleting") {
+        await pause(DELETION_PAUSE_MILLIS);
+        end = Math.min(this.#deadline(), deadline + DELETION_WAIT_MILLIS_MAX);
+      } else if (result.answer.type === "indexing") isQuery = false;
+      else return result;
+    }
+  }
+
+  /** Throws if the cluster cannot take the request. */
+  #encode(request: EtcdRequest): Uint8Array {
+    if (this.#context.backend.service().kind !== "store")
       throw etcdError("not capable", "the cluster does not run the key-value store");
     const body = encodeEtcdRequest(request);
     if (body.length >= LIMITS.largeBytesMax) throw etcdError("too large");
-    for (let isQuery = isEtcdQuery(request); ; ) {
-      const millis = Math.floor(deadline - performance.now());
-      if (millis <= 0) throw etcdError("timed out");
-      const operation = encodeOperation(isQuery ? OperationKind.Query : OperationKind.Command, body);
-      const result = this.#resultOf(
-        request,
-        await (isQuery ? this.#read(request, operation, millis) : this.#submit(request, operation, millis)),
-      );
-      if (result.answer.type !== "indexing") return result;
-      isQuery &&= result.revision > 0;
-      await pause(Math.min(result.revision / REMOVED_KEYS_PER_MILLI, millis));
-    }
+    return body;
   }
 
   #resultOf(request: EtcdRequest, { outcome }: GatewayReply): EtcdResult {

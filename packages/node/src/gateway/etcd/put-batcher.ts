@@ -40,24 +40,24 @@ export class PutBatcher {
     const puts = this.#batch;
     this.#batch = [];
     this.#batchBytes = 0;
-    if (puts.length > 0) void this.#send(puts, this.#store.deadline());
+    if (puts.length > 0) void this.#send(puts);
   }
 
-  async #send(puts: readonly WaitingPut[], deadline: number): Promise<void> {
+  async #send(puts: readonly WaitingPut[]): Promise<void> {
     try {
-      const { revision, answer } = await this.#store.execute({ type: "puts", puts }, deadline);
+      const { revision, answer } = await this.#store.execute({ type: "puts", puts });
       ofType(answer, "done");
       for (const [index, { resolve }] of puts.entries()) resolve(revision - (puts.length - 1 - index));
     } catch (error) {
-      this.#onFailure(puts, deadline, error);
+      this.#onFailure(puts, error);
     }
   }
 
   /** Sends each put of a refused batch alone. After any other error the batch may have executed, so all its puts fail. */
-  #onFailure(puts: readonly WaitingPut[], deadline: number, error: unknown): void {
+  #onFailure(puts: readonly WaitingPut[], error: unknown): void {
     const mayRepeat = puts.length > 1 && isRefusal(error);
     for (const put of puts) {
-      if (mayRepeat) void this.#send([put], deadline);
+      if (mayRepeat) void this.#send([put]);
       else put.reject(error);
     }
   }

@@ -77,6 +77,11 @@ export type EtcdAnswer =
   | ({ readonly type: "leaseKeys" } & LeaseKeys)
   | { readonly type: "size"; readonly size: StateSize }
   | { readonly type: "done" | "indexing" }
+  /**
+   * The request has not run, because of a pending deletion. Gateways of 0.4.0 repeat a request only for the
+   * tag of `indexing`, so both answers have that tag. A store that is indexing has no revision yet.
+   */
+  | { readonly type: "deleting" }
   | { readonly type: "located"; readonly after: number; readonly compacted: number }
   /** `changes` has all selected changes up to the event `last`, and so all selected changes up to the revision `through`. */
   | {
@@ -96,13 +101,13 @@ export type EtcdAnswer =
 
 /** The result of a request of etcd's API, with the store's etcd revision after the request. */
 export interface EtcdResult<Answer extends EtcdAnswer = EtcdAnswer> {
-  /** With the answer `indexing`, which every gateway repeats: the keys that a pending deletion must still remove, or 0. */
   readonly revision: number;
   readonly answer: Answer;
 }
 
 export function encodeEtcdResult({ revision, answer }: EtcdResult): Uint8Array {
-  const out = Writer.pooled(48).u48(revision).u8(RESULTS.indexOf(answer.type));
+  const tag = RESULTS.indexOf(answer.type === "deleting" ? "indexing" : answer.type);
+  const out = Writer.pooled(48).u48(revision).u8(tag);
   if (answer.type === "transaction") writeBranch(out, answer);
   else if (answer.type === "lease") out.raw(encodeResult(answer.result));
   else if (answer.type === "leases") writeList(out, answer.leases, (id) => out.u48(id));
@@ -123,7 +128,8 @@ export function encodeEtcdResult({ revision, answer }: EtcdResult): Uint8Array {
 /** Decodes a result. Keys and values are views of `bytes`. Throws `DecodeError`. */
 export function decodeEtcdResult(bytes: Uint8Array): EtcdResult {
   const input = new Reader(bytes);
-  const result = { revision: input.u48(), answer: readAnswer(input) };
+  const revision = input.u48();
+  const result = { revision, answer: readAnswer(input, revision) };
   input.end();
   return result;
 }
@@ -138,7 +144,7 @@ function writeBranch(out: Writer, { succeeded, results }: BranchResult): void {
   });
 }
 
-function readAnswer(input: Reader): EtcdAnswer {
+function readAnswer(input: Reader, revision: number): EtcdAnswer {
   const type = readChoice(input, RESULTS);
   switch (type) {
     case "transaction":
@@ -163,6 +169,8 @@ function readAnswer(input: Reader): EtcdAnswer {
       return { type, last: input.u48(), through: input.u48(), changes: readList(input, readReplaced) };
     case "feed":
       return { type, last: input.u48(), through: input.u48(), changes: readList(input, readWhole) };
+    case "indexing":
+      return { type: revision === 0 ? type : "deleting" };
     default:
       return { type };
   }
