@@ -168,6 +168,9 @@ export interface DefinedService<Commands, Queries, Events = AnyEvents, State = u
   readonly eventTypes?: Events;
 }
 
+// These overloads serve programs that import this released module, and need no further type parameters.
+// `destiny` has its own, because its result is another generic type, which cannot be a type argument.
+
 /**
  * Makes a service whose state is in collections. Throws a TypeError for a definition that contradicts itself.
  * @deprecated Use `defineService` of `destiny`, whose result clients can also call.

@@ -89,7 +89,10 @@ export type ClientStatement =
       readonly session?: Uint8Array;
     };
 
-/** Holds the result of verifying a client's signature; `valid` is null until the signature is verified. */
+/**
+ * Holds the result of verifying a client's signature, or null before. `applyVerdicts` sets `valid` for all
+ * that comes from outside. Other code may set it only for a request that its own process has made.
+ */
 export interface Authenticity {
   valid: boolean | null;
 }
