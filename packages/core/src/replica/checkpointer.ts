@@ -9,7 +9,6 @@ import type { Transit } from "../kernel/transit.ts";
 import type { Orderer, Saved } from "../ordering/orderer.ts";
 import type { Parameters } from "../parameters.ts";
 import { HotNodes } from "../state-tree/hot-nodes.ts";
-import type { Branch } from "../state-tree/node.ts";
 import type { NodeStore } from "../state-tree/node-store.ts";
 import { Anchor } from "../wire/anchor.ts";
 import type { Message } from "../wire/messages.ts";
@@ -24,11 +23,10 @@ import { FlatForm } from "./released/flat-form.ts";
 import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./state-form.ts";
 import { StateForms, type StateFormsOptions } from "./state-forms.ts";
 import type { Collecting } from "./state-transfer/collecting.ts";
-import { indexLeft } from "./state-transfer/left-nodes.ts";
 import { Snapshots } from "./state-transfer/snapshots.ts";
 import { StateTransfer, type TransferProgress } from "./state-transfer/state-transfer.ts";
 import { TransferTrigger } from "./state-transfer/transfer-trigger.ts";
-import { TreeCollecting } from "./state-transfer/tree-collecting.ts";
+import { TransferBase } from "./transfer-base.ts";
 import { isTreeOnDisk, TreeForm } from "./tree-form.ts";
 
 /**
@@ -85,14 +83,6 @@ interface PendingCheckpoint {
 }
 
 /**
- * The local checkpoint at the start of a transfer. It stays on the disk, as the new state reuses its nodes.
- */
-interface TransferBase {
-  readonly seq: SequenceNumber;
-  readonly root: Branch | null;
-}
-
-/**
  * Manages checkpoints and state transfer (dqbft.md 5). `take` hashes and saves the state in slices.
  * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of the proof, and `settle` truncates
  * the log. `Snapshots` serves saved states. When `TransferTrigger` finds this replica too far behind,
@@ -109,20 +99,18 @@ export class Checkpointer {
   readonly #anchors: Anchors;
   readonly #snapshots: Snapshots;
   readonly #transfer: StateTransfer;
+  readonly #base: TransferBase;
   readonly #trigger: TransferTrigger;
   #checkpoint: { readonly seq: SequenceNumber; readonly root: Digest | null } = { seq: 0, root: null };
   /** The orderer's part of a restored state. `start` hands it to the orderer. */
   #restoredPart: Uint8Array | null = null;
-  #base: TransferBase | null = null;
-  /** Ids of nodes on the disk that belong to no checkpoint, left by an unfinished transfer. */
-  #orphanIds: readonly number[];
 
   constructor(options: CheckpointerOptions) {
     const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard, transit } = options;
     this.#options = options;
-    this.#orphanIds = options.nodes.left;
     this.#nodes = new HotNodes(hash, options.nodes);
     this.#forms = new StateForms(this.#nodes, options);
+    this.#base = new TransferBase({ hash, store: options.nodes, nodes: this.#nodes, forms: this.#forms });
     this.#anchors = new Anchors(port, hash);
     const proven = (proof: CheckpointProof): void => this.#anchors.onProof(proof);
     const { orderWindow: window, checkpointPeriod: period } = parameters;
@@ -134,11 +122,9 @@ export class Checkpointer {
       ...{ self, n: faults.n, port, timer, newest, transit },
       delay: parameters.pullDelay,
       executed: () => orderer().executed,
-      abandon: ({ written }) => {
-        this.#orphanIds = written;
-      },
+      abandon: ({ written }) => this.#base.onAbandoned(written),
       isBehind: () => options.nodes.isBehind,
-      collect: (anchor, before) => this.#startCollecting(anchor, before),
+      collect: (anchor, before) => this.#base.collect(anchor, before, this.#checkpoint.seq),
       install: (anchor, collected) => this.#install(anchor, collected),
     });
   }
@@ -210,7 +196,7 @@ export class Checkpointer {
     this.#hashSlice(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
     this.#options.history?.onCheckpoint(seq, part);
     const form = this.#forms.at(seq);
-    if (form instanceof TreeForm) form.forget(this.#takeOrphanIds());
+    if (form instanceof TreeForm) form.forget(this.#base.takeOrphanIds());
     this.#pending = { seq, part, taking: form.take(part) };
     this.#hashSlice(SLICE_BYTES);
   }
@@ -353,30 +339,12 @@ export class Checkpointer {
   }
 
   #save(seq: SequenceNumber, { root, saved, snapshot }: TakenState, first = false): void {
-    if (this.#transfer.progress === null) this.#base = null;
-    const kept = this.#snapshots.onSaved(seq, snapshot, this.#base?.seq ?? null);
+    if (this.#transfer.progress === null) this.#base.release();
+    const kept = this.#snapshots.onSaved(seq, snapshot, this.#base.seq);
     this.#checkpoint = { seq, root };
     const loose = [...this.#transfer.written];
     const nodes = loose.length > 0 && saved.nodes !== undefined && { nodes: { ...saved.nodes, loose } };
     this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...saved, ...nodes, kept, first } });
-  }
-
-  #takeOrphanIds(): readonly number[] {
-    const lost = this.#orphanIds;
-    this.#orphanIds = [];
-    return lost;
-  }
-
-  /** Prepares to fetch an anchor's state. The local form is not switched yet, as execution continues. */
-  #startCollecting(anchor: Anchor, before: Collecting | null): Collecting {
-    const root = this.#forms.current instanceof TreeForm ? this.#forms.current.saved : null;
-    if (before === null) this.#base = { seq: this.#checkpoint.seq, root };
-    const own = this.#base?.root ?? null;
-    if (this.#forms.current instanceof FlatForm && !this.#forms.isTreeAt(anchor))
-      return this.#forms.current.collect(anchor, before);
-    const ids = this.#takeOrphanIds();
-    const left = { ids, found: indexLeft(this.#options.nodes, ids, this.#options.hash) };
-    return new TreeCollecting({ anchor, before, nodes: this.#nodes, own, left });
   }
 
   #onAnchor(from: ReplicaId, anchor: Anchor): void {

@@ -38,6 +38,7 @@ import {
 import { Pacemaker } from "./pacemaker.ts";
 import { isAcceptable, Proposals, WINDOWS_MAX } from "./proposals.ts";
 import { ChainRules } from "./rulebook.ts";
+import { SyncSender } from "./sync-sender.ts";
 import { Voter } from "./voter.ts";
 
 const INSTANCE: InstanceId = 0;
@@ -59,6 +60,7 @@ class HotStuff implements Orderer {
   readonly #ballot: Ballot;
   readonly #pacemaker: Pacemaker;
   readonly #fetching: Fetching;
+  readonly #sync: SyncSender;
   readonly #proposals: Proposals;
   /** The highest quorum certificate whose block is missing. */
   #orphanHigh: Certificate | null = null;
@@ -71,9 +73,6 @@ class HotStuff implements Orderer {
   #low: SequenceNumber = 0;
   #checkpoint: SequenceNumber = 0;
   #viewChanges = 0;
-  /** The last answers to a peer's status. Many peers get the same answers, so each is made once. */
-  #sync = new HotStuffSync({ high: null, viewEnd: null });
-  #commitSync = this.#sync;
 
   constructor(context: OrdererContext) {
     const { self, faults, outbox, parameters } = context;
@@ -98,6 +97,7 @@ class HotStuff implements Orderer {
         this.#viewChanges += 1;
       },
     });
+    this.#sync = new SyncSender(this.#port, chain, this.#pacemaker);
     this.#fetching = new Fetching({
       ...place,
       chain,
@@ -190,11 +190,8 @@ class HotStuff implements Orderer {
 
   /** Sends a lagging peer the certificates that prove our progress. The peer then fetches the blocks. */
   pursue(from: ReplicaId, { decided: [decided = 0], views: [view = 0] }: Status): void {
-    if (decided < this.executed || view < this.#pacemaker.view) this.#sendSync(from);
-    const proof = this.#chain.commitProofFor(decided);
-    if (proof === null) return;
-    if (this.#commitSync.high !== proof) this.#commitSync = new HotStuffSync({ high: proof, viewEnd: null });
-    this.#port.send(from, this.#commitSync);
+    if (decided < this.executed || view < this.#pacemaker.view) this.#sync.sendNewest(from);
+    this.#sync.sendCommitProof(from, decided);
   }
 
   stabilise(anchor: Anchor, own: Uint8Array | null): readonly Watermark[] {
@@ -355,7 +352,7 @@ class HotStuff implements Orderer {
     this.#onCertificate(timeout.high, from);
     if (timeout.vote !== null) this.#onVote(from, timeout.vote);
     this.#demand.onTimeout(timeout.view, this.#pacemaker.view);
-    if (this.#pacemaker.onTimeout(from, timeout)) this.#sendSync(from);
+    if (this.#pacemaker.onTimeout(from, timeout)) this.#sync.sendNewest(from);
   }
 
   #onSync(from: ReplicaId, { high, viewEnd }: HotStuffSync): void {
@@ -370,13 +367,6 @@ class HotStuff implements Orderer {
     if (this.#chain.get(certificate.digest) !== undefined) return this.#certify(certificate);
     this.#missedProof = certificate;
     this.#fetching.want(certificate, from);
-  }
-
-  #sendSync(to: ReplicaId): void {
-    const [{ high }, { end }] = [this.#chain, this.#pacemaker];
-    if (this.#sync.high !== high || this.#sync.viewEnd !== end)
-      this.#sync = new HotStuffSync({ high, viewEnd: end });
-    this.#port.send(to, this.#sync);
   }
 
   /** Runs after every event: votes, re-queues the batches of abandoned blocks, and updates the view timer. */

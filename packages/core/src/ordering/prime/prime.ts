@@ -36,7 +36,7 @@ import { Blame } from "../suspicion/blame.ts";
 import { Duty } from "../suspicion/stopwatches.ts";
 import type { Watch } from "../suspicion/watch.ts";
 import { type CheckContext, checks } from "./checks.ts";
-import { covers, type Numbers, numberOf } from "./eligibility.ts";
+import { type Numbers, numberOf } from "./eligibility.ts";
 import { Execution } from "./execution.ts";
 import { Lateness } from "./lateness.ts";
 import { encodeMatrix, matrixOf } from "./matrix.ts";
@@ -48,9 +48,9 @@ import {
   PrimeProbe,
   PrimePull,
   PrimeSummary,
-  summaryClaim,
 } from "./messages.ts";
 import { OwnBatches } from "./own-batches.ts";
+import { OwnSummary } from "./own-summary.ts";
 import { decodePart, lowIn, type PrimePart } from "./part.ts";
 import { PreOrdering } from "./pre-ordering.ts";
 import { Repair } from "./repair.ts";
@@ -93,10 +93,10 @@ class Prime implements Orderer {
   readonly #notices: Notice[] = [];
   readonly #timers: Timers;
   readonly #own: OwnBatches;
-  #isSigning = false;
+  readonly #ownSummary: OwnSummary;
 
   constructor(protocol: AgreementProtocol, context: OrdererContext) {
-    const { self, faults, outbox, parameters, superior, silent } = context;
+    const { self, faults, outbox, parameters, superior, silent, transit } = context;
     this.#context = context;
     this.#instance = faults.n;
     this.#port = new Port(outbox, COMPOSITION);
@@ -105,10 +105,8 @@ class Prime implements Orderer {
     this.routing = new ReassignmentRouting(superior);
     this.#summaries = new Summaries(faults);
     const { disseminationWindow: window, orderWindow, pullDelay, viewChangeDelay } = parameters;
-    const ways = {
-      port: this.#port,
-      ports: Array.from({ length: faults.n }, (_, of) => new Port(outbox, of)),
-    };
+    const ports = Array.from({ length: faults.n }, (_, of) => new Port(outbox, of));
+    const ways = { port: this.#port, ports };
     this.#preOrdering = new PreOrdering({ ...context, ...ways, window });
     this.#own = new OwnBatches({
       ...context,
@@ -127,16 +125,14 @@ class Prime implements Orderer {
     });
     const address = this.#makeAddress();
     this.#agreement = protocol.create({
-      self,
-      ...address,
+      ...{ self, silent, transit, ...address },
       port: new Port(outbox, this.#instance),
       superior: this.#superior(),
       parameters: { window: orderWindow, pullDelay, viewChangeDelay },
-      transit: context.transit,
-      silent,
     });
+    const driver = { port: this.#port, jobs: this.#jobs, timers: this.#timers };
     const clock = { timer: Timer.Blame, parameters, behind: () => superior.behind };
-    this.#blame = new Blame({ ...context, port: this.#port, jobs: this.#jobs, ...clock });
+    this.#blame = new Blame({ ...context, ...driver, ...clock });
     this.#watch = this.#blame.watch({
       instance: this.#instance,
       agreement: this.#agreement,
@@ -147,6 +143,7 @@ class Prime implements Orderer {
     });
     this.#checks = { protocol, address, summaries: this.#summaries };
     const parts = { preOrdering: this.#preOrdering, summaries: this.#summaries };
+    this.#ownSummary = new OwnSummary({ ...context, ...parts, ...driver, batches: this.#own });
     this.#repair = new Repair({ ...context, ...ways, ...parts, ordered: () => this.#execution.ordered });
     this.#lateness = new Lateness({
       ...{ self, faults, port: this.#port, summaries: this.#summaries },
@@ -305,7 +302,7 @@ class Prime implements Orderer {
     this.#execution.proceed();
     if (this.#context.faults.n <= UNBUFFERED_REPLICAS_MAX) this.#preOrdering.sendAcks();
     else if (this.#preOrdering.hasUnsentAcks) this.#timers.arm(Timer.Acks);
-    this.#summarise();
+    this.#ownSummary.renew();
     this.#lead();
     if (this.#lateness.isBusy) this.#timers.arm(Timer.Measure);
     this.#watch.follow();
@@ -323,25 +320,6 @@ class Prime implements Orderer {
   #onProposed(eligible: Numbers): void {
     this.#summaries.onProposed(eligible);
     this.#lateness.onProposed();
-  }
-
-  /** Signs a new summary if this replica has made progress. The summary is logged before it is sent. */
-  #summarise(): void {
-    if (this.#isSigning || this.#timers.isRunning(Timer.Summary) || !this.#preOrdering.takeMoved()) return;
-    const { self, hash } = this.#context;
-    const content = { signer: self, start: this.#own.start, reached: this.#preOrdering.reached };
-    const before = this.#summaries.of(self) ?? { start: 1, reached: [] };
-    if (before.start === content.start && covers(before.reached, content.reached)) return;
-    this.#isSigning = true;
-    this.#timers.arm(Timer.Summary);
-    this.#jobs.certify(summaryClaim(content, hash), (result) => {
-      this.#isSigning = false;
-      if (result.type !== "certified") return;
-      const summary = new PrimeSummary({ ...content, signature: result.certificate });
-      this.#port.persist(0, summary);
-      this.#port.broadcast(summary);
-      this.#summaries.add(summary);
-    });
   }
 
   /** If this replica is the primary, proposes the newest summaries when they make more batches eligible. */
