@@ -5,17 +5,16 @@ import type { ClientId } from "@destiny/core/wire/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/client-protocol";
 import { toDigest } from "@destiny/core/wire/reader";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import { Countdown, runningMillis } from "@destiny/system/time/running-time";
-import { ConnectError, RefusedError, RemovedError, UnlistedError } from "../client-errors.ts";
+import { runningMillis } from "@destiny/system/time/running-time";
+import { RefusedError, RemovedError } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import type { Lineage } from "../epochs/lineage.ts";
 import { notifyEpoch } from "../epochs/on-epoch.ts";
 import { fetchLineage, lineageOf } from "../epochs/own-lineage.ts";
-import { UNLISTED_REASON } from "../links/connection-limits.ts";
 import { LinkPool } from "../links/link-pool.ts";
+import type { LinkEvents } from "../links/link-user.ts";
 import type { LocalLink } from "../links/local-links.ts";
-import type { LinkEvents } from "../links/replica-link.ts";
 import { SharedLinks } from "../links/shared-links.ts";
 import type { VerifiedReply } from "../proofs/verified-reply.ts";
 import { CertifiedReader } from "../reads/certified-reader.ts";
@@ -25,6 +24,7 @@ import { Submission } from "../session/submission.ts";
 import { type ClientListener, type ClientParts, furtherParts } from "./client-parts.ts";
 import { checkMillis, type SubmitOptions } from "./connect-options.ts";
 import { keepNearest } from "./nearest.ts";
+import { Reachability } from "./reachability.ts";
 import { createSigner, positionIn, sessionOptionsOf } from "./session-options.ts";
 
 const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };
@@ -62,10 +62,7 @@ export class Client {
   readonly #links = new Map<ReplicaId, LocalLink>();
   readonly #pending = new Map<number, PendingSubmission>();
   readonly #misbehaviour = new Map<ReplicaId, number>();
-  /** For each replica whose link is down, the reason. */
-  readonly #linkErrors = new Map<ReplicaId, string>();
-  /** The replicas that refuse this client's key, while they are at least f + 1. */
-  #refusedBy: ReplicaId[] | null = null;
+  readonly #reachability = new Reachability();
   /** The handovers from the genesis, which {@link withLineage} fetches once in each epoch. */
   #lineage: Promise<Lineage | undefined> | undefined;
   #reader: CertifiedReader | undefined;
@@ -73,8 +70,6 @@ export class Client {
   #ticketCount = 0;
   #timer: NodeJS.Timeout | undefined;
   #timerAt: Micros = Number.POSITIVE_INFINITY;
-  /** Settles the promise that {@link reached} has returned. */
-  #onReached: ((error?: Error) => void) | undefined;
   #closing: Promise<void> | undefined;
   readonly #lifetime = new AbortController();
 
@@ -160,7 +155,8 @@ export class Client {
       checkOptionNames(options, SUBMIT_OPTION_NAMES);
       const deadline = now() + checkMillis("deadlineMillis", deadlineMillis) * 1000;
       signal?.throwIfAborted();
-      if (this.#refusedBy !== null) throw new RefusedError(RefusalCode.NotAdmitted, this.#refusedBy);
+      const { refusedBy } = this.#reachability;
+      if (refusedBy !== null) throw new RefusedError(RefusalCode.NotAdmitted, refusedBy);
       this.#ticketCount += 1;
       const ticket = this.#ticketCount;
       const abort = (): void => this.#session.cancel(ticket, signal?.reason, now());
@@ -208,15 +204,7 @@ export class Client {
    * Client.start}.
    */
   reached(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const { connectMillis } = this.#parts.options;
-      const late = new Countdown(connectMillis, () => reject(new ConnectError(this.#describeUnreachable())));
-      this.#onReached = (error) => {
-        late.stop();
-        if (error === undefined) resolve();
-        else reject(error);
-      };
-    });
+    return this.#reachability.wait(this.#parts.options.connectMillis, () => this.#pool.epochs?.trouble);
   }
 
   /**
@@ -237,8 +225,7 @@ export class Client {
   #leaveEpoch(): void {
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
-    this.#linkErrors.clear();
-    this.#refusedBy = null;
+    this.#reachability.reset();
     this.#misbehaviour.clear();
   }
 
@@ -323,10 +310,10 @@ export class Client {
   #createLinkEvents(): LinkEvents {
     return {
       up: (replica, coordinator) => {
-        this.#linkErrors.delete(replica);
+        this.#reachability.onUp(replica);
         this.#checkKeyRefused();
         this.#session.linkUp(replica, coordinator, now());
-        this.#checkReached();
+        this.#reachability.checkReached(this.#cluster, this.#links.values());
       },
       notice: (replica, notice) => {
         if (notice.moveTo !== undefined && replica === this.coordinator)
@@ -334,7 +321,7 @@ export class Client {
         this.#session.notice(replica, notice, now());
       },
       down: (replica, reason) => {
-        this.#linkErrors.set(replica, reason.message);
+        this.#reachability.onDown(replica, reason);
         this.#session.linkDown(replica, now());
         this.#checkKeyRefused();
       },
@@ -342,30 +329,13 @@ export class Client {
     };
   }
 
-  /** Resolves {@link Client.reached} when enough links are up: a quorum for plain replies, otherwise one. */
-  #checkReached(): void {
-    const { replyScheme, faults } = this.#cluster;
-    const needed = replyScheme.kind === "plain" ? faults.quorum : 1;
-    let up = 0;
-    for (const link of this.#links.values()) if (link.up) up += 1;
-    if (up >= needed) this.#onReached?.();
-  }
-
   /** Rejects {@link Client.reached} and all submissions when f + 1 replicas refuse the client's key. */
   #checkKeyRefused(): void {
-    const refusing = [...this.#linkErrors].flatMap(([id, reason]) => (reason === UNLISTED_REASON ? id : []));
-    this.#refusedBy = refusing.length >= this.#cluster.faults.oneCorrect ? refusing : null;
-    if (this.#refusedBy === null) return;
-    this.#onReached?.(new UnlistedError());
+    const refusing = this.#reachability.checkRefused(this.#cluster);
+    if (refusing === null) return;
     this.#session.rejectAll((isSent) =>
       isSent ? new RemovedError() : new RefusedError(RefusalCode.NotAdmitted, refusing),
     );
-  }
-
-  #describeUnreachable(): string {
-    const reasons = [...this.#linkErrors].map(([replica, reason]) => `replica ${replica}: ${reason}`);
-    const trouble = this.#pool.epochs?.trouble;
-    return ["the cluster could not be reached in time", ...reasons, ...(trouble ? [trouble] : [])].join("; ");
   }
 
   async #verify(job: ProofJob): Promise<void> {

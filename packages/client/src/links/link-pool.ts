@@ -4,9 +4,10 @@ import { EpochFollower, type PageSource } from "../epochs/epoch-follower.ts";
 import type { EpochNotice } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
 import { fetchEpochPage } from "../epochs/fetch-epochs.ts";
+import type { LinkUser } from "./link-user.ts";
 import type { OpenSocket } from "./open-socket.ts";
 import { clientContext } from "./open-tls.ts";
-import { type LinkUser, ReplicaLink } from "./replica-link.ts";
+import { ReplicaLink } from "./replica-link.ts";
 
 /** For this long after a change of the epoch, links redial without backoff. */
 const HURRY_MILLIS = 3_000;

@@ -1,6 +1,6 @@
 import type { ReplicaAddress } from "../cluster-description.ts";
 import type { Link } from "./link-pool.ts";
-import type { LinkUser } from "./replica-link.ts";
+import type { LinkUser } from "./link-user.ts";
 
 /** A link for requests and replies to a replica in the client's own process. */
 export interface LocalLink extends Link {

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext, TLSSocket } from "node:tls";
-import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { decodeNotice, HEARTBEAT, isHeartbeat, type Notice } from "@destiny/core/wire/client-link";
+import type { Digest } from "@destiny/core/kernel/ids";
+import { decodeNotice, HEARTBEAT, isHeartbeat } from "@destiny/core/wire/client-link";
 import {
   decodeReplicaMessage,
   REPLY_BYTES_MAX,
@@ -16,7 +16,7 @@ import {
 } from "@destiny/core/wire/client-reads";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
-import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/reply";
+import { type Refusal, RefusalCode } from "@destiny/core/wire/reply";
 import { Countdown } from "@destiny/system/time/running-time";
 import type { ReplicaAddress } from "../cluster-description.ts";
 import { decodeEpochNotice } from "../epochs/epoch-notice.ts";
@@ -29,6 +29,7 @@ import {
 } from "./client-protocols.ts";
 import { CLIENTS_PER_CONNECTION_MAX, describeRefusedHello } from "./connection-limits.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
+import type { LinkUser } from "./link-user.ts";
 import type { OpenSocket } from "./open-socket.ts";
 import { fingerprintOf, openTls } from "./open-tls.ts";
 import { RequestWriter } from "./request-writer.ts";
@@ -43,31 +44,6 @@ const HEARTBEAT_MILLIS = 2000;
 const SILENT_HEARTBEATS_MAX = 5;
 const REDIAL_MIN_MILLIS = 50;
 const REDIAL_MAX_MILLIS = 5000;
-
-/** The events that a link reports to each of its clients. */
-export interface LinkEvents {
-  /**
-   * The replica proved its identity, welcomed this client and named the client's coordinator. `roundTrip` is
-   * the time from the hello to the welcome.
-   */
-  up(replica: ReplicaId, coordinator: ReplicaId, roundTrip: Micros): void;
-  /** The link broke, or could not be opened. The link redials by itself. */
-  down(replica: ReplicaId, reason: Error): void;
-  /** The replica sent a reply to a request, or a refusal. */
-  message(replica: ReplicaId, reply: Reply): void;
-  /** The replica reported its load and this client's latest timestamp. */
-  notice(replica: ReplicaId, notice: Notice): void;
-  /** The replica answered a certified read. Only clients that make such reads need this method. */
-  read?(replica: ReplicaId, reply: ReadReply): void;
-}
-
-/** A client that uses a link. */
-export interface LinkUser {
-  readonly client: Digest;
-  /** The client's encoded hello, the first message that the client sends on each connection. */
-  readonly hello: Uint8Array;
-  readonly events: LinkEvents;
-}
 
 export interface LinkOptions {
   readonly address: ReplicaAddress;

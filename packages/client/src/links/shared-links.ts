@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { EpochFollower } from "../epochs/epoch-follower.ts";
 import type { Link, LinkSource } from "./link-pool.ts";
-import type { LinkEvents, LinkUser } from "./replica-link.ts";
+import type { LinkEvents, LinkUser } from "./link-user.ts";
 
 interface SharedLink {
   readonly link: Link;

@@ -8,7 +8,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { UNLISTED_REASON } from "../links/connection-limits.ts";
 import type { Link, LinkSource } from "../links/link-pool.ts";
-import type { LinkEvents } from "../links/replica-link.ts";
+import type { LinkEvents } from "../links/link-user.ts";
 
 /** How long the links stay open after the last read. */
 const IDLE_MILLIS = 2_000;

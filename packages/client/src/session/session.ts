@@ -1,14 +1,11 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import { hasSession } from "@destiny/core/wire/client-id";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/client-protocol";
 import {
-  isStale,
   isStamped,
   type PlainReply,
   type ProvenReply,
-  type Refusal,
   RefusalCode,
   type Reply,
   rootOfReply,
@@ -20,7 +17,7 @@ import { Coordination } from "./coordination.ts";
 import { CoordinatorChoice } from "./coordinator-choice.ts";
 import { Links } from "./links.ts";
 import { PastTimestamps } from "./past-timestamps.ts";
-import { errorOfRefusal } from "./refusal-error.ts";
+import { Refusals } from "./refusals.ts";
 import { RequestSender } from "./request-sender.ts";
 import type { RequestSigner } from "./request-signer.ts";
 import { Retries } from "./retries.ts";
@@ -55,6 +52,7 @@ export class Session {
   readonly #sender: RequestSender;
   readonly #retrySchedule: RetrySchedule;
   readonly #retries: Retries;
+  readonly #refusals: Refusals;
   readonly #permit: UploadPermit;
   readonly #busyPause: BusyPause;
   readonly #pastTimestamps: PastTimestamps;
@@ -85,6 +83,12 @@ export class Session {
     const moveTo = this.#moveTo.bind(this);
     this.#permit = new UploadPermit({ ...options, ...parts, sender: this.#sender, seed, moveTo });
     this.#pastTimestamps = new PastTimestamps(options.faults);
+    this.#refusals = new Refusals({
+      ...parts,
+      faults: options.faults,
+      retries: this.#retries,
+      pastTimestamps: this.#pastTimestamps,
+    });
     const choice = { ...options, seed, window: this.window };
     this.#coordinatorChoice = new CoordinatorChoice(this.#coordination, this.#links, choice);
   }
@@ -239,7 +243,11 @@ export class Session {
   }
 
   #onReply(replica: ReplicaId, reply: Reply, submission: Submission, now: Micros): void {
-    if (reply.type === "refusal") return this.#onRefusal(replica, reply, submission, now);
+    if (reply.type === "refusal") {
+      if (reply.code === RefusalCode.NotCoordinator)
+        return void this.#onHint(replica, reply.coordinator, now);
+      return this.#refusals.onRefusal(replica, reply, submission, now);
+    }
     // Another connection with this key may have claimed the same range. The other replicas then refuse this claim.
     if (!submission.matches(reply))
       return submission.isClaim
@@ -264,51 +272,6 @@ export class Session {
     if (this.#port.trusts?.(from) === true) return this.#acceptReply(submission, reply, null, now);
     const equal = submission.reply(from, digestOf(encodeReplicaMessage(reply)));
     if (equal >= this.#options.faults.oneCorrect) this.#acceptReply(submission, reply, null, now);
-  }
-
-  #onRefusal(from: ReplicaId, refusal: Refusal, submission: Submission, now: Micros): void {
-    const { code } = refusal;
-    if (code === RefusalCode.NotCoordinator) return void this.#onHint(from, refusal.coordinator, now);
-    if (code === RefusalCode.NoHome) return this.#retries.onNoCoordinator(from, refusal.away ?? [], now);
-    const agreeing = submission.refuse(from, code);
-    if (code === RefusalCode.Busy) return this.#retries.onBusy(from, now);
-    // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
-    if (agreeing.length < this.#options.faults.oneCorrect) return this.#retries.onDisputed(submission, now);
-    // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
-    // signature says nothing about the genuine request.
-    if (code === RefusalCode.BadSignature) return this.#retries.onDisputed(submission, now);
-    if (isStale(code)) this.#submissions.dropReservation();
-    if (isStale(code) && submission.isClaim) return this.#leapOver(submission.timestamp);
-    if (this.#neverExecutes(submission, code)) return this.#submissions.skip(submission);
-    if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
-    this.#submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
-  }
-
-  /**
-   * Whether a reply may still be accepted. A large reply can be in transit from the coordinator, or being
-   * verified, after other replicas have discarded their copies.
-   */
-  #mayStillBeAnswered({ proofsUnderWay, refusals }: Submission): boolean {
-    const { coordinator } = this;
-    if (proofsUnderWay > 0) return true;
-    return coordinator !== null && this.#links.isUp(coordinator) && !refusals.has(coordinator);
-  }
-
-  /**
-   * Whether a correct replica's refusal proves that a request has not executed and never will, so that
-   * signing the same operations with a new timestamp executes them at most once. `TimestampUsed` proves this
-   * only for the last request that we signed: if that request had executed, it would be the client's latest,
-   * for which replicas send the reply or `Expired`. With a shared key or a cloned session, the refusal may concern another request.
-   */
-  #neverExecutes(submission: Submission, code: RefusalCode): boolean {
-    if (code === RefusalCode.Superseded) return true;
-    const isSoleSender = this.#signer.reservation === undefined && !hasSession(this.#signer.client);
-    return code === RefusalCode.TimestampUsed && isSoleSender && this.#submissions.isYoungest(submission);
-  }
-
-  /** Guesses the latest used timestamp by skipping ahead, unless the replicas have reported it. */
-  #leapOver(skipped: number): void {
-    if (this.#pastTimestamps.confirmed < skipped) this.#signer.timestamps.leap();
   }
 
   /**
@@ -369,7 +332,7 @@ export class Session {
 
   /** Runs at the end of each event. Signs and sends the submissions that may be sent, and sets the timer. */
   #advance(now: Micros): void {
-    this.#leapOver(this.#submissions.resolveSkipped());
+    this.#refusals.leapOver(this.#submissions.resolveSkipped());
     if (this.#signer.timestamps.exhausted)
       this.#submissions.rejectAll(() => new SupersededError(KEY_USED_UP_MESSAGE));
     const signs = this.#mayNotSignUntil(now);

@@ -1,7 +1,7 @@
 import type { EpochFollower, PageSource } from "@destiny/client/epochs/epoch-follower";
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import type { Link } from "@destiny/client/links/link-pool";
-import type { LinkUser } from "@destiny/client/links/replica-link";
+import type { LinkUser } from "@destiny/client/links/link-user";
 import { TICKS_PER_MILLI } from "@destiny/client/session/timestamps";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeNotice, type Notice } from "@destiny/core/wire/client-link";

@@ -1,5 +1,5 @@
+import type { LinkEvents, LinkUser } from "@destiny/client/links/link-user";
 import type { LocalLink } from "@destiny/client/links/local-links";
-import type { LinkEvents, LinkUser } from "@destiny/client/links/replica-link";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/client-link";
 import { decodeClientMessage, type Inquiry } from "@destiny/core/wire/client-protocol";

@@ -1,4 +1,4 @@
-import type { LinkUser } from "@destiny/client/links/replica-link";
+import type { LinkUser } from "@destiny/client/links/link-user";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { expect, test } from "vitest";
 import { LocalClients } from "../host/local-clients.ts";

@@ -1,7 +1,7 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import type { Link } from "@destiny/client/links/link-pool";
-import type { LinkUser } from "@destiny/client/links/replica-link";
+import type { LinkUser } from "@destiny/client/links/link-user";
 import { ProofVerifier } from "@destiny/client/proof-verifier";
 import { CertifiedReader } from "@destiny/client/reads/certified-reader";
 import type { ReplicaId } from "@destiny/core/kernel/ids";

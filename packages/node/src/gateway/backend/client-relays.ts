@@ -3,7 +3,7 @@ import type { ServerResponse } from "node:http";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { EpochFollower } from "@destiny/client/epochs/epoch-follower";
 import { type Link, LinkPool, type LinkPoolOptions } from "@destiny/client/links/link-pool";
-import type { LinkUser } from "@destiny/client/links/replica-link";
+import type { LinkUser } from "@destiny/client/links/link-user";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { encodeNotice } from "@destiny/core/wire/client-link";
 import {

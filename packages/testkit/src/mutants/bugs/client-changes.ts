@@ -47,8 +47,8 @@ export const CLIENT_CHANGE_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "removal-on-one-word": {
     title: "believes one replica that refuses the client's key",
     source: SOURCE,
-    file: "packages/client/src/calls/client.ts",
-    find: "refusing.length >= this.#cluster.faults.oneCorrect",
+    file: "packages/client/src/calls/reachability.ts",
+    find: "refusing.length >= faults.oneCorrect",
     replace: "refusing.length >= 1",
     test: [FOLLOWING, "one replica that refuses a client's key"],
   },

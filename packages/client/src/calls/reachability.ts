@@ -1,0 +1,62 @@
+import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { Countdown } from "@destiny/system/time/running-time";
+import { ConnectError, UnlistedError } from "../client-errors.ts";
+import type { ClusterDescription } from "../cluster-description.ts";
+import { UNLISTED_REASON } from "../links/connection-limits.ts";
+
+/** Knows whether a client reaches its cluster, and why not. */
+export class Reachability {
+  /** The replicas that refuse the client's key, while they are at least f + 1. */
+  refusedBy: ReplicaId[] | null = null;
+  /** For each replica whose link is down, the reason. */
+  readonly #linkErrors = new Map<ReplicaId, string>();
+  /** Settles the promise that {@link wait} has returned. */
+  #onReached: ((error?: Error) => void) | undefined;
+
+  /** Resolves once enough links are up. After `millis`, rejects with the links' errors and `trouble`. */
+  wait(millis: number, trouble: () => string | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const late = new Countdown(millis, () => reject(new ConnectError(this.#describe(trouble()))));
+      this.#onReached = (error) => {
+        late.stop();
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+    });
+  }
+
+  onUp(replica: ReplicaId): void {
+    this.#linkErrors.delete(replica);
+  }
+
+  onDown(replica: ReplicaId, reason: Error): void {
+    this.#linkErrors.set(replica, reason.message);
+  }
+
+  /** Forgets the errors of all links. */
+  reset(): void {
+    this.#linkErrors.clear();
+    this.refusedBy = null;
+  }
+
+  /** Resolves {@link wait} when enough links are up: a quorum for plain replies, otherwise one. */
+  checkReached({ replyScheme, faults }: ClusterDescription, links: Iterable<{ readonly up: boolean }>): void {
+    const needed = replyScheme.kind === "plain" ? faults.quorum : 1;
+    let up = 0;
+    for (const link of links) if (link.up) up += 1;
+    if (up >= needed) this.#onReached?.();
+  }
+
+  /** Updates and returns {@link refusedBy}. Rejects {@link wait} if the cluster refuses the key. */
+  checkRefused({ faults }: ClusterDescription): ReplicaId[] | null {
+    const refusing = [...this.#linkErrors].flatMap(([id, reason]) => (reason === UNLISTED_REASON ? id : []));
+    this.refusedBy = refusing.length >= faults.oneCorrect ? refusing : null;
+    if (this.refusedBy !== null) this.#onReached?.(new UnlistedError());
+    return this.refusedBy;
+  }
+
+  #describe(trouble: string | undefined): string {
+    const reasons = [...this.#linkErrors].map(([replica, reason]) => `replica ${replica}: ${reason}`);
+    return ["the cluster could not be reached in time", ...reasons, ...(trouble ? [trouble] : [])].join("; ");
+  }
+}

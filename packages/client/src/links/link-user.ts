@@ -1,0 +1,29 @@
+import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Notice } from "@destiny/core/wire/client-link";
+import type { ReadReply } from "@destiny/core/wire/client-reads";
+import type { Reply } from "@destiny/core/wire/reply";
+
+/** The events that a link reports to each of its clients. */
+export interface LinkEvents {
+  /**
+   * The replica proved its identity, welcomed this client and named the client's coordinator. `roundTrip` is
+   * the time from the hello to the welcome.
+   */
+  up(replica: ReplicaId, coordinator: ReplicaId, roundTrip: Micros): void;
+  /** The link broke, or could not be opened. The link redials by itself. */
+  down(replica: ReplicaId, reason: Error): void;
+  /** The replica sent a reply to a request, or a refusal. */
+  message(replica: ReplicaId, reply: Reply): void;
+  /** The replica reported its load and this client's latest timestamp. */
+  notice(replica: ReplicaId, notice: Notice): void;
+  /** The replica answered a certified read. Only clients that make such reads need this method. */
+  read?(replica: ReplicaId, reply: ReadReply): void;
+}
+
+/** A client that uses a link: a TLS connection, a relay at a gateway, or a link within one process. */
+export interface LinkUser {
+  readonly client: Digest;
+  /** The client's encoded hello, the first message that the client sends on each connection. */
+  readonly hello: Uint8Array;
+  readonly events: LinkEvents;
+}

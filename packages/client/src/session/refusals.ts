@@ -1,0 +1,80 @@
+import type { FaultModel } from "@destiny/core/kernel/fault-model";
+import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { hasSession } from "@destiny/core/wire/client-id";
+import { isStale, type Refusal, RefusalCode } from "@destiny/core/wire/reply";
+import type { Coordination } from "./coordination.ts";
+import type { Links } from "./links.ts";
+import type { PastTimestamps } from "./past-timestamps.ts";
+import { errorOfRefusal } from "./refusal-error.ts";
+import type { RequestSigner } from "./request-signer.ts";
+import type { Retries } from "./retries.ts";
+import type { Submission } from "./submission.ts";
+import type { Submissions } from "./submissions.ts";
+
+interface RefusalParts {
+  readonly faults: FaultModel;
+  readonly signer: RequestSigner;
+  readonly links: Links;
+  readonly submissions: Submissions;
+  readonly coordination: Coordination;
+  readonly retries: Retries;
+  readonly pastTimestamps: PastTimestamps;
+}
+
+/** Decides whether a refused request is retried, signed again with a new timestamp, or rejected. */
+export class Refusals {
+  readonly #parts: RefusalParts;
+
+  constructor(parts: RefusalParts) {
+    this.#parts = parts;
+  }
+
+  /** Handles any refusal except `NotCoordinator`, which the session takes as a hint. */
+  onRefusal(from: ReplicaId, refusal: Refusal, submission: Submission, now: Micros): void {
+    const { code } = refusal;
+    const { faults, retries, submissions } = this.#parts;
+    if (code === RefusalCode.NoHome) return retries.onNoCoordinator(from, refusal.away ?? [], now);
+    const agreeing = submission.refuse(from, code);
+    if (code === RefusalCode.Busy) return retries.onBusy(from, now);
+    // Fewer than f + 1 refusals may all come from faulty replicas, so the other replicas are asked too.
+    if (agreeing.length < faults.oneCorrect) return retries.onDisputed(submission, now);
+    // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
+    // signature says nothing about the genuine request.
+    if (code === RefusalCode.BadSignature) return retries.onDisputed(submission, now);
+    if (isStale(code)) submissions.dropReservation();
+    if (isStale(code) && submission.isClaim) return this.leapOver(submission.timestamp);
+    if (this.#neverExecutes(submission, code)) return submissions.skip(submission);
+    if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
+    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
+  }
+
+  /**
+   * Whether a reply may still be accepted. A large reply can be in transit from the coordinator, or being
+   * verified, after other replicas have discarded their copies.
+   */
+  #mayStillBeAnswered({ proofsUnderWay, refusals }: Submission): boolean {
+    const { coordinator } = this.#parts.coordination;
+    if (proofsUnderWay > 0) return true;
+    return coordinator !== null && this.#parts.links.isUp(coordinator) && !refusals.has(coordinator);
+  }
+
+  /**
+   * Whether a correct replica's refusal proves that a request has not executed and never will, so that
+   * signing the same operations with a new timestamp executes them at most once. `TimestampUsed` proves this
+   * only for the last request that we signed: if that request had executed, it would be the client's latest,
+   * for which replicas send the reply or `Expired`. With a shared key or a cloned session, the
+   * refusal may concern another request.
+   */
+  #neverExecutes(submission: Submission, code: RefusalCode): boolean {
+    if (code === RefusalCode.Superseded) return true;
+    const { signer, submissions } = this.#parts;
+    const isSoleSender = signer.reservation === undefined && !hasSession(signer.client);
+    return code === RefusalCode.TimestampUsed && isSoleSender && submissions.isYoungest(submission);
+  }
+
+  /** Guesses the latest used timestamp by skipping ahead, unless the replicas have reported it. */
+  leapOver(skipped: number): void {
+    const { pastTimestamps, signer } = this.#parts;
+    if (pastTimestamps.confirmed < skipped) signer.timestamps.leap();
+  }
+}
