@@ -9,8 +9,8 @@ import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { decodeOutcome } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
-import type { SimulatedClient, Submission } from "@destiny/simulator/clients/client";
 import type { Report } from "@destiny/simulator/cluster/world";
+import type { SimulatedClient, Submission } from "./simulated-client.ts";
 import { Simulation, type SimulationOptions } from "./simulation.ts";
 
 export type ClusterOptions = Omit<SimulationOptions<Ledger>, "protocol" | "service">;

@@ -7,11 +7,11 @@ import { defaultParameters } from "@destiny/core/parameters";
 import { COMMON_MESSAGES } from "@destiny/core/wire/common-messages";
 import { mergeTables } from "@destiny/core/wire/message-table";
 import { MessageKind } from "@destiny/core/wire/messages";
-import type { Submission } from "@destiny/simulator/clients/client";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { describe, expect, test } from "vitest";
 import { expectOneOrder, serve } from "./all-coordinators.ts";
 import { Cluster, commandOf } from "./cluster.ts";
+import type { Submission } from "./simulated-client.ts";
 
 const SECOND = 1_000_000;
 const PROTOCOLS = ["rcc", "rcc-sbft"];

@@ -11,12 +11,12 @@ import type { Replica } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
 import type { Epoch } from "@destiny/core/wire/handover";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
-import { SimulatedClient } from "@destiny/simulator/clients/client";
 import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
 import type { HostTap } from "@destiny/simulator/cluster/replica-host";
 import type { World } from "@destiny/simulator/cluster/world";
 import type { Delays } from "@destiny/simulator/machine/fixed-delays";
 import type { LatencyModel } from "@destiny/simulator/network/latency";
+import { SimulatedClient } from "./simulated-client.ts";
 
 export interface SimulationOptions<S extends Service> {
   readonly protocol: Protocol;

@@ -2,9 +2,9 @@ import type { Protocol } from "@destiny/core/catalogue";
 import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
+import { defaultCoordinatorOf } from "@destiny/core/replica/client-table";
 import { Replica, type ReplicaOptions, STATUS_TIMER } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/service";
-import { clientOf } from "../clients/client.ts";
 import { valueHash } from "../trust/value-hash.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { WorldOptions } from "./world.ts";
@@ -81,8 +81,10 @@ export abstract class ReplicaCluster<S extends Service> extends SimulatedCluster
 
   /** An unused client key whose default coordinator is this replica. */
   protected nextClientKey(coordinator: ReplicaId): Digest {
-    const number = clientOf(this.world, coordinator, this.nextClient);
+    const { trust, hosts } = this.world;
+    let number = this.nextClient;
+    while (defaultCoordinatorOf(trust.clientKey(number), hosts.length) !== coordinator) number += 1;
     this.nextClient = number + 1;
-    return this.world.trust.clientKey(number);
+    return trust.clientKey(number);
   }
 }

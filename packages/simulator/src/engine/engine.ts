@@ -49,7 +49,8 @@ export abstract class Occurrence {
   abstract happen(): void;
 }
 
-class Call extends Occurrence {
+/** An occurrence that calls a function. */
+export class Call extends Occurrence {
   readonly #call: () => void;
 
   constructor(call: () => void) {

@@ -1,9 +1,9 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import { RefusalCode } from "@destiny/core/wire/reply";
-import type { SimulatedClient } from "@destiny/simulator/clients/client";
 import { describe, expect, test } from "vitest";
 import { Cluster, type ClusterOptions, commandOf } from "../cluster.ts";
+import type { SimulatedClient } from "../simulated-client.ts";
 
 // What clients see of faults (dqbft.md 4.1 and H25): every submission ends while a quorum is up, and nothing executes twice.
 

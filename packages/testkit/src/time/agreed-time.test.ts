@@ -3,9 +3,9 @@ import { present } from "@destiny/core/kernel/invariant";
 import { readingOf } from "@destiny/core/wire/clock-reading";
 import { Forward } from "@destiny/core/wire/forward";
 import { ExecProof } from "@destiny/core/wire/messages";
-import type { Submission } from "@destiny/simulator/clients/client";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { describe, expect, test } from "vitest";
+import type { Submission } from "../simulated-client.ts";
 import { Simulation, type SimulationOptions } from "../simulation.ts";
 import { Diary, diaryCommands, textsOf } from "./diary.ts";
 

@@ -7,10 +7,10 @@ import { type Refusal, RefusalCode, type Reply, rootOfReply } from "@destiny/cor
 import { Request } from "@destiny/core/wire/request";
 import { assignStatement, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { CLIENT_INSTANCE } from "../cluster/replica-host.ts";
-import type { Party, World } from "../cluster/world.ts";
-import { type Engine, Occurrence } from "../engine/engine.ts";
-import type { Address } from "../network/latency.ts";
+import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
+import type { Party, World } from "@destiny/simulator/cluster/world";
+import { Call, type Engine } from "@destiny/simulator/engine/engine";
+import type { Address } from "@destiny/simulator/network/latency";
 
 /** A request of a simulated client, with its answer once there is one. */
 export interface Submission {
@@ -34,19 +34,6 @@ export interface ClientOptions {
   readonly coordinator?: ReplicaId;
 }
 
-class Retry extends Occurrence {
-  readonly #call: () => void;
-
-  constructor(call: () => void) {
-    super();
-    this.#call = call;
-  }
-
-  happen(): void {
-    this.#call();
-  }
-}
-
 const DOUBLINGS_MAX = 4;
 const HOPS_MAX = 3;
 
@@ -54,6 +41,8 @@ const HOPS_MAX = 3;
  * A client of the simulated cluster. It has one request in flight and queues the others. It asks its
  * coordinator, then all replicas, then requests another coordinator (DQBFT 3.2.6). It accepts one proof or f
  * + 1 equal replies (linear-hybster.md 5).
+ *
+ * Tests of replicas use this client, so that their runs do not depend on the shipped client's pacing.
  */
 export class SimulatedClient implements Party {
   readonly key: Digest;
@@ -73,7 +62,7 @@ export class SimulatedClient implements Party {
   #hops = 0;
   /** By replica: the coordinators that the replica has reported as away, which means serving no client. */
   readonly #away = new Map<ReplicaId, readonly ReplicaId[]>();
-  #retry: Retry | null = null;
+  #retry: Call | null = null;
 
   constructor(options: ClientOptions) {
     const { world, key, faults } = options;
@@ -159,7 +148,7 @@ export class SimulatedClient implements Party {
     const { retryMicros } = this.#options;
     if (retryMicros === null) return;
     const delay = retryMicros * 2 ** Math.min(this.#attempts, DOUBLINGS_MAX);
-    this.#retry = new Retry(() => this.#climb());
+    this.#retry = new Call(() => this.#climb());
     this.#engine.schedule(this.#engine.now + delay, this.#retry);
   }
 
@@ -227,12 +216,4 @@ export class SimulatedClient implements Party {
       content: message,
     });
   }
-}
-
-/** The lowest client number from `first` on whose key has the given default coordinator. */
-export function clientOf(world: World, defaultCoordinator: ReplicaId, first: number): number {
-  const n = world.hosts.length;
-  let client = first;
-  while (defaultCoordinatorOf(world.trust.clientKey(client), n) !== defaultCoordinator) client += 1;
-  return client;
 }
