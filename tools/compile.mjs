@@ -11,20 +11,42 @@ import { SHIPPED } from "./shipped-packages.mjs";
 
 const PACKAGES = fileURLToPath(new URL("../packages", import.meta.url));
 
+const commands = (...names) => names.map((name) => `cli/src/commands/${name}.ts`);
+
 /** A module is merged with the modules of its package for the first of these programs that imports it. */
 const PROGRAMS = {
-  signer: "crypto/src/trusted/external-main.ts",
-  loader: "destiny/src/typescript.ts",
-  client: "destiny/src/index.ts",
-  launcher: "cli/src/program.ts",
-  command: "cli/src/commands/get.ts",
-  replica: "node/src/process/main.ts",
-  checker: "check/src/campaign/worker-main.ts",
+  signer: ["crypto/src/trusted/external-main.ts"],
+  loader: ["destiny/src/typescript.ts"],
+  client: ["destiny/src/index.ts"],
+  launcher: ["cli/src/program.ts"],
+  command: commands("get"),
+  replica: ["node/src/process/main.ts"],
+  checker: ["check/src/campaign/worker-main.ts"],
+  operator: commands("status", "clients", "quota", "members", "approve", "change"),
 };
 
-/** Zod has 95 modules, so it is the one dependency that is merged too. */
-const ZOD = "node/dist/merged-zod";
-const ZOD_LICENSE = new URL("../node_modules/zod/LICENSE", import.meta.url);
+/**
+ * These programs need few of the replica's modules. Those are merged apart, as `common`, so that the programs
+ * start without the rest of the replica and without its libraries.
+ */
+const WITHOUT_REPLICA = [
+  ...PROGRAMS.operator,
+  ...commands("up", "start", "init", "upgrade", "call", "verify", "follow"),
+  "node/src/operator/local/local-cluster.ts",
+];
+
+/** Dependencies with many modules are merged too: the packages in each file, whose licences it begins with. */
+const LIBRARIES = {
+  "node/dist/merged-zod": ["zod"],
+  "crypto/dist/merged-noble": ["@noble/curves", "@noble/hashes"],
+};
+
+const libraryFileOf = (path) =>
+  Object.keys(LIBRARIES).find((file) =>
+    LIBRARIES[file].some((name) => path.includes(`node_modules/${name}/`)),
+  );
+const licenceOf = (name) =>
+  `/*! ${name}\n${readFileSync(join(PACKAGES, "../node_modules", name, "LICENSE"), "utf8")}*/`;
 
 const pathOf = (id) => relative(PACKAGES, id).replaceAll(sep, posix.sep);
 const outputOf = (path) => path.replace("/src/", "/dist/").replace(/\.ts$/, "");
@@ -36,23 +58,28 @@ function sourcesOf(name) {
     .filter((path) => /(?<!\.test|\.d)\.ts$/.test(path) && !path.startsWith("destiny/src/browser/"));
 }
 
-/** The first program that imports each module, directly or indirectly, by the module's id. */
+/** The ids of the modules that these files import, directly or indirectly. */
+function importsOf(paths, graph) {
+  const importedBy = (id) => graph.getModuleInfo(id)?.importedIds ?? [];
+  const ids = new Set(paths.flatMap((path) => importedBy(join(PACKAGES, path))));
+  for (const id of ids) for (const imported of importedBy(id)) ids.add(imported);
+  return ids;
+}
+
+/** The first program that imports each module, by the module's id. */
 function programsOfModules(graph) {
   const programs = new Map();
-  const visit = (id, program) => {
-    for (const imported of graph.getModuleInfo(id)?.importedIds ?? []) {
-      if (programs.has(imported)) continue;
-      programs.set(imported, program);
-      visit(imported, program);
-    }
-  };
-  for (const [program, path] of Object.entries(PROGRAMS)) visit(join(PACKAGES, path), program);
+  for (const [program, paths] of Object.entries(PROGRAMS))
+    for (const id of importsOf(paths, graph)) if (!programs.has(id)) programs.set(id, program);
+  for (const id of importsOf(WITHOUT_REPLICA, graph))
+    if (programs.get(id) === "replica") programs.set(id, "common");
   return programs;
 }
 
 let programs;
 function mergedFileOf(id, graph) {
-  if (pathOf(id).includes("node_modules/zod/")) return ZOD;
+  const library = libraryFileOf(pathOf(id));
+  if (library !== undefined) return library;
   programs ??= programsOfModules(graph);
   return programs.has(id) ? `${pathOf(id).split("/")[0]}/dist/merged-${programs.get(id)}` : null;
 }
@@ -88,14 +115,18 @@ const { output } = await build({
   input: Object.fromEntries(sources.map((path) => [outputOf(path), join(PACKAGES, path)])),
   platform: "node",
   resolve: { conditionNames: ["source", "import"] },
-  external: (id) => !/^(\.|@destiny\/|destiny$|zod$)/.test(id) && !isAbsolute(id),
+  external: (id) =>
+    !/^(\.|@destiny\/|destiny$)/.test(id) && !isAbsolute(id) && !libraryFileOf(`node_modules/${id}/`),
   plugins: [ownUrl],
   transform: { target: "node20.19" },
   preserveEntrySignatures: "allow-extension",
   checks: { ineffectiveDynamicImport: false, pluginTimings: false },
   output: {
     dir: PACKAGES,
-    banner: ({ name }) => (name === ZOD ? `/*! Zod\n${readFileSync(ZOD_LICENSE, "utf8")}*/` : ""),
+    banner: ({ name }) => (LIBRARIES[name] ?? []).map(licenceOf).join("\n"),
+    // Node reads a file faster if it is short and all ASCII. The declarations keep the documentation.
+    comments: { jsdoc: false },
+    charset: "ascii",
     sourcemap: true,
     sourcemapExcludeSources: true,
     minifyInternalExports: false,

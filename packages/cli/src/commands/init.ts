@@ -5,7 +5,6 @@ import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/surviv
 import { initCluster } from "@destiny/node/operator/init/init-cluster";
 import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../change/administrators.ts";
-import { initFrom } from "../export/init-from.ts";
 import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
@@ -136,7 +135,7 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   const { directory, genesis, replicaDirectories, ...more } =
     from === undefined
       ? await initCluster(complete, note, interruption())
-      : await initFrom(complete, { ...options, from });
+      : await (await import("../export/init-from.ts")).initFrom(complete, { ...options, from });
   if (hostTemplate !== undefined) warnOfIntruders(genesis);
   const survives = describeSurvival(genesis);
   if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });

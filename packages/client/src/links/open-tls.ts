@@ -31,7 +31,8 @@ let sharedContext: SecureContext | undefined;
  * context contains nothing that is specific to a cluster.
  */
 export function clientContext(): SecureContext {
-  sharedContext ??= createSecureContext({ minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
+  // Certificates are pinned. Without `ca`, Node would parse all its root certificates.
+  sharedContext ??= createSecureContext({ ca: [], minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
   return sharedContext;
 }
 

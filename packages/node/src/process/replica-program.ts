@@ -13,16 +13,14 @@ import type { ProgramCode } from "../service/approved-code.ts";
 import { guardProcess, guardService, hardenProcess } from "../service/guard-service.ts";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "../service/portable/portable-powers.ts";
 import { inspectProgram } from "../service/program-files.ts";
+import { CONTINUES_STATE, DESCRIBE_SERVICE, FOUNDING_ON_STDIN } from "./describe-flags.ts";
 import { endProcess } from "./end-process.ts";
 import { tellParent } from "./parent-channel.ts";
 import { restartWith } from "./restart.ts";
 import {
   ACCEPT_CHANGED_RESULTS,
-  CONTINUES_STATE,
-  DESCRIBE_SERVICE,
   EXIT_WITH_STDIN,
   ExitCode,
-  FOUNDING_ON_STDIN,
   runReplica,
   wanSocketOpener,
 } from "./run-replica.ts";

@@ -63,15 +63,6 @@ export interface Surroundings {
 
 /** Flag that stops the replica when its standard input ends, so that a child does not outlive its parent. */
 export const EXIT_WITH_STDIN = "exit-with-stdin";
-/** Flag that makes the program report its service's id to the parent process and exit. */
-export const DESCRIBE_SERVICE = "describe-service";
-/** Flag that says, beside {@link DESCRIBE_SERVICE}, that the standard input has founding data as JSON. */
-export const FOUNDING_ON_STDIN = "founding-on-stdin";
-/**
- * Flag that says, beside {@link DESCRIBE_SERVICE}, that the service would take over the data of a running
- * cluster.
- */
-export const CONTINUES_STATE = "continues-state";
 /** Flag that lets a replay of the log give other results than the recorded ones. */
 export const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
 /** Flag with the port of a relay on this machine, through which the replica dials its peers. `--wan` sets it. */

@@ -152,6 +152,8 @@ function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOption
   return {
     cert: options.certPem,
     key: options.keyPem,
+    // Without `ca`, Node would parse all its root certificates.
+    ca: [],
     minVersion: "TLSv1.3",
     maxVersion: "TLSv1.3",
     ciphers: "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256",

@@ -1,0 +1,9 @@
+/** Flag that makes the program report its service's id to the parent process and exit. */
+export const DESCRIBE_SERVICE = "describe-service";
+/** Flag that says, beside {@link DESCRIBE_SERVICE}, that the standard input has founding data as JSON. */
+export const FOUNDING_ON_STDIN = "founding-on-stdin";
+/**
+ * Flag that says, beside {@link DESCRIBE_SERVICE}, that the service would take over the data of a running
+ * cluster.
+ */
+export const CONTINUES_STATE = "continues-state";
