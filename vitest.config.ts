@@ -1,4 +1,5 @@
 import { defineConfig } from "vitest/config";
+import { SIMULATION_OPTIONS } from "./tests/support/simulation-options.ts";
 import { omittedFiles } from "./tools/tests-outside-ci.ts";
 
 /** Unit tests run from the sources: the "source" condition of every package's exports leads there. */
@@ -22,8 +23,7 @@ const ONE_FILE_AT_A_TIME = { fileParallelism: false, testTimeout: 180_000, hookT
 /** Node loads the modules itself. Vite would transform them on every run. `vi.mock` needs Vite and is not available. */
 const NATIVE_MODULES = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  // Simulations make much short-lived garbage, and the other processor is busy with another worker.
-  execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64", "--single-threaded-gc"],
+  execArgv: [...SIMULATION_OPTIONS],
   setupFiles: ["tools/typescript-sources.mjs"],
 };
 
@@ -36,7 +36,9 @@ const TWO_FILES_AT_A_TIME = {
   fileParallelism: true,
   maxWorkers: 2,
   maxConcurrency: 2,
-  setupFiles: "tests/support/port-range.ts",
+  // After the unit tests, and in one group, so that no worker waits for the last file of a project.
+  sequence: { groupOrder: 1 },
+  setupFiles: ["tests/support/port-range.ts", "tests/support/late-optimisation.ts"],
 };
 
 export default defineConfig({
@@ -71,7 +73,6 @@ export default defineConfig({
           include: ["tests/**/*.test.ts", "examples/**/*.test.ts"],
           exclude: [...IGNORED, ...LONG, ...FULL, ...PROGRAMS],
           ...TWO_FILES_AT_A_TIME,
-          sequence: { groupOrder: 1 },
         },
       },
       {
@@ -81,7 +82,6 @@ export default defineConfig({
           include: LONG,
           exclude: [...IGNORED, ...CAMPAIGNS, ...DEADLINES],
           ...TWO_FILES_AT_A_TIME,
-          sequence: { groupOrder: 2 },
         },
       },
       {

@@ -1,6 +1,7 @@
 import { IS_FULL_RUN, isAlwaysTested, isTested, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
-import { destiny } from "../support/command.ts";
+import { Command } from "../support/command.ts";
+import { SIMULATION_OPTIONS } from "../support/simulation-options.ts";
 
 /** In CI a campaign has the lowest priority, and may wait for all tests of clusters. */
 const HANG_MILLIS = 3_000_000;
@@ -9,7 +10,11 @@ const LARGER_SEEDS = IS_FULL_RUN ? 10 : 2;
 /** In one process, beside another campaign: two processes of the same campaign would both compile its code. */
 async function expectNoViolation(protocol: string, seeds: number, ...options: string[]): Promise<void> {
   const command = ["check", "--protocol", protocol, "--seeds", `1..${seeds}`, ...options, "--json"];
-  const { code, stdout, stderr } = await destiny(...command, "--jobs", "1");
+  const { code, stdout, stderr } = await new Command(
+    [...command, "--jobs", "1"],
+    "pipe",
+    SIMULATION_OPTIONS,
+  ).end();
   expect(code, stderr).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ protocol, seeds, violations: 0 });
 }

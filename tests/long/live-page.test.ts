@@ -1,5 +1,5 @@
 import type { Browser, Page } from "playwright-core";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openBrowser } from "../support/browser.ts";
 import { Command } from "../support/command.ts";
 import { NOTES_FILE } from "../support/notes-service.ts";
@@ -40,6 +40,8 @@ afterAll(async () => {
 /** Opens a page that fails the test if it reports an error or asks another address for anything. */
 async function open(url: string): Promise<{ readonly page: Page; readonly complaints: string[] }> {
   const page = await browser.newPage();
+  // An open page keeps polling and drawing.
+  onTestFinished(() => page.close());
   const complaints: string[] = [];
   const { origin } = new URL(url);
   page.on("pageerror", (error) => complaints.push(error.message));

@@ -12,7 +12,11 @@ const NAMES = ["chromium", "chromium-browser", "google-chrome-stable", "google-c
 export function openBrowser(): Promise<Browser> {
   // The sandbox of Chromium cannot be set up by root, as who CI often runs; the tests open their own pages only.
   const args = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
-  return chromium.launch({ executablePath: findChromium(), args });
+  // Without a graphics card Chromium emulates one, which costs more than drawing without it.
+  return chromium.launch({
+    executablePath: findChromium(),
+    args: [...args, "--disable-gpu", "--disable-software-rasterizer"],
+  });
 }
 
 function findChromium(): string {

@@ -19,9 +19,12 @@ export class Command {
   readonly #closed: Promise<unknown>;
 
   /** Settings of the environment are the tester's own business: the commands get none of them. `log` takes standard error. */
-  constructor(args: readonly string[], log: number | "pipe" = "pipe") {
+  constructor(args: readonly string[], log: number | "pipe" = "pipe", nodeOptions: readonly string[] = []) {
     const { DESTINY_DIR: _, DESTINY_CONNECT: __, ...env } = process.env;
-    this.child = spawn(process.execPath, [ENTRY, ...args], { stdio: ["ignore", "pipe", log], env });
+    this.child = spawn(process.execPath, [...nodeOptions, ENTRY, ...args], {
+      stdio: ["ignore", "pipe", log],
+      env,
+    });
     this.#closed = once(this.child, "close");
     this.child.stdout?.setEncoding("utf8").on("data", (text: string) => {
       this.stdout += text;

@@ -1,0 +1,19 @@
+// Vitest runs this before each test file. On Node 20 a replica or gateway optimises its code early, which takes a
+// quarter of its start and repays only in a long run. This file turns that off, however a test starts the process.
+// The budgets depend on the optimised code, so their test keeps the real options, as do those in tests/full.
+import { chmodSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "vitest";
+
+/** `NODE_OPTIONS` does not accept the option itself. */
+const PRELOAD = `if (process.execArgv.some((option) => option.startsWith("--interrupt-budget=")))
+  require("node:v8").setFlagsFromString("--interrupt-budget=400000");`;
+
+if (!expect.getState().testPath?.endsWith("/budgets.test.ts")) {
+  // Some tests run programs under other users, who may be unable to read the checkout.
+  const file = join(tmpdir(), `late-optimisation-${process.pid}.cjs`);
+  writeFileSync(file, PRELOAD);
+  chmodSync(file, 0o644);
+  process.env["NODE_OPTIONS"] = `${process.env["NODE_OPTIONS"] ?? ""} --require=${JSON.stringify(file)}`;
+}
