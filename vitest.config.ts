@@ -36,9 +36,15 @@ const TWO_FILES_AT_A_TIME = {
   fileParallelism: true,
   maxWorkers: 2,
   maxConcurrency: 2,
+  // A new worker takes a second to load the packages.
+  isolate: false,
   // After the unit tests, and in one group, so that no worker waits for the last file of a project.
-  sequence: { groupOrder: 1 },
-  setupFiles: ["tests/support/port-range.ts", "tests/support/late-optimisation.ts"],
+  sequence: { groupOrder: 1, setupFiles: "list" as const },
+  setupFiles: [
+    "tests/support/shared-worker.ts",
+    "tests/support/port-range.ts",
+    "tests/support/late-optimisation.ts",
+  ],
 };
 
 export default defineConfig({

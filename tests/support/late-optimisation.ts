@@ -1,10 +1,10 @@
-// Vitest runs this before each test file. On Node 20 a replica or gateway optimises its code early, which takes a
-// quarter of its start and repays only in a long run. This file turns that off, however a test starts the process.
-// The budgets depend on the optimised code, so their test keeps the real options, as do those in tests/full.
+// Vitest runs this before each test file. On Node 20 a replica or gateway optimises its code early, which
+// takes a fifth of its start and repays only in a long run. This file delays that for all that inherit the
+// environment. The test of the budgets keeps the real options, as do the tests in tests/full.
 import { chmodSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
 
 /** `NODE_OPTIONS` does not accept the option itself. */
 const PRELOAD = `if (process.execArgv.some((option) => option.startsWith("--interrupt-budget=")))
@@ -15,5 +15,5 @@ if (!expect.getState().testPath?.endsWith("/budgets.test.ts")) {
   const file = join(tmpdir(), `late-optimisation-${process.pid}.cjs`);
   writeFileSync(file, PRELOAD);
   chmodSync(file, 0o644);
-  process.env["NODE_OPTIONS"] = `${process.env["NODE_OPTIONS"] ?? ""} --require=${JSON.stringify(file)}`;
+  vi.stubEnv("NODE_OPTIONS", `${process.env["NODE_OPTIONS"] ?? ""} --require=${JSON.stringify(file)}`);
 }

@@ -23,4 +23,7 @@ export async function reservePortRange(): Promise<string> {
   }
 }
 
-process.env["DESTINY_PORT_RANGE"] = await reservePortRange();
+// A worker keeps its range for all its files.
+const worker = globalThis as { portRange?: string };
+worker.portRange ??= await reservePortRange();
+process.env["DESTINY_PORT_RANGE"] = worker.portRange;
