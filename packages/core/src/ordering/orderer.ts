@@ -74,6 +74,8 @@ export interface OrdererSuperior {
    * about primaries, because the delays may be its own (dqbft.md 8).
    */
   readonly behind: boolean;
+  /** Whether work is left for later entries, so that each entry takes long at every replica. */
+  hasBacklog?(): boolean;
   /**
    * Forwards a client's waiting requests to the client's coordinator, which may not have received them.
    * Called when half of the timeout has passed (dqbft.md 8). Returns false if no request is waiting, in which

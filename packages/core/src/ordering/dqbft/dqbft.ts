@@ -275,7 +275,7 @@ class Dqbft implements Orderer {
     const areLinksBusy =
       transit?.isCrowded || transit?.isQueueing || transit?.mayBeSending(this.#state.instances.order.primary);
     if (detector.isOrderWindowFull || superior.behind || areLinksBusy) orderPace.reset();
-    else orderPace.onTimer();
+    else orderPace.onTimer(superior.hasBacklog?.());
   }
 
   #onAssignRequest(request: AssignRequest): void {

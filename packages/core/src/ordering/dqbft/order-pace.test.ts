@@ -8,6 +8,7 @@ const LONG = 10_000_000;
 /** A backup's `OrderPace` with a timer, and a count of its complaints. */
 class Backup {
   complaints = 0;
+  hasBacklog = false;
   #timer: number | null = null;
   readonly transit = { retryDelay: 0 } as Transit;
   readonly pace = new OrderPace({
@@ -42,7 +43,7 @@ class Backup {
     for (let left = micros; this.#timer !== null && this.#timer <= left; ) {
       left -= this.#timer;
       this.#timer = null;
-      this.pace.onTimer();
+      this.pace.onTimer(this.hasBacklog);
     }
   }
 }
@@ -61,6 +62,15 @@ test("a backup does not complain if the D-instances are slow too", () => {
   const backup = new Backup();
   backup.samples(100, LONG, LONG);
   expect(backup.complaints).toBe(0);
+});
+
+test("while execution has a backlog, a backup accepts waits of 0.4 s and complains about waits of 1 s", () => {
+  const backup = new Backup();
+  backup.hasBacklog = true;
+  backup.samples(100, 0, 400_000);
+  expect(backup.complaints).toBe(0);
+  backup.samples(20, 0, 1_000_000);
+  expect(backup.complaints).toBeGreaterThan(0);
 });
 
 test("a backup allows the next O-primary twice the time", () => {

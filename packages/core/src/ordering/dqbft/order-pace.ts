@@ -20,6 +20,8 @@ const SAMPLES_MIN = 3;
 /** After this many consecutive punctual samples, one doubling of the period is undone. */
 const SAMPLES_TO_FORGIVE = 1024;
 const DOUBLINGS_MAX = 6;
+/** While execution has a backlog, this many periods count as one, because each entry may take several. */
+const BACKLOG_PERIODS = 8;
 
 export interface OrderPaceOptions {
   /** The outlet for effects: asks the driver to set and cancel timers. */
@@ -50,6 +52,7 @@ export class OrderPace {
    */
   #periods = 0;
   #periodsInSeries = 0;
+  #uncountedPeriods = 0;
   #punctualSamples = 0;
   /**
    * Each view change after a complaint doubles the period, so that a cluster in which every O-primary is slow
@@ -71,6 +74,7 @@ export class OrderPace {
     this.#instance = instance;
     this.#seq = seq;
     this.#periods = 0;
+    this.#uncountedPeriods = 0;
     port.setTimer(timer, Math.ceil(parameters.pullDelay / DECISIONS_PER_PULL));
   }
 
@@ -118,10 +122,13 @@ export class OrderPace {
   }
 
   /** Counts one period in which the sampled slot was not ordered, and complains after too many. */
-  onTimer(): void {
+  onTimer(hasBacklog = false): void {
     if (this.#sampleStage !== "ordering") return this.reset();
 
     const { port, timer, parameters, complain } = this.#options;
+    this.#uncountedPeriods = hasBacklog ? (this.#uncountedPeriods + 1) % BACKLOG_PERIODS : 0;
+    if (this.#uncountedPeriods > 0) return port.setTimer(timer, this.#periodLength);
+
     const perSample = Math.ceil(parameters.suspicionDelay / 2 / this.#periodLength / SAMPLES_MIN);
     this.#punctualSamples = 0;
     this.#periods += 1;

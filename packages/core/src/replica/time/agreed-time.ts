@@ -145,6 +145,12 @@ export class AgreedTime implements DirectPart {
     return typeof this.turns?.deleter === "string";
   }
 
+  /** Whether a limit of work has left steps, due commands or requests for later entries. */
+  get hasBacklog(): boolean {
+    const hasWaiting = this.turns !== undefined && this.turns.waiting.size > 0;
+    return hasWaiting || this.isDeleting || this.hasDueCommand || this.hasBackgroundWork;
+  }
+
   get hasDueCommand(): boolean {
     return this.#nextDueTime <= this.serviceTime;
   }
