@@ -71,7 +71,10 @@ export class UnlistedError extends ConnectError {
   }
 }
 
-/** f + 1 replicas refuse the client's key while a request has no reply. The request may have executed before the key was removed. */
+/**
+ * f + 1 replicas refuse the client's key while a request has no reply. The request may have executed before
+ * the key was removed.
+ */
 export class RemovedError extends DeadlineError {
   constructor() {
     super(

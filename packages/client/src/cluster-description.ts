@@ -55,7 +55,10 @@ export interface ClusterDescription {
   readonly faults: FaultModel;
   /** The scheme and keys with which replies are verified. */
   readonly replyScheme: ReplyScheme;
-  /** The keys that certify checkpoints in a protocol without trusted subsystems. Other protocols use `replyScheme` for that. */
+  /**
+   * The keys that certify checkpoints in a protocol without trusted subsystems. Other protocols use
+   * `replyScheme` for that.
+   */
   readonly checkpointScheme?: SchemeKeys | undefined;
   /** Number of a client's latest requests for which every replica keeps the reply. */
   readonly pipeline: number;

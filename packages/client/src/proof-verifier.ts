@@ -44,7 +44,9 @@ export class ProofVerifier {
   readonly #scheme: CertificateScheme;
   readonly #preamble: Preamble;
   readonly #provenStatements = new BoundedMap<string, Uint8Array>(PROVEN_STATEMENTS_MAX);
-  /** The newest call of {@link prove}. The replies of one entry arrive together, and ask the same question. */
+  /**
+   * The newest call of {@link prove}. The replies of one entry arrive together, and ask the same question.
+   */
   #lastProof: AskedProof | null = null;
   readonly #runningChecks = new Map<string, Promise<boolean>>();
 

@@ -114,7 +114,10 @@ export async function fetchEntry(
   throw new UnprovenError(`${address}: ${epochs.trouble ?? reason}`);
 }
 
-/** A replica chooses which checkpoint it shows, and stolen keys of an ended epoch can certify any state for that epoch's slots. */
+/**
+ * A replica chooses which checkpoint it shows, and stolen keys of an ended epoch can certify any state for
+ * that epoch's slots.
+ */
 function checkAge(
   proven: ProvenValue,
   { slotsBefore = 0 }: ClusterDescription,

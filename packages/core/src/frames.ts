@@ -15,8 +15,8 @@ const served: MessageKind[] = [];
 const states: MessageKind[] = [];
 
 /**
- * All message types, indexed by kind. The table is an array because it is consulted for every message. It grows when a user's
- * protocol is loaded, so nothing may be derived from it while modules load.
+ * All message types, indexed by kind. The table is an array because it is consulted for every message. It
+ * grows when a user's protocol is loaded, so nothing may be derived from it while modules load.
  */
 export const MESSAGES: readonly (MessageEntry | undefined)[] = entries;
 
@@ -31,7 +31,9 @@ export const SERVED_PROOF_KINDS: readonly MessageKind[] = served.filter(
   (kind) => MESSAGES[kind]?.log === "proof",
 );
 
-/** Kinds of which the log keeps one record per instance, under sequence number 0, whatever the watermark is. */
+/**
+ * Kinds of which the log keeps one record per instance, under sequence number 0, whatever the watermark is.
+ */
 export const STATE_KINDS: readonly MessageKind[] = states;
 
 /** The kinds of all messages whose table entry satisfies `applies`, in ascending order. */

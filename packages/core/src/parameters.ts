@@ -20,8 +20,9 @@ export interface Parameters {
   /** Checkpoint period, in slots of the global order: `K`. At most half of `orderWindow`. */
   readonly checkpointPeriod: number;
   /**
-   * A checkpoint comes before the end of the period once batches of this total size have executed since the last checkpoint. A command
-   * counts as at least 512 bytes, and a background step as 4 MiB. If absent, only slots count.
+   * A checkpoint comes before the end of the period once batches of this total size have executed since the
+   * last checkpoint. A command counts as at least 512 bytes, and a background step as 4 MiB. If absent, only
+   * slots count.
    */
   readonly checkpointBytes?: number | undefined;
   /** The maximum number of entries in one value of the O-instance (`B_O` of dqbft.md). */
@@ -90,18 +91,28 @@ export interface Parameters {
   readonly slowReplicas: number;
   /**
    * First slot of the global order whose checkpoint uses the state tree, where the cost of a checkpoint
-   * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it until `destiny upgrade`.
+   * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it
+   * until `destiny upgrade`.
    */
   readonly treeFrom?: SequenceNumber | undefined;
   /** Number of the newest events that are kept; 5,000,000 if absent. Up to an eighth more are stored. */
   readonly eventsKept?: number | undefined;
   /** Size of the newest events that are kept; 1 GiB if absent. Up to an eighth more is stored. */
   readonly eventBytesKept?: number | undefined;
-  /** The size beyond which no command may grow the service's state; unlimited if absent. Needs feature level 5, as shares do. */
+  /**
+   * The size beyond which no command may grow the service's state; unlimited if absent. Needs feature level
+   * 5, as shares do.
+   */
   readonly quotaBytes?: number | undefined;
-  /** The size above which the store compacts etcd's history. If absent: 1 GiB, and at most half of the room that the data leave in the quota and on the disks. */
+  /**
+   * The size above which the store compacts etcd's history. If absent: 1 GiB, and at most half of the room
+   * that the data leave in the quota and on the disks.
+   */
   readonly historyBytesKept?: number | undefined;
-  /** The share of each identity that `shares` does not name: the most that the entries which it created or enlarged last may take. Unlimited if absent. */
+  /**
+   * The share of each identity that `shares` does not name: the most that the entries which it created or
+   * enlarged last may take. Unlimited if absent.
+   */
   readonly shareBytes?: number | undefined;
   /** The shares of single identities in bytes, by their ids. */
   readonly shares?: Readonly<Record<string, number>> | undefined;
@@ -110,11 +121,14 @@ export interface Parameters {
    * time lags by at most this much.
    */
   readonly clockTolerance?: Micros | undefined;
-  /** The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0 wrote no level. */
+  /**
+   * The feature level, which says which changes to results, digests and messages apply. Versions before 0.3.0
+   * wrote no level.
+   */
   readonly featureLevel?: number | undefined;
   /**
-   * How clients are answered: by one reply with a proof, or by f + 1 equal replies. New clusters get `proven`. If absent, clients are
-   * answered as in the protocol's paper.
+   * How clients are answered: by one reply with a proof, or by f + 1 equal replies. New clusters get
+   * `proven`. If absent, clients are answered as in the protocol's paper.
    */
   readonly replies?: "proven" | "plain" | undefined;
 }
@@ -136,7 +150,9 @@ export const DEFAULT_RETENTION = { eventsKept: 5_000_000, eventBytesKept: 1_073_
 /** The default of `clockTolerance`. Results depend on this value, so it must not change. */
 export const CLOCK_TOLERANCE: Micros = 1_000_000;
 
-/** Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB. */
+/**
+ * Memory that the windows of all instances may fill, if every slot held a batch of the usual size: 512 MiB.
+ */
 const WINDOW_BYTES_MAX = 536_870_912;
 /** Number of recent values of each counter for which a trusted subsystem can issue a certificate again. */
 const REISSUED_MAX = 512;
@@ -149,14 +165,21 @@ const WINDOW_MIN = 16;
 const WINDOW_MAX = 256;
 const BATCH_BYTES = 524_288;
 
-/** Larger clusters keep the short checkpoint period, because a view change signs every slot since the last stable checkpoint again. */
+/**
+ * Larger clusters keep the short checkpoint period, because a view change signs every slot since the last
+ * stable checkpoint again.
+ */
 const LONG_PERIOD_REPLICAS_MAX = 7;
-/** The default of `checkpointBytes`, 32 MiB, is what the short checkpoint period holds if each slot is one full batch. */
+/**
+ * The default of `checkpointBytes`, 32 MiB, is what the short checkpoint period holds if each slot is one
+ * full batch.
+ */
 const CHECKPOINT_BYTES = 33_554_432;
 
 /**
- * The parameters of a new cluster of `n` real replicas; `chosen` win. A small cluster gets the longest checkpoint period that trusted
- * subsystems allow, and earlier checkpoints under load, unless `chosen` has a window or a period.
+ * The parameters of a new cluster of `n` real replicas; `chosen` win. A small cluster gets the longest
+ * checkpoint period that trusted subsystems allow, and earlier checkpoints under load, unless `chosen` has a
+ * window or a period.
  */
 export function newClusterParameters(n: number, chosen: Partial<Parameters> = {}): Parameters {
   const parameters = { ...defaultParameters(n), ...chosen };

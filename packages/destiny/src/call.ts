@@ -20,7 +20,10 @@ export interface Answer<T> {
 // biome-ignore lint/suspicious/noExplicitAny: what a promise rejects with has this type in every other promise.
 type Reason = any;
 
-/** A call under way: a promise of its value, and of the proof for whoever asks. Every answer was verified before it arrives here. */
+/**
+ * A call under way: a promise of its value, and of the proof for whoever asks. Every answer was verified
+ * before it arrives here.
+ */
 export class Call<T> implements Promise<T> {
   readonly [Symbol.toStringTag] = "Call";
   readonly #answer: Promise<Answer<T>>;
@@ -37,15 +40,17 @@ export class Call<T> implements Promise<T> {
     return { value: answer.value, proof: await answer.prove() };
   }
 
-  /** The value together with `seq`, the slot of the global order in which the call executed. Needs no proof. */
+  /**
+   * The value together with `seq`, the slot of the global order in which the call executed. Needs no proof.
+   */
   async withSlot(): Promise<{ readonly value: T; readonly seq: number }> {
     const { value, seq } = await this.#answer;
     return { value, seq };
   }
 
   /**
-   * The receipt of this call, also if the service refuses the call: plain data that `verifyReceipt` checks. Call this before any `await`,
-   * as a call that has been sent cannot get a receipt.
+   * The receipt of this call, also if the service refuses the call: plain data that `verifyReceipt` checks.
+   * Call this before any `await`, as a call that has been sent cannot get a receipt.
    */
   withReceipt(): Promise<Receipt> {
     return this.#order.receipt(this.#answer);

@@ -12,12 +12,14 @@ const FILE = "client.json";
 const ADDRESS = /^[\w.-]+:\d+$/;
 
 /**
- * Which cluster: the path or URL of its `client.json`, its folder, or what that file holds. If absent, what the environment
- * variable DESTINY_CONNECT or DESTINY_DIR names.
+ * Which cluster: the path or URL of its `client.json`, its folder, or what that file holds. If absent, what
+ * the environment variable DESTINY_CONNECT or DESTINY_DIR names.
  */
 export type ClusterSource = string | URL | object;
 
-/** The description that a source leads to. Throws a {@link DestinyError} that says what is wrong with which. */
+/**
+ * The description that a source leads to. Throws a {@link DestinyError} that says what is wrong with which.
+ */
 export async function describeCluster(
   source: ClusterSource = fromEnvironment(),
 ): Promise<ClusterDescription> {

@@ -11,8 +11,8 @@ import { openReceipt, type ReceiptOptions } from "./receipt.ts";
 /** What `connect` may be told. All have defaults. */
 export interface ConnectOptions extends CommonOptions {
   /**
-   * The client's key: a file as `destiny init` writes it (`client.key`), or the 32 bytes of an Ed25519 seed. Processes may
-   * share a key. Without it, the client makes one of its own, for clusters that admit anyone.
+   * The client's key: a file as `destiny init` writes it (`client.key`), or the 32 bytes of an Ed25519 seed.
+   * Processes may share a key. Without it, the client makes one of its own, for clusters that admit anyone.
    */
   readonly key?: string | URL | Uint8Array;
 }
@@ -26,16 +26,18 @@ export async function connect(source?: ClusterSource, options: ConnectOptions = 
 }
 
 /**
- * Whether a proof holds, offline: nobody need be trusted, and no replica is asked. Accepts the proof of `withProof()`, the output of
- * `destiny get --proof`, the result of `replyToJson`, and `{ key, value, entryProof }` with the body of `GET /proof/KEY`.
+ * Whether a proof holds, offline: nobody need be trusted, and no replica is asked. Accepts the proof of
+ * `withProof()`, the output of `destiny get --proof`, the result of `replyToJson`, and
+ * `{ key, value, entryProof }` with the body of `GET /proof/KEY`.
  */
 export async function verifyProof(proof: AnyProof, source?: ClusterSource): Promise<boolean> {
   return proofHolds(proof, await describeCluster(source));
 }
 
 /**
- * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with a `DestinyError` of the
- * code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of another cluster.
+ * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with
+ * a `DestinyError` of the code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of
+ * another cluster.
  */
 export async function verifyReceipt(
   receipt: unknown,

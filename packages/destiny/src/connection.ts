@@ -25,9 +25,10 @@ const bytes: Reading<Uint8Array | undefined> = { encoding: "bytes", decode: deco
 const text: Reading<string | undefined> = { encoding: "text", decode: decodeText };
 
 /**
- * A connection to a cluster: the built-in key-value store, and the way to services of one's own, `service(connection)`. Calls
- * execute once and in the order in which they were made; many at once travel together. Every answer is verified. Whatever
- * goes wrong on the way is tried again until the call's time is up.
+ * A connection to a cluster: the built-in key-value store, and the way to services of one's own,
+ * `service(connection)`. Calls execute once and in the order in which they were made; many at once travel
+ * together. Every answer is verified. Whatever goes wrong on the way is tried again until the call's time is
+ * up.
  */
 export class Connection extends Store {
   readonly #transport: Transport;
@@ -50,7 +51,10 @@ export class Connection extends Store {
     return this.#write(() => encodePutCommand(key, bytesOf(value)), options);
   }
 
-  /** A key's value as text, undefined if it has none. It is as new as the call: all that was answered before is in it. */
+  /**
+   * A key's value as text, undefined if it has none. It is as new as the call: all that was answered before
+   * is in it.
+   */
   get(key: string, options?: CallOptions): Call<string | undefined> {
     return this.execute(() => get(key), text, options);
   }
@@ -66,10 +70,10 @@ export class Connection extends Store {
   }
 
   /**
-   * The events that the service's commands have emitted, and then each new one: in order, verified, with no gap and none twice. The stream
-   * waits while the cluster cannot be reached. It ends on `break`, by its signal, and when the connection closes. It throws
-   * `OTHER_VERSION` at an event of a version that the definition cannot read. Pass null to read the
-   * events of whichever service the cluster runs.
+   * The events that the service's commands have emitted, and then each new one: in order, verified, with no
+   * gap and none twice. The stream waits while the cluster cannot be reached. It ends on `break`, by its
+   * signal, and when the connection closes. It throws `OTHER_VERSION` at an event of a version that the
+   * definition cannot read. Pass null to read the events of whichever service the cluster runs.
    */
   events<Events = Readonly<Record<string, unknown>>>(
     service: { readonly name: string; readonly eventTypes?: Events } | null,

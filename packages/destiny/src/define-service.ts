@@ -36,14 +36,19 @@ import type { CallOptions, Operation } from "./transport.ts";
 /** What was passed to a call: nothing, or one argument. */
 type Arguments = readonly unknown[];
 
-/** The functions of a service as a client calls them: without the state and the context, and with a promise of what they return. */
+/**
+ * The functions of a service as a client calls them: without the state and the context, and with a promise of
+ * what they return.
+ */
 export type Calls<Functions> = {
   readonly [Name in keyof Functions & string]: (
     ...args: ArgumentsOf<Functions[Name]>
   ) => Call<Answer<Functions[Name]>>;
 };
 
-/** A service: replicas run it, and clients call it through a connection, `await ledger(db).transfer({ … })`. */
+/**
+ * A service: replicas run it, and clients call it through a connection, `await ledger(db).transfer({ … })`.
+ */
 export type Service<Commands, Queries, Events = AnyEvents, State = unknown> = DefinedService<
   Commands,
   Queries,
@@ -53,11 +58,12 @@ export type Service<Commands, Queries, Events = AnyEvents, State = unknown> = De
   ((connection: Pick<Connection, "execute">, options?: CallOptions) => Calls<Commands> & Calls<Queries>);
 
 /**
- * Makes a replicated service of functions over a state. State, arguments and results are plain data, as JSON has it. Commands
- * change the state in place; one that throws changes nothing. Queries only read. Every replica executes them and must come to
- * the same result, so they are synchronous and do no input or output. The third parameter has the caller and the agreed time.
- * Inside them `Date.now()` and `Math.random()` give agreed values, while other clocks and random sources, timers and the locale throw.
- * An async function is a type error, and a new cluster refuses it. A state that may outgrow memory is defined by `collections`.
+ * Makes a replicated service of functions over a state. State, arguments and results are plain data, as JSON
+ * has it. Commands change the state in place; one that throws changes nothing. Queries only read. Every
+ * replica executes them and must come to the same result, so they are synchronous and do no input or output.
+ * The third parameter has the caller and the agreed time. Inside them `Date.now()` and `Math.random()` give
+ * agreed values, while other clocks and random sources, timers and the locale throw. An async function is a
+ * type error, and a new cluster refuses it. A state that may outgrow memory is defined by `collections`.
  */
 export function defineService<
   Kinds extends CollectionKinds,
@@ -123,7 +129,10 @@ function callableService(
 /** The definition of each service, for {@link revertTo}. */
 const definitions = new WeakMap<object, AnyDefinition>();
 
-/** The version that {@link revertTo} makes. `convert` or `convertEach` turns the data of `previous` back, if the earlier rules cannot read that data. */
+/**
+ * The version that {@link revertTo} makes. `convert` or `convertEach` turns the data of `previous` back, if
+ * the earlier rules cannot read that data.
+ */
 interface Reversion<Old, State, Before = unknown, Own extends Signatures = Signatures>
   extends Compatibility<Before, Own> {
   readonly version: string | number;
@@ -149,9 +158,9 @@ const REVERSION_NAMES: OptionNames<Reversion<never, never>> = {
 };
 
 /**
- * Makes a further version with the commands and queries of an earlier one, to which a cluster is upgraded after a bad release:
- * `revertTo(v1, { version: "3", previous: v2 })`. The new version keeps the collections that only `previous` has, and takes the
- * calls and events of the earlier version unchanged.
+ * Makes a further version with the commands and queries of an earlier one, to which a cluster is upgraded
+ * after a bad release: `revertTo(v1, { version: "3", previous: v2 })`. The new version keeps the collections
+ * that only `previous` has, and takes the calls and events of the earlier version unchanged.
  */
 export function revertTo<Commands, Queries, Events, State, Old, Before = unknown>(
   earlier: Service<Commands, Queries, Events, State>,

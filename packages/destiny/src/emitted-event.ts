@@ -9,14 +9,17 @@ export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
     readonly data: Events[Type];
     /** Names this event. Store it with the event's effects, and pass it as `after` to continue. */
     readonly cursor: string;
-    /** The version of the service that has emitted the event; undefined below feature level 4. Not enumerable, so JSON leaves it out. */
+    /**
+     * The version of the service that has emitted the event; undefined below feature level 4. Not enumerable,
+     * so JSON leaves it out.
+     */
     readonly version?: string | undefined;
   };
 }[keyof Events & string];
 
 /**
- * An event as a definition's version has it. `version` is the version that has emitted the event, if that is known. Throws a
- * {@link DestinyError} if the definition does not say how to read the event.
+ * An event as a definition's version has it. `version` is the version that has emitted the event, if that is
+ * known. Throws a {@link DestinyError} if the definition does not say how to read the event.
  */
 export function inVersionOf(
   contract: Contract,

@@ -25,7 +25,9 @@ import { ReadRefusal } from "@destiny/core/wire/client-reads";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/reply";
 
-/** What went wrong, for programs. A code keeps its meaning from version to version; there may be further ones. */
+/**
+ * What went wrong, for programs. A code keeps its meaning from version to version; there may be further ones.
+ */
 export type ErrorCode =
   /** No cluster was named. */
   | "NO_CLUSTER"
@@ -33,33 +35,56 @@ export type ErrorCode =
   | "BAD_CONFIGURATION"
   /** No replica, or no gateway, could be reached. */
   | "UNREACHABLE"
-  /** No verified reply came in time. {@link DestinyError.mayHaveExecuted} says whether to look before trying again. */
+  /**
+   * No verified reply came in time. {@link DestinyError.mayHaveExecuted} says whether to look before trying
+   * again.
+   */
   | "TIMEOUT"
   /** The cluster does not admit this key: the key is not on the list of clients, or was removed. */
   | "NOT_ADMITTED"
   /** The cluster refuses the request for another reason, which the message gives. */
   | "REFUSED"
-  /** A key, a value or a command is above its limit, or the argument is no plain data or does not fit its schema. */
+  /**
+   * A key, a value or a command is above its limit, or the argument is no plain data or does not fit its
+   * schema.
+   */
   | "BAD_ARGUMENT"
   /** Another process uses the same key, in a cluster below feature level 5. */
   | "KEY_IN_USE"
-  /** Too many calls are waiting for this one to be served in time. It has not executed: repeat it after `retryAfterMillis`. */
+  /**
+   * Too many calls are waiting for this one to be served in time. It has not executed: repeat it after
+   * `retryAfterMillis`.
+   */
   | "OVERLOADED"
   /** The connection was closed. */
   | "CLOSED"
-  /** The service's own function threw or refused, and the state is as before the call; `refusal` has the code and data of a refusal. Or its result is too large, and `mayHaveExecuted` is set. */
+  /**
+   * The service's own function threw or refused, and the state is as before the call; `refusal` has the code
+   * and data of a refusal. Or its result is too large, and `mayHaveExecuted` is set.
+   */
   | "SERVICE_FAILED"
-  /** The cluster's service has no such command or query: it runs another service, or another version of it. */
+  /**
+   * The cluster's service has no such command or query: it runs another service, or another version of it.
+   */
   | "UNKNOWN_OPERATION"
-  /** The call, event or receipt belongs to another version of the service. `versions` names both versions. Nothing has changed. */
+  /**
+   * The call, event or receipt belongs to another version of the service. `versions` names both versions.
+   * Nothing has changed.
+   */
   | "OTHER_VERSION"
-  /** The store's access rules do not let this client do that, or the lease is another client's. Nothing has changed. */
+  /**
+   * The store's access rules do not let this client do that, or the lease is another client's. Nothing has
+   * changed.
+   */
   | "ACCESS_DENIED"
   /** The lease has expired, was revoked, or was never granted. Nothing has changed. */
   | "LEASE_NOT_FOUND"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "LIMIT_EXCEEDED"
-  /** The write would exceed the state's quota or this client's share, or the disks are nearly full. Nothing has changed. Reads and deletes still work. */
+  /**
+   * The write would exceed the state's quota or this client's share, or the disks are nearly full. Nothing
+   * has changed. Reads and deletes still work.
+   */
   | "QUOTA_EXCEEDED"
   /** The reason of a lock's signal: the lock was released or lost, or its lease was not renewed in time. */
   | "LOCK_LOST"
@@ -71,11 +96,16 @@ export type ErrorCode =
   | "UNSUPPORTED"
   /** The value is not text: read it with `getBytes`. */
   | "NOT_TEXT"
-  /** `withReceipt()` came after the call was sent, or the cluster cannot issue a receipt. The message says whether the call has executed. */
+  /**
+   * `withReceipt()` came after the call was sent, or the cluster cannot issue a receipt. The message says
+   * whether the call has executed.
+   */
   | "NO_RECEIPT"
   /** `verifyReceipt` was given a changed receipt, a receipt of another cluster, or no receipt. */
   | "BAD_RECEIPT"
-  /** The reply has no proof, as in a cluster with plain replies. After `withProof()` the command has executed. */
+  /**
+   * The reply has no proof, as in a cluster with plain replies. After `withProof()` the command has executed.
+   */
   | "NO_PROOF";
 
 /** The further members of a {@link DestinyError}. */
@@ -96,7 +126,10 @@ export class DestinyError extends Error {
   declare readonly versions?: VersionMismatch;
   /** The cursor of the event that a reader cannot read. */
   declare readonly cursor?: string;
-  /** After this time the calls that wait now will have been served. Set if the client has refused the call as `OVERLOADED`. */
+  /**
+   * After this time the calls that wait now will have been served. Set if the client has refused the call as
+   * `OVERLOADED`.
+   */
   declare readonly retryAfterMillis?: number;
 
   constructor(
@@ -116,7 +149,10 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
   return error instanceof DestinyError && codes.includes(error.code);
 }
 
-/** An error of the layers below as users see it; what is none of theirs, as the reason of an AbortSignal, stays as it is. */
+/**
+ * An error of the layers below as users see it; what is none of theirs, as the reason of an AbortSignal,
+ * stays as it is.
+ */
 export function toDestinyError(error: unknown): unknown {
   const detailed = error instanceof OperationFailedError ? readDetails(error) : undefined;
   if (detailed !== undefined) return detailed;
@@ -136,7 +172,10 @@ function readDetails(cause: OperationFailedError): DestinyError | undefined {
   return ofStore === null ? undefined : new DestinyError(ofStore.code, ofStore.reason, { cause });
 }
 
-/** The error of a call whose command has executed. Only a failure that the replicas report as such leaves the state unchanged. */
+/**
+ * The error of a call whose command has executed. Only a failure that the replicas report as such leaves the
+ * state unchanged.
+ */
 export function toErrorAfterReply(error: unknown): unknown {
   if (error instanceof OperationFailedError) return toDestinyError(error);
   if (!(error instanceof DecodeError)) return withMayHaveExecuted(toDestinyError(error));
@@ -175,7 +214,10 @@ function describeFailed({ code }: OperationFailedError): Described {
     : ["SERVICE_FAILED", "", code !== OutcomeCode.ServiceFailed];
 }
 
-/** `Malformed`, `NotAdmitted` and `TooManyClients` hold for the whole epoch. After any other refusal the request might still execute. */
+/**
+ * `Malformed`, `NotAdmitted` and `TooManyClients` hold for the whole epoch. After any other refusal the
+ * request might still execute.
+ */
 function describeRefused({ code }: Pick<RefusedError, "code">): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
   if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", code !== RefusalCode.TooManyClients];

@@ -272,7 +272,9 @@ test("a key that loses its permission gets nothing from the pages of another key
   expect(revoked).toMatchObject({ numbers: [], end: { code: "ACCESS_DENIED" } });
 });
 
-/** Streams of two keys. The first stream fetches the pages that both share. `rules` admits one of the keys. */
+/**
+ * Streams of two keys. The first stream fetches the pages that both share. `rules` admits one of the keys.
+ */
 async function followTwice(cluster: ScriptedEvents, admitted: 0 | 1) {
   // The scripted replicas sign with a model scheme, for which a reader has a verifier only in its first epoch.
   const { of } = EpochVerifiers.prototype;

@@ -12,11 +12,17 @@ import type { EventAccess, Transport } from "./transport.ts";
 
 /** Options of `db.events`. */
 export interface EventOptions {
-  /** The cursor of the last event that the caller has handled. If undefined or null, the stream begins with the oldest event that is kept. */
+  /**
+   * The cursor of the last event that the caller has handled. If undefined or null, the stream begins with
+   * the oldest event that is kept.
+   */
   readonly after?: string | null | undefined;
   /** Ends the stream, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** The version that events without a version are taken to have. Clusters below feature level 4 emit such events. */
+  /**
+   * The version that events without a version are taken to have. Clusters below feature level 4 emit such
+   * events.
+   */
   readonly unversioned?: string | number | undefined;
 }
 
@@ -32,10 +38,16 @@ interface Decoded {
 
 /** Streams share the events of a page, so each event is decoded once. */
 const decoded = new WeakMap<NumberedEvent, Decoded>();
-/** Streams that share a page take turns event by event, so most of them need the event that was presented last. */
+/**
+ * Streams that share a page take turns event by event, so most of them need the event that was presented
+ * last.
+ */
 let last: Decoded | undefined;
 
-/** The events of the service with this name, or with null of whichever service runs. Throws a {@link DestinyError} for invalid arguments. */
+/**
+ * The events of the service with this name, or with null of whichever service runs. Throws a
+ * {@link DestinyError} for invalid arguments.
+ */
 export function serviceEvents(
   transport: Transport,
   service: { readonly name: string; readonly contract?: Contract | undefined } | null,
@@ -121,7 +133,10 @@ function decode(event: NumberedEvent, log: EventAccess): Decoded {
   return read;
 }
 
-/** Examines a value once, so that each of many deep copies is cheap. `decodeJson` has refused the key `__proto__`. */
+/**
+ * Examines a value once, so that each of many deep copies is cheap. `decodeJson` has refused the key
+ * `__proto__`.
+ */
 function copierOf(value: Json): () => Json {
   if (typeof value !== "object" || value === null) return () => value;
   const nested = Object.entries(value)

@@ -2,7 +2,9 @@ import { expect, test } from "vitest";
 import { type Context, defineService } from "./index.ts";
 import { testService } from "./testing.ts";
 
-/** Runs an expression in a command. The source is text, because the types of Node 20 lack the newer built-ins. */
+/**
+ * Runs an expression in a command. The source is text, because the types of Node 20 lack the newer built-ins.
+ */
 function evaluate(source: string): Promise<unknown> {
   const compiled = new Function("context", `return ${source}`) as (context: Context) => unknown;
   const service = defineService({

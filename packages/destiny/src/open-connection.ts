@@ -84,7 +84,9 @@ export async function openConnection(
   }
 }
 
-/** Throws a {@link DestinyError} for an option of `connect` that `known` lacks, or that has the wrong type. */
+/**
+ * Throws a {@link DestinyError} for an option of `connect` that `known` lacks, or that has the wrong type.
+ */
 export function checkConnectOptions<Options extends CommonOptions>(
   options: Options | undefined,
   known: OptionNames<Options>,

@@ -81,7 +81,10 @@ async function tooLate(answer: Promise<unknown>): Promise<DestinyError> {
 
 /** Options of `verifyReceipt`. */
 export interface ReceiptOptions {
-  /** The definition by which the caller reads the receipt. A receipt of a version whose call differs is refused with `OTHER_VERSION`. */
+  /**
+   * The definition by which the caller reads the receipt. A receipt of a version whose call differs is
+   * refused with `OTHER_VERSION`.
+   */
   readonly service?: ServiceVersion | undefined;
 }
 

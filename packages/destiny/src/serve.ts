@@ -4,8 +4,8 @@ import type { Service as RawService } from "@destiny/core/service/service";
 export type Servable = { create(): RawService } | RawService;
 
 /**
- * Makes this program one replica of a cluster: `destiny up --program FILE` and `destiny start --program FILE` run it with what it
- * must know. A file that exports a service does not need it. Never returns.
+ * Makes this program one replica of a cluster: `destiny up --program FILE` and `destiny start --program FILE`
+ * run it with what it must know. A file that exports a service does not need it. Never returns.
  */
 export async function serve(service: Servable): Promise<never> {
   // Replicas need native code and much else: programs that are only clients never load it.

@@ -19,9 +19,9 @@ import type { Transport } from "./transport.ts";
 export { type ClusterOptions, type TestCluster, testId };
 
 /**
- * Starts a cluster of real processes on free ports of this machine, in a temporary folder, and connects a client. End it with `stop` or
- * `await using`. If this process dies first, the replicas end and the folder is deleted. Rejects with a `DestinyError` for a wrong
- * option, program or founding data.
+ * Starts a cluster of real processes on free ports of this machine, in a temporary folder, and connects a
+ * client. End it with `stop` or `await using`. If this process dies first, the replicas end and the folder is
+ * deleted. Rejects with a `DestinyError` for a wrong option, program or founding data.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   // Tests that use only `testService` do not load the operator's tools.
@@ -40,7 +40,10 @@ export type { CollectionProgress };
 
 /** Options of {@link TestedService.upgrade}. */
 export interface UpgradeOptions {
-  /** How many background steps run before `upgrade` returns; all if absent. With 0, entries are unconverted and new indexes refuse lookups. */
+  /**
+   * How many background steps run before `upgrade` returns; all if absent. With 0, entries are unconverted
+   * and new indexes refuse lookups.
+   */
   readonly steps?: number | undefined;
 }
 
@@ -55,7 +58,10 @@ export interface ScheduledRun {
   readonly command: string;
   /** The time for which the command was scheduled. */
   readonly at: number;
-  /** Why the command failed; absent if it returned. A failed command has changed nothing, and runs again only if it has met an unfinished index or conversion. */
+  /**
+   * Why the command failed; absent if it returned. A failed command has changed nothing, and runs again only
+   * if it has met an unfinished index or conversion.
+   */
   readonly error?: DestinyError;
 }
 
@@ -63,18 +69,25 @@ export interface ScheduledRun {
 export interface TestedService<Commands, Queries, Events = AnyEvents> {
   /** The calls of a client, as `service(db)` gives them. `context.caller` is `key`, which may be any name. */
   as(key: string): Calls<Commands> & Calls<Queries>;
-  /** Moves the clock forward, runs each scheduled command that is due at its own time, and returns those commands in order. */
+  /**
+   * Moves the clock forward, runs each scheduled command that is due at its own time, and returns those
+   * commands in order.
+   */
   advance(millis: number): ScheduledRun[];
   /**
-   * Does what `destiny upgrade` does: converts the data, and returns the service in the later version, with the same clock, events and
-   * scheduled commands. Calls through this object are then calls of an old client. If the conversion fails, or a scheduled command could not run, throws and changes nothing.
-   * Single entries for which `convertEach` or a new index fails do not stop the upgrade, and are listed in `conversions`.
+   * Does what `destiny upgrade` does: converts the data, and returns the service in the later version, with
+   * the same clock, events and scheduled commands. Calls through this object are then calls of an old client.
+   * If the conversion fails, or a scheduled command could not run, throws and changes nothing. Single entries
+   * for which `convertEach` or a new index fails do not stop the upgrade, and are listed in `conversions`.
    */
   upgrade<NextCommands, NextQueries, NextEvents>(
     next: Service<NextCommands, NextQueries, NextEvents>,
     options?: UpgradeOptions,
   ): TestedService<NextCommands, NextQueries, NextEvents>;
-  /** Runs `count` background steps, or all that are left. A step converts up to 1,000 entries, or fewer with indexes. */
+  /**
+   * Runs `count` background steps, or all that are left. A step converts up to 1,000 entries, or fewer with
+   * indexes.
+   */
   runSteps(count?: number): void;
   /** The collections whose conversions or indexes are unfinished, as `destiny status --json` lists them. */
   readonly conversions: CollectionProgress[];
@@ -88,10 +101,10 @@ const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true };
 const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { steps: true };
 
 /**
- * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors that a client would get,
- * whose `cause` is what the service threw.
- * Built-in functions such as `Date.now` are replaced only while a function of the service runs. Throws a `DestinyError` if a replica
- * would not start with the service or the founding data.
+ * Runs a service in this process, under the rules of a replica of a new cluster. Calls reject with the errors
+ * that a client would get, whose `cause` is what the service threw. Built-in functions such as `Date.now` are
+ * replaced only while a function of the service runs. Throws a `DestinyError` if a replica would not start
+ * with the service or the founding data.
  */
 export function testService<Commands, Queries, Events>(
   service: Service<Commands, Queries, Events>,

@@ -10,9 +10,14 @@ import { type ReceiptIssuer, ReceiptOrder } from "./receipt.ts";
 
 /** Of one call. */
 export interface CallOptions {
-  /** The call settles by then, one way or another. In milliseconds from now; 30,000 unless `connect` was told otherwise. */
+  /**
+   * The call settles by then, one way or another. In milliseconds from now; 30,000 unless `connect` was told
+   * otherwise.
+   */
   readonly timeoutMillis?: number;
-  /** Gives the call up: it rejects with the signal's reason. A command that was sent may execute all the same. */
+  /**
+   * Gives the call up: it rejects with the signal's reason. A command that was sent may execute all the same.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -47,7 +52,10 @@ export interface Transport {
 export interface Reading<T> {
   readonly encoding: Encoding;
   decode(result: Uint8Array): T;
-  /** For a call that may take several operations: runs the call by `attempt`, which prepares and sends one operation. */
+  /**
+   * For a call that may take several operations: runs the call by `attempt`, which prepares and sends one
+   * operation.
+   */
   around?<A>(attempt: (options: CallOptions) => Promise<A>, options: CallOptions): Promise<A>;
 }
 

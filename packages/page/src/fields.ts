@@ -57,8 +57,9 @@ function kindOf({ type }: Schema): FieldKind {
 }
 
 /**
- * The argument as JSON, or the empty text for no argument. `texts` has the content of each field. An empty field is left out, unless
- * the field is a required text. Throws an error that names a field whose content is invalid.
+ * The argument as JSON, or the empty text for no argument. `texts` has the content of each field. An empty
+ * field is left out, unless the field is a required text. Throws an error that names a field whose content is
+ * invalid.
  */
 export function argumentOf(fields: readonly Field[], texts: readonly string[]): string {
   const given = fields

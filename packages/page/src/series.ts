@@ -15,8 +15,9 @@ export const SECONDS = 120;
 const SPAN_MIN = 30;
 
 /**
- * What replicas measured each second, as one cluster. All execute the same commands, so whoever executed the middle number of them
- * is right: one that catches up counts many at once. Each measures the latency of the batches that it coordinates.
+ * What replicas measured each second, as one cluster. All execute the same commands, so whoever executed the
+ * middle number of them is right: one that catches up counts many at once. Each measures the latency of the
+ * batches that it coordinates.
  */
 export function seriesOf(
   replicas: readonly Pick<ReplicaLive, "samples">[],

@@ -22,7 +22,10 @@ const KEY_STORE = "destiny-key";
 /** For the first answer; later ones come every second. */
 const TIMEOUT_MILLIS = 5_000;
 
-/** The secret that `destiny up` prints in the page's address: whoever has it may change things. Null without one. */
+/**
+ * The secret that `destiny up` prints in the page's address: whoever has it may change things. Null without
+ * one.
+ */
 export const key: string | null = takeKey();
 
 /** It leaves the address bar, and stays with this tab. */

@@ -4,7 +4,10 @@ import { fetchLive } from "./server.ts";
 
 const PERIOD_MILLIS = 1_000;
 
-/** The latest report, and since when the server has not answered (in milliseconds since 1970), or null while it does. */
+/**
+ * The latest report, and since when the server has not answered (in milliseconds since 1970), or null while
+ * it does.
+ */
 export interface Live {
   readonly report: LiveReport | null;
   readonly lostSince: number | null;

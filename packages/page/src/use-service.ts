@@ -6,7 +6,10 @@ const RETRY_MILLIS = 1_000;
 /** An upgrade may bring another version or feature level into force while the page is open. */
 const REFRESH_MILLIS = 5_000;
 
-/** The description of the cluster's own service. Null until the server has answered, and if the description is not wanted. */
+/**
+ * The description of the cluster's own service. Null until the server has answered, and if the description is
+ * not wanted.
+ */
 export function useService(isWanted: boolean): ServiceFacts | null {
   const [service, setService] = useState<ServiceFacts | null>(null);
   useEffect(() => {

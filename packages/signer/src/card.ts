@@ -8,7 +8,9 @@ import type { IdentitySigner, ShareKey } from "./cryptography.ts";
 export const SIGNER_CARD_FILE = "signer-card.json";
 const FINGERPRINT_BYTES = 12;
 
-/** The public half of an external signer's keys, and its address. Keys and signatures are in lower-case hex. */
+/**
+ * The public half of an external signer's keys, and its address. Keys and signatures are in lower-case hex.
+ */
 export interface SignerCard {
   readonly format: 1;
   readonly tier: "T2" | "T3";
@@ -20,7 +22,10 @@ export interface SignerCard {
   readonly bootEpoch: number;
   readonly identityKey: string;
   readonly shareKey: string;
-  /** Proof of possession of the share key: that of the scheme for `multisig`, and a signature over {@link cardStatement} for `list`. */
+  /**
+   * Proof of possession of the share key: that of the scheme for `multisig`, and a signature over
+   * {@link cardStatement} for `list`.
+   */
   readonly shareProof: string;
   /** The identity key's signature over {@link cardStatement}. */
   readonly signature: string;
@@ -50,7 +55,10 @@ export function reportDataOf(card: CardFields): Uint8Array {
   return hash("sha512", cardStatement(card), "buffer");
 }
 
-/** 96 bits of the digest of a signer's keys, for people to compare. The genesis has all fields that the digest covers. */
+/**
+ * 96 bits of the digest of a signer's keys, for people to compare. The genesis has all fields that the digest
+ * covers.
+ */
 export function fingerprintOfSigner(
   keys: Pick<SignerCard, "bootEpoch" | "identityKey" | "shareKey">,
 ): string {

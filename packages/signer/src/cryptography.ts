@@ -8,8 +8,8 @@ const PRIVATE_PREFIX: Uint8Array = fromHex("302e020100300506032b657004220420");
 const KEY_BYTES = 32;
 
 /**
- * How shares become a certificate: one BLS threshold signature, one BLS multi-signature with a bitmap, or Ed25519
- * signatures side by side.
+ * How shares become a certificate: one BLS threshold signature, one BLS multi-signature with a bitmap, or
+ * Ed25519 signatures side by side.
  */
 export type SchemeKind = "threshold" | "multisig" | "list";
 
@@ -21,7 +21,10 @@ export interface ShareSigner {
   signSync(statement: Uint8Array): Uint8Array;
 }
 
-/** Signs in the name of one trusted subsystem. Deterministic, as Ed25519 is: equal bytes give equal signatures. */
+/**
+ * Signs in the name of one trusted subsystem. Deterministic, as Ed25519 is: equal bytes give equal
+ * signatures.
+ */
 export interface IdentitySigner {
   sign(bytes: Uint8Array): Uint8Array;
 }

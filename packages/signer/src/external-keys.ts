@@ -12,7 +12,10 @@ export interface ExternalKeys {
   readonly tls: TlsIdentity;
 }
 
-/** What `bind` fixes for ever: the cluster and the host, both by a digest in hex, and the signer's position in epoch 0. */
+/**
+ * What `bind` fixes for ever: the cluster and the host, both by a digest in hex, and the signer's position in
+ * epoch 0.
+ */
 export interface HostBinding extends Pick<SignerKey, "replica" | "instances"> {
   readonly cluster: string;
   readonly hostCertificate: string;

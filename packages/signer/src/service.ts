@@ -83,8 +83,8 @@ export class SigningService {
   }
 
   /**
-   * Advances the signer after all earlier calls and before all later ones. Resolves to whether it has this binding durably. The host's
-   * records stay, because they expose an old copy of the host's store.
+   * Advances the signer after all earlier calls and before all later ones. Resolves to whether it has this
+   * binding durably. The host's records stay, because they expose an old copy of the host's store.
    */
   async advance(binding: Binding): Promise<boolean> {
     let isAccepted = false;

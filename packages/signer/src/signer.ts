@@ -22,14 +22,20 @@ export interface SignerOptions {
 /** A signer without its connection. `close` finishes pending calls and closes the journal. */
 export type OpenSigner = ServedSigner & Pick<SigningService, "close">;
 
-/** Opens a signer with the keys and the journal in `directory`. Throws `ConfigurationError` if the key file or the journal is invalid. */
+/**
+ * Opens a signer with the keys and the journal in `directory`. Throws `ConfigurationError` if the key file or
+ * the journal is invalid.
+ */
 export function openSigner(directory: string, options: SignerOptions): OpenSigner {
   const key = readSignerKey(directory);
   const owner = journalOwner(key);
   return signerOf(key, options, (machine, kept) => Journal.open({ directory, owner }, machine, kept));
 }
 
-/** The signer with these keys. `openJournal` restores the counters and the host's records, and returns what makes them durable. */
+/**
+ * The signer with these keys. `openJournal` restores the counters and the host's records, and returns what
+ * makes them durable.
+ */
 export function signerOf(
   key: SignerKey,
   { tier = "T2", cryptography, onFailure }: SignerOptions,
@@ -60,7 +66,10 @@ export function signerOf(
   };
 }
 
-/** The state machine of a signer with these keys, before any counter has moved, and the signer's first description. */
+/**
+ * The state machine of a signer with these keys, before any counter has moved, and the signer's first
+ * description.
+ */
 export function openKeys(
   key: SignerKey,
   tier: TrustTier,

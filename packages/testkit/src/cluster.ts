@@ -18,7 +18,10 @@ export type ClusterOptions = Omit<SimulationOptions<Ledger>, "protocol" | "servi
 /** Statuses go out when the test says so: they would heal what it broke. */
 const QUIET: Partial<Parameters> = { statusPeriod: 3_600_000_000 };
 
-/** A {@link Simulation} for directed tests: the service is a {@link Ledger}, and the messages between replicas are recorded. */
+/**
+ * A {@link Simulation} for directed tests: the service is a {@link Ledger}, and the messages between replicas
+ * are recorded.
+ */
 export class Cluster extends Simulation<Ledger> {
   readonly #clients = new Map<ReplicaId, SimulatedClient>();
 
@@ -78,7 +81,9 @@ export class Cluster extends Simulation<Ledger> {
     ).length;
   }
 
-  /** Messages sent between replicas by kind, of this instance alone if one is given, in the protocol's words. */
+  /**
+   * Messages sent between replicas by kind, of this instance alone if one is given, in the protocol's words.
+   */
   counts(instance?: InstanceId): Readonly<Record<string, number>> {
     const counts: Record<string, number> = {};
     for (const { message, instance: of } of this.sent) {

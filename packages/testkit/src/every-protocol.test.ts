@@ -17,7 +17,9 @@ interface Case {
 const hybrid = [3, 4, 5, 7];
 const byzantine = [4, 5, 7];
 
-/** Collectors make it linear: everybody to one, and that one to everybody; what is one's own does not travel. */
+/**
+ * Collectors make it linear: everybody to one, and that one to everybody; what is one's own does not travel.
+ */
 const linearHybster = (n: number): Counts => {
   const shares = { Prepare: n - 1, CommitSig: n - 1 };
   // Of three, who signs a Prepare knows by it that it is decided.

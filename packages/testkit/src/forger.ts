@@ -27,8 +27,8 @@ export interface ProposalPosition {
 export type Dialect = "linear-hybster" | "pbft";
 
 /**
- * A Byzantine primary in place of a replica: the test says what it proposes and to whom. Its trusted subsystem is as sound as
- * any: what it certifies is what it could have certified.
+ * A Byzantine primary in place of a replica: the test says what it proposes and to whom. Its trusted
+ * subsystem is as sound as any: what it certifies is what it could have certified.
  */
 export class Forger {
   readonly #cluster: Cluster;
@@ -74,7 +74,10 @@ export class Forger {
     return new Proposal({ kind: MessageKind.Prepare, ...content, share, certificate, value, evidence });
   }
 
-  /** Its way from view 0 of an instance of Linear Hybster to this view, with the proposals that it says it voted for. */
+  /**
+   * Its way from view 0 of an instance of Linear Hybster to this view, with the proposals that it says it
+   * voted for.
+   */
   leave(instance: InstanceId, to: View, prepares: readonly Proposal[]): ViewChange {
     const content = {
       ...{ sender: this.#self, to, base: 0, baseDigest: FIRST_VIEW_DIGEST, anchor: null, chain: [] },

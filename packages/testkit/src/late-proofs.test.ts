@@ -7,7 +7,10 @@ import { Cluster, commandOf } from "./cluster.ts";
 
 const N = 4;
 
-/** A cluster that has executed a call for a receipt whose reply was lost. From now on its client gets proven replies only. */
+/**
+ * A cluster that has executed a call for a receipt whose reply was lost. From now on its client gets proven
+ * replies only.
+ */
 function afterLostReply(name: string) {
   const cluster = Cluster.of(name, { n: N, seed: 1, parameters: { replies: "proven", checkpointPeriod: 4 } });
   const { network } = cluster.world;

@@ -37,7 +37,10 @@ test.each(TESTED_PROTOCOLS)(
   },
 );
 
-/** Logged values of which a replica would not know, after its restart, whether clients have signed what is in them. */
+/**
+ * Logged values of which a replica would not know, after its restart, whether clients have signed what is in
+ * them.
+ */
 function unreadIn(cluster: Cluster): string[] {
   return cluster.replicas.flatMap((replica) =>
     [...cluster.world.host(replica).disk.records()]

@@ -1,6 +1,7 @@
 /**
- * Which protocols and cases the slow tests cover. A normal run covers `destiny`, `dqpbft`, one other protocol and a fixed sample of
- * similar cases. `DESTINY_TEST_SAMPLE`, a whole number, chooses another protocol and sample. `npm run test:full` covers everything.
+ * Which protocols and cases the slow tests cover. A normal run covers `destiny`, `dqpbft`, one other protocol
+ * and a fixed sample of similar cases. `DESTINY_TEST_SAMPLE`, a whole number, chooses another protocol and
+ * sample. `npm run test:full` covers everything.
  */
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
 
@@ -33,7 +34,10 @@ export function isAlwaysTested(name: string): boolean {
   return ALWAYS_TESTED.includes(name);
 }
 
-/** Every `stride`-th of these similar cases, from a start that follows from the sample. A full run takes all cases. */
+/**
+ * Every `stride`-th of these similar cases, from a start that follows from the sample. A full run takes all
+ * cases.
+ */
 export function sampleOf<T>(cases: readonly T[], stride: number): readonly T[] {
   if (IS_FULL_RUN) return cases;
   const start = SAMPLE % Math.min(stride, cases.length);

@@ -15,7 +15,10 @@ import { lieInPolls } from "./lying-poll-answers.ts";
 import { lieInReads } from "./lying-read-signer.ts";
 import { SimulatedGateway } from "./simulated-gateway.ts";
 
-/** The part of a run that a plan with applications adds: clocks, readers and their sources, gateways, and the checks at the end. */
+/**
+ * The part of a run that a plan with applications adds: clocks, readers and their sources, gateways, and the
+ * checks at the end.
+ */
 export class Applications {
   /** Gives the harness of the newest epoch. */
   readonly #newest: () => Harness;
@@ -62,7 +65,9 @@ export class Applications {
     return this.#gateways.flatMap(({ records }) => records);
   }
 
-  /** Lets clocks be wrong, and faulty replicas lie about their clocks and about events, in the newest epoch. */
+  /**
+   * Lets clocks be wrong, and faulty replicas lie about their clocks and about events, in the newest epoch.
+   */
   enter(harness: Harness): void {
     applyClocks(harness, this.#oracles.time, this.#tally);
     this.#liars.clear();
@@ -75,7 +80,10 @@ export class Applications {
     }
   }
 
-  /** L11 and L12: all scheduled commands run, so all leases expire, and every reader gets all its events. `waitFor` says whether a condition came true in time. */
+  /**
+   * L11 and L12: all scheduled commands run, so all leases expire, and every reader gets all its events.
+   * `waitFor` says whether a condition came true in time.
+   */
   recover(waitFor: (isDone: () => boolean) => boolean): void {
     const { store, time } = this.#oracles;
     demand(

@@ -48,7 +48,10 @@ export function applyClocks(harness: Harness, time: TimeSoFar, tally: Tally): vo
   }
 }
 
-/** The monotonic clock follows the lies, so that the replica's code reports no steps. For false steps, it alone steps in each round. */
+/**
+ * The monotonic clock follows the lies, so that the replica's code reports no steps. For false steps, it
+ * alone steps in each round.
+ */
 function lie(
   harness: Harness,
   { replica, lie: kind, seed }: LyingClockDecision,
@@ -83,7 +86,10 @@ function jumpAhead(
   });
 }
 
-/** A client of the faulty replica sends more requests that read the time than may wait, as fast as that replica proposes them. */
+/**
+ * A client of the faulty replica sends more requests that read the time than may wait, as fast as that
+ * replica proposes them.
+ */
 function sendBursts(harness: Harness, { replica, seed }: LyingClockDecision, tally: Tally): void {
   const { world, plan, parameters } = harness;
   const client = harness.addByzantineClient(replica);
@@ -120,7 +126,10 @@ function setWrong(
   if (until !== null) world.engine.after(until, () => shift(-offsetMillis));
 }
 
-/** Sends peers readings that nobody has asked for: of past, present and future rounds, and different ones with one timestamp. */
+/**
+ * Sends peers readings that nobody has asked for: of past, present and future rounds, and different ones with
+ * one timestamp.
+ */
 function forgeReadings(
   harness: Harness,
   { replica, seed }: LyingClockDecision,

@@ -34,12 +34,16 @@ export interface EventReaderOptions {
 }
 
 /**
- * Follows the events from the first one on. The client library's code decides whether a question serves the request, and makes the
- * page. The choice of replicas is this class's own, because the library's choice runs on promises and real timers.
+ * Follows the events from the first one on. The client library's code decides whether a question serves the
+ * request, and makes the page. The choice of replicas is this class's own, because the library's choice runs
+ * on promises and real timers.
  */
 export class EventReader {
   readonly filter: EventFilter;
-  /** The pages that the reader has accepted. After a page that says that events have expired, the reader goes on behind these events. */
+  /**
+   * The pages that the reader has accepted. After a page that says that events have expired, the reader goes
+   * on behind these events.
+   */
   readonly pages: EventPage[] = [];
   readonly #options: EventReaderOptions;
   readonly #random: Random;

@@ -4,7 +4,10 @@ import { PollAnswer } from "@destiny/core/wire/poll-messages";
 import type { Harness } from "../harness/harness.ts";
 import type { Tally } from "../run/tally.ts";
 
-/** The chances that an answer names a slot that does not come, and another run. Both make reads fall back to the order. */
+/**
+ * The chances that an answer names a slot that does not come, and another run. Both make reads fall back to
+ * the order.
+ */
 const AHEAD = 0.05;
 const OTHER_RUN = 0.05;
 const FAR = 1_000_000;

@@ -12,7 +12,10 @@ import type { Tally } from "../run/tally.ts";
 
 const FLOOD = SHARES_PER_TICK_MAX + 100;
 
-/** Lets a faulty replica lie in the shares that it gives its peers for certified reads, and flood one peer with questions. */
+/**
+ * Lets a faulty replica lie in the shares that it gives its peers for certified reads, and flood one peer
+ * with questions.
+ */
 export function lieInReads(harness: Harness, self: ReplicaId, seed: number, tally: Tally): void {
   const { world, faults, plan } = harness;
   const random = new Random(seed).fork(1);

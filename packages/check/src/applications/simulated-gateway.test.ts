@@ -73,7 +73,9 @@ test("a read does not use an earlier barrier that a replica executed just before
 
 const ROUNDS = 8;
 const ROUND = 3 * SECOND;
-/** When the last write of a round is submitted. The earlier writes let the gateway find that polls are faster. */
+/**
+ * When the last write of a round is submitted. The earlier writes let the gateway find that polls are faster.
+ */
 const LAST_WRITE = 2.5 * SECOND;
 
 /** During the last write of each round, the gateway's replica gets only answers to polls. */
@@ -90,7 +92,9 @@ function hideLastWrites(harness: Harness): [] {
   return [];
 }
 
-/** Only replica 0 and the liar execute the last write of each round. `trouble` gets the time of that write. */
+/**
+ * Only replica 0 and the liar execute the last write of each round. `trouble` gets the time of that write.
+ */
 function expectFreshReads(trouble: (at: number) => Decision): void {
   const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0, applications: true });
   const rounds = Array.from({ length: ROUNDS }, (_, round): Decision[] => {

@@ -39,8 +39,9 @@ export interface SimulatedGatewayOptions {
 }
 
 /**
- * Runs a gateway's `StateReads` against one replica, unless that replica is faulty. A key is read when a stale
- * answer is most likely: while a write to the key is under way, and directly after the write is answered.
+ * Runs a gateway's `StateReads` against one replica, unless that replica is faulty. A key is read when a
+ * stale answer is most likely: while a write to the key is under way, and directly after the write is
+ * answered.
  */
 export class SimulatedGateway {
   readonly records: StateReadRecord[] = [];
@@ -137,7 +138,10 @@ export class SimulatedGateway {
     });
   }
 
-  /** The gateway stays with a replica while that replica runs, and then moves to its position in the newest epoch. */
+  /**
+   * The gateway stays with a replica while that replica runs, and then moves to its position in the newest
+   * epoch.
+   */
   #source(): QuerySource | null {
     const { home } = this.#options.decision;
     if (!this.#harness.serves(home % this.#harness.faults.n)) this.#harness = this.#options.newest();

@@ -10,7 +10,10 @@ import {
 } from "./behaviour.ts";
 import { glutton } from "./glutton.ts";
 
-/** Sends requests that their client never signed: in its own name, with good signatures for some; and in others' names. */
+/**
+ * Sends requests that their client never signed: in its own name, with good signatures for some; and in
+ * others' names.
+ */
 function forger(powers: ClientPowers): void {
   const { attacker, random, others } = powers;
   let timestamp = 0;
@@ -27,7 +30,10 @@ function forger(powers: ClientPowers): void {
   });
 }
 
-/** Signs two requests with the same timestamp: some replicas get the one, some the other, some both and some none. */
+/**
+ * Signs two requests with the same timestamp: some replicas get the one, some the other, some both and some
+ * none.
+ */
 function twoFaced(powers: ClientPowers): void {
   const { attacker, random } = powers;
   let timestamp = 0;
@@ -42,7 +48,10 @@ function twoFaced(powers: ClientPowers): void {
 const BURST_MAX = 12;
 const FAR = 2 ** 48 - 1;
 
-/** Asks for one coordinator after the other, for two with one nonce, for one that does not exist, and asks all meanwhile. */
+/**
+ * Asks for one coordinator after the other, for two with one nonce, for one that does not exist, and asks all
+ * meanwhile.
+ */
 function wanderer(powers: ClientPowers): void {
   const { attacker, random, n } = powers;
   let nonce = 0;
@@ -62,7 +71,10 @@ function wanderer(powers: ClientPowers): void {
 
 const TRAVELLER_BURST_MAX = 24;
 
-/** Uses timestamps in any order, far ahead, over again, and more of them at once than may wait; the last of all at the end. */
+/**
+ * Uses timestamps in any order, far ahead, over again, and more of them at once than may wait; the last of
+ * all at the end.
+ */
 function timeTraveller(powers: ClientPowers): void {
   const { attacker, random } = powers;
   let highest = 0;
@@ -83,7 +95,10 @@ function timeTraveller(powers: ClientPowers): void {
 const REMEMBERED = 64;
 const BURST = 4;
 
-/** Sends what other clients have signed, requests and reassignment requests, again and to others, soon and late. */
+/**
+ * Sends what other clients have signed, requests and reassignment requests, again and to others, soon and
+ * late.
+ */
 function parrot({ attacker, random, n, overhear }: ClientPowers): void {
   const heard: ClientMessage[] = [];
   overhear((message) => {

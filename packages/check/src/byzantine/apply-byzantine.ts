@@ -143,7 +143,10 @@ function isOfBefore(harness: Harness, self: ReplicaId, claim: Claim): boolean {
   return view !== null && (admittedWith === null || configurationOf(view, harness.faults.n) < admittedWith);
 }
 
-/** The same message with shares of its sender's own over what it says now; as it is if its shares are checked one by one. */
+/**
+ * The same message with shares of its sender's own over what it says now; as it is if its shares are checked
+ * one by one.
+ */
 function withOwnShares(instance: InstanceId, message: Message, share: (claim: Claim) => Uint8Array): Message {
   if (message instanceof SbftShare) {
     const own = { fast: share(fastClaim(instance, message)), share: share(proposalClaim(instance, message)) };

@@ -16,7 +16,10 @@ export interface Powers {
   readonly suspicionMicros: Micros;
   /** Puts a message on its way, in its own name, now or later. */
   send(to: ReplicaId, instance: InstanceId, message: Message, delay?: Micros): void;
-  /** The message with everything signed anew that it can sign, after a change; as it is where its subsystem refuses. */
+  /**
+   * The message with everything signed anew that it can sign, after a change; as it is where its subsystem
+   * refuses.
+   */
   resigned(instance: InstanceId, message: Message): Message;
   every(period: Micros, call: () => void): void;
 }

@@ -36,7 +36,9 @@ function colluder(powers: Powers): Behaviour {
   };
 }
 
-/** Changes a field here and there of what it sends, for some receivers, and signs it anew where its keys can. */
+/**
+ * Changes a field here and there of what it sends, for some receivers, and signs it anew where its keys can.
+ */
 function forger(powers: Powers): Behaviour {
   const { random, resigned } = powers;
   const rate = (1 + random.below(50)) / 100;

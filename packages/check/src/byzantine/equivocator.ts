@@ -94,8 +94,8 @@ class OtherWords {
   }
 
   /**
-   * A second block for its view. If the view before was given up, it may leave out blocks that correct replicas are locked on;
-   * else it has other commands.
+   * A second block for its view. If the view before was given up, it may leave out blocks that correct
+   * replicas are locked on; else it has other commands.
    */
   #otherBlock(block: HotStuffBlock): HotStuffBlock {
     const isEmpty = block.value.bytes.length === 0;

@@ -15,7 +15,10 @@ export interface Loot {
   readonly ownKey: Digest;
 }
 
-/** By name: what an intruder sends in the place of approvals. The intruder has stolen the key of one administrator, which is too few. */
+/**
+ * By name: what an intruder sends in the place of approvals. The intruder has stolen the key of one
+ * administrator, which is too few.
+ */
 export function falseApprovals(loot: Loot): [string, AdmissionApprovals | null][] {
   const { administrators, wanted, present, neighbour, ownKey } = loot;
   const { keys, threshold } = administrators;

@@ -10,7 +10,9 @@ const PERIOD = 50_000;
 const BURST = 8;
 const FAR = 2 ** 48 - 1;
 
-/** Sends what costs more to take than to make: votes for slots and views far away, pulls, shares of nothing. */
+/**
+ * Sends what costs more to take than to make: votes for slots and views far away, pulls, shares of nothing.
+ */
 export function flooder({ self, n, random, kinds, send, every }: Powers): Behaviour {
   const place = (): number => (random.chance(0.3) ? FAR - random.below(3) : random.below(40));
   const digest = (): string => digestOf(Uint8Array.of(random.below(4)));

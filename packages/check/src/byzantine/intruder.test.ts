@@ -9,7 +9,10 @@ const HYBRID = CATALOGUE.filter((protocol) => protocol.faults(3, 0).kind === "hy
 const PROTOCOLS = HYBRID.filter(({ name }) => IS_FULL_RUN || name === "destiny");
 const SEED = 5;
 
-/** Plays the seed's commands and its intruder, without its other faults. The intruder has the first primary, which can propose. */
+/**
+ * Plays the seed's commands and its intruder, without its other faults. The intruder has the first primary,
+ * which can propose.
+ */
 function play(subject: Subject, more: readonly Decision[] = []): RunResult {
   const plan = planOf(subject, SEED);
   const kept = plan.decisions.flatMap((decision): Decision[] => {

@@ -31,8 +31,9 @@ export function applyIntruders(harness: Harness, decisions: readonly Decision[],
 }
 
 /**
- * Controls one replica's host, and cannot make the replica's signer break its rules. The intruder makes a signer whose keys it knows,
- * and asks for its admission. Then it runs the replica twice, each time for one half of the others, while the network keeps the halves apart.
+ * Controls one replica's host, and cannot make the replica's signer break its rules. The intruder makes a
+ * signer whose keys it knows, and asks for its admission. Then it runs the replica twice, each time for one
+ * half of the others, while the network keeps the halves apart.
  */
 class Intruder {
   readonly #harness: Harness;
@@ -100,7 +101,9 @@ class Intruder {
     });
   }
 
-  /** Sends the next admission to all replicas. The intruder's own replica proposes the admission if it can. */
+  /**
+   * Sends the next admission to all replicas. The intruder's own replica proposes the admission if it can.
+   */
   #ask(): void {
     const { replica } = this.#decision;
     const { world, faults, allHostKeys } = this.#harness;
@@ -118,7 +121,10 @@ class Intruder {
     this.#tally.fault(`intruder: ${name}`);
   }
 
-  /** The second replica gets a copy of the intruder's signer if that signer votes, and otherwise the real signer. */
+  /**
+   * The second replica gets a copy of the intruder's signer if that signer votes, and otherwise the real
+   * signer.
+   */
   #split(isAdmitted: boolean): void {
     const harness = this.#harness;
     const { replica } = this.#decision;
@@ -148,8 +154,8 @@ class Intruder {
 }
 
 /**
- * Whether an intruder uses two copies of an admitted signer in a cluster without approvals. From then on only the agreement oracle
- * watches, so that the run shows the damage and not merely a counter that is used twice.
+ * Whether an intruder uses two copies of an admitted signer in a cluster without approvals. From then on only
+ * the agreement oracle watches, so that the run shows the damage and not merely a counter that is used twice.
  */
 export function hasOwnSigner({ plan, clones }: Harness): boolean {
   if (clones.size === 0 || plan.signers === "external") return false;

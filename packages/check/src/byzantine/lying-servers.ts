@@ -20,8 +20,9 @@ interface Liar {
 }
 
 /**
- * Faulty replicas that lie to clients. They know every request and every reply of all epochs so far, because a replica executes all
- * requests and can get every proof. Their lies come in addition to the replies of their real code, and usually arrive first.
+ * Faulty replicas that lie to clients. They know every request and every reply of all epochs so far, because
+ * a replica executes all requests and can get every proof. Their lies come in addition to the replies of
+ * their real code, and usually arrive first.
  */
 export class LyingServers {
   readonly #tally: Tally;
@@ -52,7 +53,10 @@ export class LyingServers {
     });
   }
 
-  /** Remembers a reply. If its receiver waits for another request with that timestamp, the liars pass the reply off as the answer. */
+  /**
+   * Remembers a reply. If its receiver waits for another request with that timestamp, the liars pass the
+   * reply off as the answer.
+   */
   #onReply({ clients, faults, world }: Harness, { to, content }: Parcel, liars: readonly ReplicaId[]): void {
     const reply = content as ForClient;
     if (reply.type === "notice" || reply.type === "refusal" || this.#lies.has(reply)) return;
@@ -103,7 +107,10 @@ export class LyingServers {
     };
   }
 
-  /** A client verifies only one proof of each replica for a request, so the most promising lie is chosen first. */
+  /**
+   * A client verifies only one proof of each replica for a request, so the most promising lie is chosen
+   * first.
+   */
   #answer({ harness, random }: Liar, request: Request): Reply | null {
     const { client, timestamp, count } = request;
     const fitting = this.#replies.filter(({ results }) => results.length === count);
@@ -121,7 +128,10 @@ export class LyingServers {
     return this.#count("swapped reply", relabelled(other, request));
   }
 
-  /** Sends an old request or assignment to all correct replicas, whose replies and refusals then reach the client. */
+  /**
+   * Sends an old request or assignment to all correct replicas, whose replies and refusals then reach the
+   * client.
+   */
   #resubmit({ harness: { world, faults, faulty }, random }: Liar): void {
     this.#tally.fault("replayed request");
     const { sender, content } = oneOf(this.#messages, random);

@@ -55,7 +55,10 @@ export function playSeeds(subject: Subject, { first, last }: Seeds): CampaignRes
   return results;
 }
 
-/** Plays a range of seeds in processes of their own. Rejects if the signal aborts, or a process ends by itself. */
+/**
+ * Plays a range of seeds in processes of their own. Rejects if the signal aborts, or a process ends by
+ * itself.
+ */
 export async function runCampaign(options: CampaignOptions): Promise<CampaignResult> {
   const { seeds, jobs, signal, env } = options;
   const total = seeds.last - seeds.first + 1;

@@ -7,8 +7,9 @@ import { missingInConnections } from "./vacuity.ts";
 
 const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, connections: true });
 /**
- * Seed 1 fails if proofs omit the digest, 3 if sessions are not random, and 7 without reservations. Seed 6 evicts sessions.
- * In seed 108, a connection gets the refusals of its clone, and must not sign its call again.
+ * Seed 1 fails if proofs omit the digest, 3 if sessions are not random, and 7 without reservations. Seed 6
+ * evicts sessions. In seed 108, a connection gets the refusals of its clone, and must not sign its call
+ * again.
  */
 const SEEDS = [1, 3, 6, 7, 108];
 

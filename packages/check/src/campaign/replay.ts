@@ -30,7 +30,10 @@ export function replay(subject: Subject, seed: number): Replayed {
   return { ...all, plan: small, decisions: lines(small), shrunkFinding: playPlan(subject, small).finding };
 }
 
-/** Whether the protocol can bear the faults of a plan, with as many slow replicas as the plan's parameters say. */
+/**
+ * Whether the protocol can bear the faults of a plan, with as many slow replicas as the plan's parameters
+ * say.
+ */
 export function isPromised(
   { protocol }: Pick<Subject, "protocol">,
   { n, parameters, decisions }: Plan,

@@ -17,10 +17,11 @@ interface Search {
 }
 
 /**
- * A smaller plan for which the test holds as well. First the same with fewer replicas. Then decisions that do not matter go, by
- * delta debugging (Zeller's ddmin): halves, quarters and so on are left out, faults first, then what clients do. Then each
- * that is left is made simpler as long as that is possible: shorter, weaker, with fewer operations; clients that do nothing go,
- * and the time in which faults come. Deterministic; it costs at most so many runs.
+ * A smaller plan for which the test holds as well. First the same with fewer replicas. Then decisions that do
+ * not matter go, by delta debugging (Zeller's ddmin): halves, quarters and so on are left out, faults first,
+ * then what clients do. Then each that is left is made simpler as long as that is possible: shorter, weaker,
+ * with fewer operations; clients that do nothing go, and the time in which faults come. Deterministic; it
+ * costs at most so many runs.
  */
 export function shrink(plan: Plan, test: Test, runsMax: number = RUNS_MAX): Plan {
   const search: Search = { plan, runs: runsMax, test };

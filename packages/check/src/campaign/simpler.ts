@@ -4,7 +4,9 @@ import type { Decision, Span } from "../plan/decisions.ts";
 /** Below this, spans of time get no shorter. */
 const SHORT: Micros = 1_000;
 
-/** The same decision a step simpler, in several ways, the simplest first; each of them ends after some steps. */
+/**
+ * The same decision a step simpler, in several ways, the simplest first; each of them ends after some steps.
+ */
 export function simpler(decision: Decision): readonly Decision[] {
   switch (decision.kind) {
     case "command":

@@ -7,8 +7,9 @@ import type { Plan } from "../plan/plan.ts";
 const REPLICAS_MIN = 3;
 
 /**
- * The same with one replica less, by each that may be the one to go, the last first: what is about it goes too, those above it
- * move up, and its clients go to the next. Whether the protocol can still bear the faults is not looked at.
+ * The same with one replica less, by each that may be the one to go, the last first: what is about it goes
+ * too, those above it move up, and its clients go to the next. Whether the protocol can still bear the faults
+ * is not looked at.
  */
 export function smallerClusters(plan: Plan): readonly Plan[] {
   const { n, homes, decisions, links } = plan;

@@ -28,11 +28,20 @@ export interface Subject {
   readonly changes?: boolean | undefined;
   /** Whether clients also connect again and share keys, and replicas lie to them; not if absent. */
   readonly connections?: boolean | undefined;
-  /** Whether replicas are behind thin links, and clients send a burst. Not with the three options above, or an intruder. */
+  /**
+   * Whether replicas are behind thin links, and clients send a burst. Not with the three options above, or an
+   * intruder.
+   */
   readonly links?: boolean | undefined;
-  /** Whether a new signer needs approvals; `embedded` if absent, whose former name is `child`. External signers are for hybrid protocols, without `changes`. */
+  /**
+   * Whether a new signer needs approvals; `embedded` if absent, whose former name is `child`. External
+   * signers are for hybrid protocols, without `changes`.
+   */
   readonly signers?: "embedded" | "external" | "child" | undefined;
-  /** Whether an intruder takes the place of the faulty replicas. For hybrid protocols with an odd n, without `changes`. */
+  /**
+   * Whether an intruder takes the place of the faulty replicas. For hybrid protocols with an odd n, without
+   * `changes`.
+   */
   readonly intruder?: boolean | undefined;
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */
   readonly behaviours?: readonly string[];

@@ -34,7 +34,9 @@ export function descriptionOf(change: Change): Description {
   return known;
 }
 
-/** The entry of a machine in the description of a change; undefined if the change does not name the machine. */
+/**
+ * The entry of a machine in the description of a change; undefined if the change does not name the machine.
+ */
 export function memberIn(change: Change, machine: number): Member | undefined {
   return descriptionOf(change).members.find((member) => member.machine === machine);
 }

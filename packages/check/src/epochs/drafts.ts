@@ -24,7 +24,10 @@ export class Drafts {
     this.#suspects = suspectsIn(cluster.plan.decisions);
   }
 
-  /** Describes the next epoch, and starts its new machines. The first change of a released cluster is always an upgrade. */
+  /**
+   * Describes the next epoch, and starts its new machines. The first change of a released cluster is always
+   * an upgrade.
+   */
   describe(planned: PlannedChange): Description {
     const { description: before, epoch } = this.#harness;
     const isRaise = this.#cluster.isReleased && epoch.number === 0;

@@ -40,7 +40,10 @@ export interface EpochHarnessOptions extends HarnessOptions {
   readonly previous: EpochHarness | undefined;
 }
 
-/** The harness of one epoch of a changing cluster. Its positions and guests' ids are taken by machines that outlive the epoch. */
+/**
+ * The harness of one epoch of a changing cluster. Its positions and guests' ids are taken by machines that
+ * outlive the epoch.
+ */
 export class EpochHarness extends Harness {
   readonly epoch: Epoch;
   readonly description: Description;
@@ -203,7 +206,10 @@ export class EpochHarness extends Harness {
     });
   }
 
-  /** A conversion changes a key that clients read. With applications it changes nothing, as the model would count an event. */
+  /**
+   * A conversion changes a key that clients read. With applications it changes nothing, as the model would
+   * count an event.
+   */
   #convert(change: Change, run: (body: Uint8Array) => void): boolean {
     const { conversion } = descriptionOf(change);
     if (conversion === "succeeds" && this.plan.applications !== true)

@@ -12,8 +12,9 @@ interface EpochStart {
 }
 
 /**
- * The plan as the harness of one epoch reads it. Decisions about machines name their positions, the times of wrong clocks count from
- * now, and the last client is the operator. A released cluster has the newest level and a tree from its first change on.
+ * The plan as the harness of one epoch reads it. Decisions about machines name their positions, the times of
+ * wrong clocks count from now, and the last client is the operator. A released cluster has the newest level
+ * and a tree from its first change on.
  */
 export function planOfEpoch(plan: Plan, { number, members, now }: EpochStart): Plan {
   const positionOf = (founder: number): ReplicaId | null => {

@@ -15,10 +15,16 @@ import { forgeHandovers } from "./sabotage.ts";
 
 type Mishap = Extract<Decision, { readonly replica: number; readonly at: number }>;
 
-/** The faults that leave a machine correct. They pass to a member of the newest epoch when their machine is gone. */
+/**
+ * The faults that leave a machine correct. They pass to a member of the newest epoch when their machine is
+ * gone.
+ */
 const HARMLESS: readonly Decision["kind"][] = ["crash", "full", "pause", "stall"];
 
-/** Carries out the decisions that happen once, each in the epoch in which its machine then is. Sleepers wake when `isOver` holds. */
+/**
+ * Carries out the decisions that happen once, each in the epoch in which its machine then is. Sleepers wake
+ * when `isOver` holds.
+ */
 export function applyMachineFaults(cluster: EpochCluster, isOver: () => boolean): void {
   for (const decision of cluster.plan.decisions) apply(cluster, decision, isOver);
 }

@@ -11,7 +11,10 @@ import type { Description } from "./description.ts";
 import { Drafts } from "./drafts.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 
-/** How long the operator waits for members that may never be ready, before it proposes the change without them. */
+/**
+ * How long the operator waits for members that may never be ready, before it proposes the change without
+ * them.
+ */
 const PATIENCE: Micros = 1_500_000;
 /** Commands for each `Ready` of a change under load. */
 const LOAD = 3;
@@ -19,7 +22,10 @@ const LOAD = 3;
 /** A part of the operator's work. Each yielded function says whether the operator can go on. */
 type Work = Generator<() => boolean, void, void>;
 
-/** Carries out the changes of a plan one after the other, as the last client. The operator reads an epoch's state from the model. */
+/**
+ * Carries out the changes of a plan one after the other, as the last client. The operator reads an epoch's
+ * state from the model.
+ */
 export class Operator {
   readonly #cluster: EpochCluster;
   readonly #client: SessionClient;

@@ -8,8 +8,9 @@ import type { Tally } from "../run/tally.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 
 /**
- * Lets faulty replicas propose no `Ready` for a change. In its place they propose a genuine request of an earlier epoch under the same
- * host key, whose timestamp is at least as high, so that the `Ready` seems to be served.
+ * Lets faulty replicas propose no `Ready` for a change. In its place they propose a genuine request of an
+ * earlier epoch under the same host key, whose timestamp is at least as high, so that the `Ready` seems to be
+ * served.
  */
 export class ReadyCensor {
   readonly #tally: Tally;

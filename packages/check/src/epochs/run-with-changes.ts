@@ -26,7 +26,10 @@ import { applyMachineFaults, stepWatcher } from "./machine-faults.ts";
 import { Operator } from "./operator.ts";
 import { Saboteurs } from "./sabotage.ts";
 
-/** Plays a plan with changes to its end, or to the first violation. Each epoch has the oracles of a plan without changes. */
+/**
+ * Plays a plan with changes to its end, or to the first violation. Each epoch has the oracles of a plan
+ * without changes.
+ */
 export function runWithChanges({ plan, protocol, watchers }: RunOptions): RunResult {
   const tally = new Tally();
   const cluster = new EpochCluster(plan, protocol, tally);
@@ -102,7 +105,10 @@ function watch(cluster: EpochCluster, harness: EpochHarness, others: readonly Ob
     if (each.kind === "rot" && each.at < engine.now) harness.world.trust.estrange?.(each.replica);
 }
 
-/** Passes on what the oracles of applications listen to, with the number of a machine in the place of its position. */
+/**
+ * Passes on what the oracles of applications listen to, with the number of a machine in the place of its
+ * position.
+ */
 function byMachine({ machines }: EpochHarness, observers: readonly Observer[]): Observer {
   const told = tellAll(observers);
   const numberOf = (self: ReplicaId): number => machines.get(self)?.number ?? -1;
@@ -114,7 +120,10 @@ function byMachine({ machines }: EpochHarness, observers: readonly Observer[]): 
   };
 }
 
-/** Ends the trouble. L13: every change completes, all correct members enter the last epoch, and all correct leavers exit. */
+/**
+ * Ends the trouble. L13: every change completes, all correct members enter the last epoch, and all correct
+ * leavers exit.
+ */
 function complete(cluster: EpochCluster, operator: Operator): void {
   const correct = () => cluster.machines.filter(({ number }) => !cluster.faulty.has(number));
   for (const harness of cluster.epochs) heal(harness);

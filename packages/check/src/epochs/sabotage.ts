@@ -31,7 +31,10 @@ interface Frame {
   readonly message: Message;
 }
 
-/** Carries out the sabotage that changes what a machine sends. E3: no signature of an earlier epoch holds in a later one. */
+/**
+ * Carries out the sabotage that changes what a machine sends. E3: no signature of an earlier epoch holds in a
+ * later one.
+ */
 export class Saboteurs {
   readonly #cluster: EpochCluster;
   readonly #replayed = new WeakSet<Message>();
@@ -117,7 +120,10 @@ export class Saboteurs {
   }
 }
 
-/** Makes half of all fetched handovers forgeries. The forger has every key of the ended epoch's members, and no administrator's key. */
+/**
+ * Makes half of all fetched handovers forgeries. The forger has every key of the ended epoch's members, and
+ * no administrator's key.
+ */
 export function forgeHandovers(cluster: EpochCluster, seed: number): void {
   const random = new Random(seed);
   cluster.forge = (ended, real) => {
@@ -129,7 +135,10 @@ export function forgeHandovers(cluster: EpochCluster, seed: number): void {
 
 type Forgery = (cluster: EpochCluster, ended: EpochHarness, real: Handover) => Handover;
 
-/** The forger's own description, with approvals of the forger's keys, or with the real change's approvals and digest. */
+/**
+ * The forger's own description, with approvals of the forger's keys, or with the real change's approvals and
+ * digest.
+ */
 function ownDescription(keepsApprovals: boolean): Forgery {
   return (cluster, ended, real) => {
     const description = { ...descriptionOf(real.approved.change), administrators: ["forger"], threshold: 1 };

@@ -75,7 +75,10 @@ export function applyWorkload(harness: Harness, decisions: readonly Decision[]):
   }
 }
 
-/** The newest lease of which a client has had an answer. Without one, the client tries the cluster's first lease, which may be another client's. */
+/**
+ * The newest lease of which a client has had an answer. Without one, the client tries the cluster's first
+ * lease, which may be another client's.
+ */
 function leaseOf({ calls }: SessionClient): number {
   const leases = calls
     .filter((call) => !isKeyed(call.operations))

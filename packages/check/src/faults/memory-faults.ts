@@ -4,7 +4,9 @@ import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import type { Tally } from "../run/tally.ts";
 
-/** Carries out what makes replicas remember wrongly: rollbacks, copies of trusted subsystems, logs that rot. */
+/**
+ * Carries out what makes replicas remember wrongly: rollbacks, copies of trusted subsystems, logs that rot.
+ */
 export function applyMemoryFaults(harness: Harness, decisions: readonly Decision[], tally: Tally): void {
   const { engine } = harness.world;
   for (const decision of decisions) {

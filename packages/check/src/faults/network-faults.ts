@@ -97,7 +97,9 @@ function byChance(decision: ChanceDecision, tally: Tally): Effect {
   };
 }
 
-/** Parcels wait for those before them in the pipe; what would wait too long is dropped, as a full queue would. */
+/**
+ * Parcels wait for those before them in the pipe; what would wait too long is dropped, as a full queue would.
+ */
 function thinLink(
   { world, faults }: Harness,
   { links, bytesPerSecond }: ThinLinkDecision,

@@ -8,7 +8,9 @@ import type { Tally } from "../run/tally.ts";
 /** How often is looked whether there is room among the f. */
 const LOOK_MICROS: Micros = 100_000;
 
-/** Carries out the losses of trusted subsystems: those of correct replicas only where at most f are out then. */
+/**
+ * Carries out the losses of trusted subsystems: those of correct replicas only where at most f are out then.
+ */
 export function applySubsystemLosses(harness: Harness, decisions: readonly Decision[], tally: Tally): void {
   for (const decision of decisions) {
     if (decision.kind !== "subsystem-lost") continue;

@@ -15,7 +15,10 @@ export interface ClientCall {
   readonly submittedAt: Micros;
   /** How many connections the client had closed before it made the call. */
   readonly connection: number;
-  /** Whether another connection has the same session. Such a call may fail or be overtaken, but its answer must be its own. */
+  /**
+   * Whether another connection has the same session. Such a call may fail or be overtaken, but its answer
+   * must be its own.
+   */
   readonly isOfClone?: boolean;
   /** All requests that carried the operations, oldest first. */
   readonly requests: Pick<Request, "client" | "timestamp" | "digest">[];

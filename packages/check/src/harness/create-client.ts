@@ -6,7 +6,10 @@ import { type ClientCluster, SessionClient } from "./session-client.ts";
 const HOUR_MILLIS = 3_600_000;
 /** The reading of a client's correct clock at the start of a run. */
 export const RIGHT_CLOCK_START: number = HOUR_MILLIS;
-/** What clients' clocks show when a run with evictions begins: mostly the same time, and some are an hour behind or ahead. */
+/**
+ * What clients' clocks show when a run with evictions begins: mostly the same time, and some are an hour
+ * behind or ahead.
+ */
 const CLOCK_STARTS = [1, 1, 1, 1, 0, 2].map((hours) => hours * HOUR_MILLIS);
 /** The longest wait between two retries, as a multiple of the first. */
 const RETRY_GROWTH_MAX = 16;
@@ -22,7 +25,10 @@ interface ClientPlace {
   readonly coordinator: ReplicaId;
 }
 
-/** Makes one of the plan's clients. Its pipeline, its clock and whether faulty replicas lie to it follow from the seed. */
+/**
+ * Makes one of the plan's clients. Its pipeline, its clock and whether faulty replicas lie to it follow from
+ * the seed.
+ */
 export function createClient(
   cluster: ClientCluster & { readonly plan: Plan },
   { number, key, coordinator }: ClientPlace,

@@ -69,7 +69,10 @@ export class Harness extends ReplicaCluster<KeyValue> {
   readonly falseGreetings: Map<ReplicaId, (greeting: Greeting) => Greeting> = new Map();
   /** Copies of trusted subsystems that Byzantine hosts have made. */
   readonly clones: Map<ReplicaId, ThreshSign> = new Map();
-  /** Trusted subsystems that had another one take their place, in the hands of Byzantine hosts that go on with them. */
+  /**
+   * Trusted subsystems that had another one take their place, in the hands of Byzantine hosts that go on with
+   * them.
+   */
   readonly formers: Map<ReplicaId, ThreshSign> = new Map();
   /** Correct replicas that have lost their trusted subsystem and have not been seen to vote since. */
   readonly strangers: Set<ReplicaId> = new Set();
@@ -123,7 +126,9 @@ export class Harness extends ReplicaCluster<KeyValue> {
     return mergeTables(COMMON_MESSAGES, this.ordering.messages);
   }
 
-  /** A faulty replica has an external signer, because an embedded one promises nothing against its own host. */
+  /**
+   * A faulty replica has an external signer, because an embedded one promises nothing against its own host.
+   */
   hasEmbeddedSigner(self: ReplicaId): boolean {
     const { log, signers } = this.plan;
     return log?.hasCounters === true && signers !== "external" && !this.faulty.has(self);
@@ -256,7 +261,10 @@ export class Harness extends ReplicaCluster<KeyValue> {
     return { ...status, timers: timersRunning, records };
   }
 
-  /** Digests of the proposals for a slot that its disk holds; null if the slot lies below the watermark, or has a proposal of a later view. */
+  /**
+   * Digests of the proposals for a slot that its disk holds; null if the slot lies below the watermark, or
+   * has a proposal of a later view.
+   */
   durableProposals(self: ReplicaId, { instance, seq, view }: Ballot): readonly Digest[] | null {
     const low = this.status(self).instances.find((each) => each.instance === instance)?.low ?? 0;
     if (seq <= low) return null;

@@ -12,7 +12,9 @@ interface Shown {
 export class MachineClocks {
   /** What the clocks of faulty replicas show. */
   readonly liars: Map<ReplicaId, () => Shown> = new Map();
-  /** A short jump of all clocks. Oracles are told the clocks without the jump, so no agreed time may show it. */
+  /**
+   * A short jump of all clocks. Oracles are told the clocks without the jump, so no agreed time may show it.
+   */
   jumpMillis = 0;
 
   /** The clocks of one replica. `onRead` gets each value of its wall clock. */

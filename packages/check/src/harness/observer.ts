@@ -52,7 +52,10 @@ export interface Observer {
   checkpointed?(replica: ReplicaId, seq: SequenceNumber): void;
   replied?(replica: ReplicaId, reply: Reply): void;
   readClock?(replica: ReplicaId, millis: number): void;
-  /** Told at the end of the event in which the replica's service ran the command, which is before anything is durable. */
+  /**
+   * Told at the end of the event in which the replica's service ran the command, which is before anything is
+   * durable.
+   */
   ranLeaseCommand?(replica: ReplicaId, command: LeaseCommand): void;
   /** An event of a replica begins. */
   stepping?(replica: ReplicaId, cause: Cause): void;

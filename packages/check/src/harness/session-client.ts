@@ -45,7 +45,10 @@ export interface Connection {
   readonly firstReplica: ReplicaId;
   /** The client's wall clock, in milliseconds. */
   readonly clock: () => number;
-  /** Without randomness, the connection has neither a session nor reserved timestamps, like a library before 0.5.0. */
+  /**
+   * Without randomness, the connection has neither a session nor reserved timestamps, like a library before
+   * 0.5.0.
+   */
   readonly random?: Random | undefined;
   /** Whether another connection has the same randomness, as in two copies of one virtual machine. */
   readonly isClone?: boolean;
@@ -77,7 +80,10 @@ export interface SessionClientOptions {
   readonly greeting: (cluster: ClientCluster, replica: ReplicaId, client: Digest) => Greeting;
 }
 
-/** Runs the client library's {@link Session} in virtual time. A link is up while its replica runs; the network may lose any message. */
+/**
+ * Runs the client library's {@link Session} in virtual time. A link is up while its replica runs; the network
+ * may lose any message.
+ */
 export class SessionClient {
   readonly calls: ClientCall[] = [];
   readonly listeners: CallListener[] = [];

@@ -4,8 +4,9 @@ import type { InstanceId, ReplicaId, View } from "@destiny/core/kernel/ids";
 import type { Harness } from "./harness.ts";
 
 /**
- * Whether a replica's present trusted subsystem may vote again: it is admitted, and in every instance the replica has accepted a
- * NewView of its configuration, or a later one, and that is durable (hybster.md 10.1). It may be on its way to another view.
+ * Whether a replica's present trusted subsystem may vote again: it is admitted, and in every instance the
+ * replica has accepted a NewView of its configuration, or a later one, and that is durable (hybster.md 10.1).
+ * It may be on its way to another view.
  */
 export function isMember(harness: Harness, self: ReplicaId): boolean {
   if (!harness.serves(self)) return false;

@@ -86,8 +86,9 @@ function watchedTransfers(
 const NOBODY = "";
 
 /**
- * Calls that take the place of effects, so that they are made only when everything before them is durable. A replica may
- * compute on what it has not stored yet: a crash takes that back, and no oracle may hold it to it.
+ * Calls that take the place of effects, so that they are made only when everything before them is durable. A
+ * replica may compute on what it has not stored yet: a crash takes that back, and no oracle may hold it to
+ * it.
  */
 export class Markers {
   readonly #calls = new WeakMap<Reply, () => void>();

@@ -15,7 +15,10 @@ export interface LeaseCommand {
   readonly scheduled: { readonly id: Digest; readonly seed: Digest } | null;
 }
 
-/** The key-value service, which notes its commands about leases. An oracle that threw inside a service would only fail the command. */
+/**
+ * The key-value service, which notes its commands about leases. An oracle that threw inside a service would
+ * only fail the command.
+ */
 export class WatchedStore extends KeyValue {
   /** The harness takes these after each event. */
   readonly noted: LeaseCommand[] = [];

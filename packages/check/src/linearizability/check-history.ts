@@ -13,8 +13,9 @@ export interface CheckHistoryOptions {
 }
 
 /**
- * Whether one machine could have given these answers (Herlihy and Wing): key by key, as operations on different keys do not
- * depend on one another. A violation comes with a few operations that cannot be explained.
+ * Whether one machine could have given these answers (Herlihy and Wing): key by key, as operations on
+ * different keys do not depend on one another. A violation comes with a few operations that cannot be
+ * explained.
  */
 export function checkHistory(
   history: readonly Operation[],

@@ -6,7 +6,9 @@ export interface Operation {
   readonly action: Action;
   /** When it was asked for, on the one clock of the history. */
   readonly invoked: number;
-  /** When it was answered; null if it never was: then it may have taken effect at any time since, or never. */
+  /**
+   * When it was answered; null if it never was: then it may have taken effect at any time since, or never.
+   */
   readonly returned: number | null;
   /** The answer; null if none came. */
   readonly outcome: Answer | null;

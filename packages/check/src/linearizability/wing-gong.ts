@@ -20,8 +20,9 @@ interface Taken {
 }
 
 /**
- * Looks for an order of one key's operations that one machine could have executed, each between its call and its answer: Wing
- * and Gong's search with Lowe's memory of the configurations that it has been in. Operations without an answer may be left out.
+ * Looks for an order of one key's operations that one machine could have executed, each between its call and
+ * its answer: Wing and Gong's search with Lowe's memory of the configurations that it has been in. Operations
+ * without an answer may be left out.
  */
 export function searchOrder(operations: readonly Operation[], stepsMax = 2_000_000): Search {
   return new WingGong(operations).search(stepsMax);

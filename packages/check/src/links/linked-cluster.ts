@@ -13,7 +13,10 @@ import { VirtualTiming } from "./virtual-timing.ts";
 /** Keeps the clients' random streams apart from the world's. */
 const FIRST_STREAM = 1_000;
 
-/** Correct replicas of the built-in store, whose clients run the library's bundler and session with their defaults. */
+/**
+ * Correct replicas of the built-in store, whose clients run the library's bundler and session with their
+ * defaults.
+ */
 export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientCluster {
   readonly faulty: ClientCluster["faulty"] = new Set();
   readonly falseGreetings: ClientCluster["falseGreetings"] = new Map();
@@ -34,7 +37,10 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
     for (const client of this.clients) client.onReplicaChanged(self);
   }
 
-  /** Connects a new client, for which opening a link takes `linkMicros`. `coordinator` is the option of `connect`. */
+  /**
+   * Connects a new client, for which opening a link takes `linkMicros`. `coordinator` is the option of
+   * `connect`.
+   */
   connect(linkMicros: Micros, coordinator?: ReplicaId): Bundler {
     const firstReplica = coordinator ?? this.#nearest();
     const { world } = this;
@@ -66,7 +72,9 @@ export class LinkedCluster extends ReplicaCluster<KeyValue> implements ClientClu
     return bundlerOf(client, this.timing);
   }
 
-  /** The library's choice at equal distances: the lowest id, or each bucket in turn if clients cannot move. */
+  /**
+   * The library's choice at equal distances: the lowest id, or each bucket in turn if clients cannot move.
+   */
   #nearest(): ReplicaId {
     const first = this.replicas.find((self) => this.alive(self)) ?? 0;
     return this.replica(first).assigns ? first : this.clients.length % this.n;

@@ -23,10 +23,14 @@ export interface LinksResult {
   readonly errors: Readonly<Record<string, number>>;
   /** The most views that one replica has entered since its start. */
   readonly viewChanges: number;
-  /** By replica, at the end: its number of clients, and the slots that others have executed and it has not. */
+  /**
+   * By replica, at the end: its number of clients, and the slots that others have executed and it has not.
+   */
   readonly clientsAt: readonly number[];
   readonly behind: readonly number[];
-  /** By kind: the number and the kilobytes of the messages that were given to links, which drop duplicates. */
+  /**
+   * By kind: the number and the kilobytes of the messages that were given to links, which drop duplicates.
+   */
   readonly messages: Readonly<Record<string, readonly [number, number]>>;
   readonly burst?: Burst;
 }

@@ -37,7 +37,9 @@ export interface LinksScenario {
   readonly thin?: { readonly replica: ReplicaId; readonly mbit: number };
   /** The percentage of the packets for replicas that are lost. */
   readonly loss?: number;
-  /** Pairs of replicas that lose all messages to each other after the warm-up. Their connections stay open. */
+  /**
+   * Pairs of replicas that lose all messages to each other after the warm-up. Their connections stay open.
+   */
   readonly cut?: readonly (readonly ReplicaId[])[];
   /** Crashes after the warm-up. */
   readonly kill?: ReplicaId;
@@ -45,13 +47,19 @@ export interface LinksScenario {
   readonly away?: ReplicaId;
   /** The megabytes that one more client puts at once after the warm-up. */
   readonly burst?: number;
-  /** The puts that all clients begin in each second after the warm-up, in place of those that wait for answers. */
+  /**
+   * The puts that all clients begin in each second after the warm-up, in place of those that wait for
+   * answers.
+   */
   readonly offer?: number;
   /** Creates a replica's machine, in place of fixed delays. */
   readonly machine?: (self: ReplicaId, checksOf: ChecksOf) => Machine;
 }
 
-/** Simulates a scenario with the parameters of a new cluster. `onSecond` gets the result of each single second, from the first. */
+/**
+ * Simulates a scenario with the parameters of a new cluster. `onSecond` gets the result of each single
+ * second, from the first.
+ */
 export async function simulateLinks(
   scenario: LinksScenario,
   onSecond?: (result: LinksResult) => void,

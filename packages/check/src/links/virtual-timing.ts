@@ -2,7 +2,10 @@ import type { Micros } from "@destiny/core/kernel/ids";
 import type { Engine } from "@destiny/simulator/engine/engine";
 import type { Timing } from "@destiny/system/time/running-time";
 
-/** Runs code that uses promises and timers in virtual time. No time passes while promise callbacks are pending. */
+/**
+ * Runs code that uses promises and timers in virtual time. No time passes while promise callbacks are
+ * pending.
+ */
 export class VirtualTiming implements Timing {
   readonly Countdown: Timing["Countdown"];
   readonly #engine: Engine;

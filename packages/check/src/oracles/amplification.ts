@@ -7,9 +7,15 @@ import { demand } from "./violation.ts";
 
 /** The longest allowed chain of repeated messages that answer each other. Campaigns have seen 4. */
 export const ECHOES_MAX = 8;
-/** How often in a row anything may be the answer to an answer while nothing is left to do. Campaigns have seen 8. */
+/**
+ * How often in a row anything may be the answer to an answer while nothing is left to do. Campaigns have seen
+ * 8.
+ */
 export const ANSWERS_MAX = 24;
-/** Messages about one slot that one event may make a replica send to one peer: proposal, votes, evidence, value, claim. */
+/**
+ * Messages about one slot that one event may make a replica send to one peer: proposal, votes, evidence,
+ * value, claim.
+ */
 const MESSAGES_PER_SLOT = 6;
 
 export interface AmplificationOptions {
@@ -78,7 +84,10 @@ export class Amplification implements Observer {
     this.#leaving = this.#effects.get(effect) ?? null;
   }
 
-  /** All commands are answered, no fault is left, and all correct replicas are in the same state: they have nothing to say. */
+  /**
+   * All commands are answered, no fault is left, and all correct replicas are in the same state: they have
+   * nothing to say.
+   */
   rest(): void {
     this.#resting = true;
   }

@@ -13,8 +13,8 @@ export interface Majorities {
 }
 
 /**
- * Largest f with n >= 3f + 2c + 1 or n >= 2f + 1, and the least votes that any two quorums must share enough of. `slow` is c,
- * whom the fast path does without: 0 in the hybrid model.
+ * Largest f with n >= 3f + 2c + 1 or n >= 2f + 1, and the least votes that any two quorums must share enough
+ * of. `slow` is c, whom the fast path does without: 0 in the hybrid model.
  */
 export function majorities(kind: "byzantine" | "hybrid", n: number, slow: number): Majorities {
   const shareOfFaulty = kind === "byzantine" ? 3 : 2;

@@ -7,7 +7,10 @@ import { demand } from "./violation.ts";
 
 type Answers = Pick<SequentialModel, "answer">;
 
-/** The executions of a call's own requests. Another connection's request may have the same client and timestamp. */
+/**
+ * The executions of a call's own requests. Another connection's request may have the same client and
+ * timestamp.
+ */
 export function executionsOf({ requests }: Pick<ClientCall, "requests">, model: Answers): ModelAnswer[] {
   return requests.flatMap(({ client, timestamp, digest }) => {
     const executed = model.answer(client, timestamp);

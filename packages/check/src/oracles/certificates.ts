@@ -24,7 +24,9 @@ export interface CertificatesOptions extends Pick<Majorities, "quorum" | "vouche
   readonly votes: VoteLedger;
 }
 
-/** S3: behind every certificate that a correct replica passes on there are enough replicas that really signed. */
+/**
+ * S3: behind every certificate that a correct replica passes on there are enough replicas that really signed.
+ */
 export class Certificates implements Observer {
   readonly #options: CertificatesOptions;
   /** The signers of each claim, by the claim's content. */

@@ -29,11 +29,11 @@ interface Placed extends OrderPosition {
 }
 
 /**
- * S4, S11, S12 and S21, at the end of a run: no call executed twice, however often it was signed, and what clients believed is what one
- * machine would have answered, in an order that agrees with real time. The order of execution is tried as a witness first, and
- * then a search that knows nothing of it. Byzantine clients have keys of their own, and no part in this.
- * Transactions have keys of their own too, and S18 checks their order.
- * `reads` stand in the witness at the positions that their answers name.
+ * S4, S11, S12 and S21, at the end of a run: no call executed twice, however often it was signed, and what
+ * clients believed is what one machine would have answered, in an order that agrees with real time. The order
+ * of execution is tried as a witness first, and then a search that knows nothing of it. Byzantine clients
+ * have keys of their own, and no part in this. Transactions have keys of their own too, and S18 checks their
+ * order. `reads` stand in the witness at the positions that their answers name.
  */
 export function checkClients(
   harness: Harness,

@@ -8,7 +8,10 @@ import { type CertificatesOptions, shownBy } from "./certificates.ts";
 import { demand } from "./violation.ts";
 import type { Ballot } from "./vote-ledger.ts";
 
-/** First two bytes of what replicas sign in SBFT (sbft.md 2), as numbers: for a proposal, and for its prepare certificate. */
+/**
+ * First two bytes of what replicas sign in SBFT (sbft.md 2), as numbers: for a proposal, and for its prepare
+ * certificate.
+ */
 const Tag = { Proposal: 0x5350, Prepared: 0x5343 } as const;
 
 /** The signatures that a kind of certificate requires. */

@@ -8,7 +8,10 @@ import { type Ballot, readSlotMessage } from "./vote-ledger.ts";
 
 export interface CountersOptions {
   readonly faulty: ReadonlySet<ReplicaId>;
-  /** Digests of the proposals for a slot that are durable at a replica; null if a checkpoint or a later view has replaced them. */
+  /**
+   * Digests of the proposals for a slot that are durable at a replica; null if a checkpoint or a later view
+   * has replaced them.
+   */
   readonly durable: (replica: ReplicaId, ballot: Ballot) => readonly string[] | null;
 }
 
@@ -18,8 +21,8 @@ interface Value {
 }
 
 /**
- * S9: a trusted counter speaks once per value, and its continuing certificates leave no gap, whoever owns it; and a correct
- * replica has a slot's certificate released only when the proposal that it is about is durable.
+ * S9: a trusted counter speaks once per value, and its continuing certificates leave no gap, whoever owns it;
+ * and a correct replica has a slot's certificate released only when the proposal that it is about is durable.
  */
 export class Counters implements Observer {
   readonly #options: CountersOptions;
@@ -67,7 +70,10 @@ export class Counters implements Observer {
     );
   }
 
-  /** A value that was not used before lies above all that were; a continuing certificate names the one before it. */
+  /**
+   * A value that was not used before lies above all that were; a continuing certificate names the one before
+   * it.
+   */
   #moveOn(replica: ReplicaId, { counter, value, continuing }: CounterUse, old: Value | undefined): void {
     const key = `${replica} ${counter}`;
     const last = this.#last.get(key) ?? { view: 0, seq: 0 };

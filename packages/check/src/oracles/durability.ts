@@ -9,7 +9,10 @@ export interface DiskPosition {
   readonly durablePosition: number;
 }
 
-/** S9, the driver's half: nothing that follows a `persist` leaves before that record is durable. A request to an embedded signer does not leave. */
+/**
+ * S9, the driver's half: nothing that follows a `persist` leaves before that record is durable. A request to
+ * an embedded signer does not leave.
+ */
 export class Durability implements Observer {
   readonly #disk: (replica: ReplicaId) => DiskPosition;
   readonly #hasEmbeddedSigner: (replica: ReplicaId) => boolean;

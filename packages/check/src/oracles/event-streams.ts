@@ -14,8 +14,8 @@ export function lastEventFor(filter: EventFilter, events: readonly ServiceEvent[
 }
 
 /**
- * S17: a reader's pages have exactly the model's events that pass its filter, in order: no gap, none twice, none invented. A reader is told
- * that events have expired only if `eventsKept` newer ones exist.
+ * S17: a reader's pages have exactly the model's events that pass its filter, in order: no gap, none twice,
+ * none invented. A reader is told that events have expired only if `eventsKept` newer ones exist.
  */
 export function checkStream(
   { filter, pages }: Stream,

@@ -21,7 +21,10 @@ const batch = (
   value: about,
 });
 
-/** An oracle that knows these lists as certified, and of every D-slot the value that `<instance>.<slot>` names. */
+/**
+ * An oracle that knows these lists as certified, and of every D-slot the value that `<instance>.<slot>`
+ * names.
+ */
 function open(...lists: Entry[][]): ExpectedOrder {
   const certified = new Map<string, string>();
   const oracle = new ExpectedOrder({

@@ -23,8 +23,9 @@ export interface ExpectedOrderOptions {
 }
 
 /**
- * S4 and S5: what is executed is what the certified values say, and nothing before it is certified. Folds the ordered lists by
- * the rule of dqbft.md 4.4, restated: a reference counts if it names the next slot of its instance, and is skipped if not.
+ * S4 and S5: what is executed is what the certified values say, and nothing before it is certified. Folds the
+ * ordered lists by the rule of dqbft.md 4.4, restated: a reference counts if it names the next slot of its
+ * instance, and is skipped if not.
  */
 export class ExpectedOrder implements Observer {
   readonly #options: ExpectedOrderOptions;

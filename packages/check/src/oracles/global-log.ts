@@ -25,19 +25,28 @@ export type LogEntry =
 
 export interface GlobalLogOptions {
   readonly faulty: ReadonlySet<ReplicaId>;
-  /** Whether it matters who coordinates a batch: with a sole coordinator it is whoever is primary there and then. */
+  /**
+   * Whether it matters who coordinates a batch: with a sole coordinator it is whoever is primary there and
+   * then.
+   */
   readonly partitioned: () => boolean;
   /** An entry that no correct replica had executed before. */
   readonly grown: (entry: LogEntry, replica: ReplicaId) => void;
 }
 
-/** S1: what correct replicas execute are prefixes of one log. Replicas that restart or jump go on where they say they are. */
+/**
+ * S1: what correct replicas execute are prefixes of one log. Replicas that restart or jump go on where they
+ * say they are.
+ */
 export class GlobalLog implements Observer {
   readonly entries: LogEntry[] = [];
   readonly #options: GlobalLogOptions;
   /** How many entries each replica has executed, in its present life. */
   readonly #cursors = new Map<ReplicaId, number>();
-  /** Entries up to the end of a slot, where a checkpoint was taken. A later epoch begins with a checkpoint of slot 0. */
+  /**
+   * Entries up to the end of a slot, where a checkpoint was taken. A later epoch begins with a checkpoint of
+   * slot 0.
+   */
   readonly #ends = new Map<SequenceNumber, number>([[0, 0]]);
 
   constructor(options: GlobalLogOptions) {

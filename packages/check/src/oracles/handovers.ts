@@ -27,10 +27,11 @@ export interface HandoversOptions {
 }
 
 /**
- * Watches the beginning and the end of one epoch. E1: correct members sign one handover, with the model's slot and change, and with a
- * state that is durable on their disks. E2: they act only on changes that the model has accepted. E3: a member votes only on the state
- * with which the epoch began, or on a later one. E4: whoever follows adopts that one handover. E5: correct members send
- * former members only anchors and requests for the state. L13: no leaver exits too early.
+ * Watches the beginning and the end of one epoch. E1: correct members sign one handover, with the model's
+ * slot and change, and with a state that is durable on their disks. E2: they act only on changes that the
+ * model has accepted. E3: a member votes only on the state with which the epoch began, or on a later one. E4:
+ * whoever follows adopts that one handover. E5: correct members send former members only anchors and requests
+ * for the state. L13: no leaver exits too early.
  */
 export class Handovers implements Observer {
   readonly #options: HandoversOptions;

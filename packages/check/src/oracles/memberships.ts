@@ -38,7 +38,10 @@ export interface MembershipsOptions {
   readonly administrators?: Administrators | undefined;
 }
 
-/** Which trusted subsystem speaks for a replica in which views, by what the one log says, restated from hybster.md 10.1. */
+/**
+ * Which trusted subsystem speaks for a replica in which views, by what the one log says, restated from
+ * hybster.md 10.1.
+ */
 export class Memberships {
   /** Admissions executed. */
   configuration = 0;
@@ -76,18 +79,27 @@ export class Memberships {
     return index < 0 ? null : index;
   }
 
-  /** Whether the request is an admission. Without external signers, a request with approvals is an ordinary command. */
+  /**
+   * Whether the request is an admission. Without external signers, a request with approvals is an ordinary
+   * command.
+   */
   recognizes({ approvers }: AdmissionRequest): boolean {
     return approvers === undefined || this.#options.administrators !== undefined;
   }
 
-  /** Number of the configuration whose view it is: views of each are as many as fit into 32 bits, a multiple of n. */
+  /**
+   * Number of the configuration whose view it is: views of each are as many as fit into 32 bits, a multiple
+   * of n.
+   */
   configurationOf(view: View): number {
     const { n } = this.#options;
     return Math.floor(view / (2 ** 32 - (2 ** 32 % n)));
   }
 
-  /** Whether that subsystem speaks for the replica in the view. To be asked about configurations that the log has come to. */
+  /**
+   * Whether that subsystem speaks for the replica in the view. To be asked about configurations that the log
+   * has come to.
+   */
   speaks(replica: ReplicaId, epoch: number, view: View): boolean {
     const configuration = this.configurationOf(view);
     return (

@@ -36,7 +36,10 @@ const PERIOD = 32;
 const TIMERS_EACH = 8;
 const TIMERS_AROUND = 16;
 
-/** Records of one slot: proposal, value, prepared certificate, what decides it, and as many again of a view before. */
+/**
+ * Records of one slot: proposal, value, prepared certificate, what decides it, and as many again of a view
+ * before.
+ */
 const RECORDS_PER_SLOT = 8;
 /** Signatures and combinations under way for one slot. */
 const JOBS_PER_SLOT = 4;
@@ -48,8 +51,8 @@ export class Memory implements Observer {
   /** Jobs that were asked for and have not ended. */
   readonly #jobs = new Map<ReplicaId, number>();
   /**
-   * Jobs left of the moment at which a paused replica went on: all that had waited happened at once, and no job could end
-   * meanwhile. A real host takes no more messages when it has too many jobs.
+   * Jobs left of the moment at which a paused replica went on: all that had waited happened at once, and no
+   * job could end meanwhile. A real host takes no more messages when it has too many jobs.
    */
   readonly #caughtUp = new Map<ReplicaId, number>();
 

@@ -8,9 +8,15 @@ interface ModelClient {
   readonly nonce: number;
 }
 
-/** The client table, restated from docs/adr/client-eviction.md and client-sessions.md. An identity's floor takes one record. */
+/**
+ * The client table, restated from docs/adr/client-eviction.md and client-sessions.md. An identity's floor
+ * takes one record.
+ */
 export class ModelClients {
-  /** How many clients a full table has evicted, and how many sessions the identities have lost by their own limit. */
+  /**
+   * How many clients a full table has evicted, and how many sessions the identities have lost by their own
+   * limit.
+   */
   readonly evicted = { clients: 0, sessions: 0 };
   readonly #records = new Map<ClientId, ModelClient>();
   #floor = 0;
@@ -47,7 +53,10 @@ export class ModelClients {
     this.evicted.clients += gone.length;
   }
 
-  /** The clients with the lowest timestamps leave, and among equal timestamps those with the lowest ids. Returns timestamps, ascending. */
+  /**
+   * The clients with the lowest timestamps leave, and among equal timestamps those with the lowest ids.
+   * Returns timestamps, ascending.
+   */
   #evictAmong(clients: readonly ClientId[], max: number): { gone: number[]; staying: number[] } {
     const latestOf = (id: ClientId): number => Math.max(this.get(id).last, this.get(id).nonce);
     const ranked = clients.toSorted((a, b) => latestOf(a) - latestOf(b) || (a < b ? -1 : 1));

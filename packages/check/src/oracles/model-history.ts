@@ -14,7 +14,10 @@ import { type KeyChange, ModelKeys } from "./model-keys.ts";
 /** Runs one operation on the keys of the store's model. */
 type Change = (run: (keys: ModelKeys) => void) => void;
 
-/** The store as etcd's API shows it: a copy of all keys for each revision. The model knows requests only as plans draw them. */
+/**
+ * The store as etcd's API shows it: a copy of all keys for each revision. The model knows requests only as
+ * plans draw them.
+ */
 export class ModelHistory {
   readonly #copies = new Map<number, ReadonlyMap<string, Stored>>();
   #revision: number;

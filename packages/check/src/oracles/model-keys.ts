@@ -12,8 +12,8 @@ export interface KeyChange {
 }
 
 /**
- * The keys of the store as one operation sees them: a copy of a plain map, restated from docs/key-value.md. The model knows ranges only as
- * plans draw them, and none of the store's limits.
+ * The keys of the store as one operation sees them: a copy of a plain map, restated from docs/key-value.md.
+ * The model knows ranges only as plans draw them, and none of the store's limits.
  */
 export class ModelKeys {
   readonly values: Map<string, Stored>;

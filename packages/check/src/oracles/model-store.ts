@@ -49,7 +49,10 @@ type Counted =
   | "expired leases"
   | "scheduled commands run";
 
-/** The key-value service on one machine that never fails. The model shares the codecs of requests and results with the store, and nothing else. */
+/**
+ * The key-value service on one machine that never fails. The model shares the codecs of requests and results
+ * with the store, and nothing else.
+ */
 export class ModelStore {
   values: ReadonlyMap<string, Stored> = new Map();
   /** The event with the number 1 comes first. The store's revision is the number of events. */
@@ -188,7 +191,10 @@ export class ModelStore {
     if (this.events.length === 0) this.events.push({ type: "start", key: NOTHING, data: NOTHING });
   }
 
-  /** All changes of an operation have the number of its last event as their revision, so a trial run counts the changes first. */
+  /**
+   * All changes of an operation have the number of its last event as their revision, so a trial run counts
+   * the changes first.
+   */
   #change<Result>(run: (keys: ModelKeys) => Result): Result {
     const trial = new ModelKeys(this.values, 0);
     run(trial);

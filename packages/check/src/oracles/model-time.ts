@@ -38,7 +38,10 @@ export interface ModelRun {
 interface Waiting extends ModelRun {
   /** The first round that began after the request was ordered. */
   readonly round: number;
-  /** Whether the next operation has asked for the time. It is not tried again without one, though it might no longer ask. */
+  /**
+   * Whether the next operation has asked for the time. It is not tried again without one, though it might no
+   * longer ask.
+   */
   hasAsked: boolean;
 }
 
@@ -51,7 +54,10 @@ export interface ModelTimeOptions {
   readonly pipeline?: number;
 }
 
-/** When each operation runs and which time it sees, restated from docs/adr/agreed-time.md for the newest feature level. Of the limits on what may wait, plans reach only `pipeline`. */
+/**
+ * When each operation runs and which time it sees, restated from docs/adr/agreed-time.md for the newest
+ * feature level. Of the limits on what may wait, plans reach only `pipeline`.
+ */
 export class ModelTime {
   readonly counts: Record<
     "time rounds" | "deferred requests" | "agreed steps" | "released requests",
@@ -96,7 +102,10 @@ export class ModelTime {
     return this.#waiting.length;
   }
 
-  /** Begins an epoch. If any reading has executed, the readings and their timestamps are forgotten, and a round begins. */
+  /**
+   * Begins an epoch. If any reading has executed, the readings and their timestamps are forgotten, and a
+   * round begins.
+   */
   enterEpoch(options: ModelTimeOptions): void {
     this.#options = options;
     this.#isRoundNew = false;
@@ -210,7 +219,10 @@ export class ModelTime {
     return this.#elapsed - elapsed > 2 * TOLERANCE_MILLIS;
   }
 
-  /** The highest clock that has enough readings with agreeing offsets at most the tolerance above it, itself included. */
+  /**
+   * The highest clock that has enough readings with agreeing offsets at most the tolerance above it, itself
+   * included.
+   */
   #agreement(): Reading | null {
     const { readingsNeeded } = this.#options;
     const isNear = (value: number, lowest: number): boolean =>

@@ -28,8 +28,8 @@ export interface NewViewsOptions {
 }
 
 /**
- * S8: a view that a correct replica opens, passes on or vouches for proposes again every value that had a quorum behind it in
- * an earlier view, but for those that its checkpoint covers.
+ * S8: a view that a correct replica opens, passes on or vouches for proposes again every value that had a
+ * quorum behind it in an earlier view, but for those that its checkpoint covers.
  */
 export class NewViews implements Observer {
   readonly #options: NewViewsOptions;

@@ -197,8 +197,8 @@ function membershipsOf(harness: Harness, first: readonly number[] | undefined): 
 }
 
 /**
- * Faulty replicas whose executions prove nothing. Where every record of the log has a certificate that the disk cannot make up,
- * rot is noticed: a replica may lose what rotted, and must not execute anything else.
+ * Faulty replicas whose executions prove nothing. Where every record of the log has a certificate that the
+ * disk cannot make up, rot is noticed: a replica may lose what rotted, and must not execute anything else.
  */
 function withoutRotten({ faulty, plan }: Harness): ReadonlySet<ReplicaId> {
   const rotten = rottenIn(plan.decisions);

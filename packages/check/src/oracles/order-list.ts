@@ -10,7 +10,10 @@ const REFERENCE_BYTES = 9;
 const ASSIGN_BYTES = 1 + 32 + 2 + 6 + 64;
 const SESSION_BYTES = 16;
 
-/** An O-value read by hand (dqbft.md 2): a count, then entries of three kinds. Bytes that are no list are the empty list. */
+/**
+ * An O-value read by hand (dqbft.md 2): a count, then entries of three kinds. Bytes that are no list are the
+ * empty list.
+ */
 export function readOrderList(bytes: Uint8Array): readonly ListedEntry[] {
   if (bytes.length < 4) return [];
   const entries: ListedEntry[] = [];

@@ -10,9 +10,10 @@ import { type CertificatesOptions, shownBy } from "./certificates.ts";
 import type { Ballot } from "./vote-ledger.ts";
 
 /**
- * S2 of a user's protocol, whose votes the checker cannot read. The checker reads the protocol's decision records instead: messages
- * with a `digest` whose entry says `log: "proof"`. A value counts as certified when a correct replica executes the slot after logging
- * such a record, or shows a record that is a `Certificate`. A protocol that decides by counting votes has no such certificate.
+ * S2 of a user's protocol, whose votes the checker cannot read. The checker reads the protocol's decision
+ * records instead: messages with a `digest` whose entry says `log: "proof"`. A value counts as certified when
+ * a correct replica executes the slot after logging such a record, or shows a record that is a `Certificate`.
+ * A protocol that decides by counting votes has no such certificate.
  */
 export class OwnProofs implements Observer {
   readonly #options: CertificatesOptions;
@@ -50,8 +51,8 @@ export class OwnProofs implements Observer {
   }
 
   /**
-   * A record without a certificate need not name the view of its votes. The highest view so far stands in for that view, so S8 demands
-   * the value only of views that open later.
+   * A record without a certificate need not name the view of its votes. The highest view so far stands in for
+   * that view, so S8 demands the value only of views that open later.
    */
   #countedBallot(instance: InstanceId, seq: SequenceNumber, record: Message): Ballot | null {
     const { digest } = record as Partial<Ballot>;

@@ -8,7 +8,10 @@ import { demand } from "./violation.ts";
 /** Twice a peer's budget for one tick, because signatures of the tick before may still be under way. */
 export const SHARES_PER_TICK_MAX = 384;
 
-/** L8 for certified reads: however many questions a peer asks, a correct replica sends it a bounded number of shares in one tick. */
+/**
+ * L8 for certified reads: however many questions a peer asks, a correct replica sends it a bounded number of
+ * shares in one tick.
+ */
 export class ReadBudgets implements Observer {
   readonly #faulty: ReadonlySet<ReplicaId>;
   /** By replica and peer: the shares since the replica last set the timer of its reads. */

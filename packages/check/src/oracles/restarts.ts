@@ -27,8 +27,9 @@ interface Life {
 }
 
 /**
- * S20: a correct replica that starts again has every record that anything it has said depends on, unless it has replaced
- * or retired the record. None of its counters is below a value that it has released. The oracle takes no position from the log.
+ * S20: a correct replica that starts again has every record that anything it has said depends on, unless it
+ * has replaced or retired the record. None of its counters is below a value that it has released. The oracle
+ * takes no position from the log.
  */
 export class Restarts implements Observer {
   readonly #faulty: ReadonlySet<ReplicaId>;

@@ -4,10 +4,16 @@ import type { LeaseCommand } from "../harness/watched-store.ts";
 import { hex } from "./read-bytes.ts";
 import { demand } from "./violation.ts";
 
-/** S16: every scheduled command runs once, at one place in the order, and no lease expires before its time. The oracle sees the services of correct replicas. */
+/**
+ * S16: every scheduled command runs once, at one place in the order, and no lease expires before its time.
+ * The oracle sees the services of correct replicas.
+ */
 export class ScheduledCommands implements Observer {
   readonly #faulty: ReadonlySet<ReplicaId>;
-  /** By the id of a command: its seed, which names its place in the order. A restarted replica runs the command again at that place. */
+  /**
+   * By the id of a command: its seed, which names its place in the order. A restarted replica runs the
+   * command again at that place.
+   */
   readonly #places = new Map<Digest, Digest>();
   /** By replica: the commands that it has run since it started. */
   readonly #run = new Map<ReplicaId, Set<Digest>>();

@@ -19,7 +19,10 @@ import { demand } from "./violation.ts";
 /** First byte of the operation that asks for an admission. */
 const ADMIT = 2;
 const ACCEPTED = Uint8Array.of(0);
-/** Where clients are evicted, no higher timestamp executes. The real limit is higher only after timestamps that no plan has. */
+/**
+ * Where clients are evicted, no higher timestamp executes. The real limit is higher only after timestamps
+ * that no plan has.
+ */
 const TIMESTAMP_MAX = 2 ** 48 - 1 - 2 ** 44 + 2 ** 20;
 
 /** A request that the model executed. */
@@ -57,8 +60,8 @@ export interface SequentialModelOptions {
 }
 
 /**
- * One machine that executes the one log, restated from DQBFT 3.2.6 and dqbft.md 4.4. S4: no request twice; S6: none that
- * its client did not sign; S11: replies of correct replicas are its answers.
+ * One machine that executes the one log, restated from DQBFT 3.2.6 and dqbft.md 4.4. S4: no request twice;
+ * S6: none that its client did not sign; S11: replies of correct replicas are its answers.
  */
 export class SequentialModel implements Observer {
   readonly store: ModelStore;
@@ -170,7 +173,10 @@ export class SequentialModel implements Observer {
     this.#end(batch, { request, results: [this.#admit(host, admission, request, batch.seq)], places: [] });
   }
 
-  /** Whether the request's key is admitted, its predecessor is used up, and its client's coordinator has proposed the request. */
+  /**
+   * Whether the request's key is admitted, its predecessor is used up, and its client's coordinator has
+   * proposed the request.
+   */
   #isInTurn(
     batch: LogEntry & { type: "batch" },
     { client, identity, predecessor }: Request,
@@ -216,7 +222,10 @@ export class SequentialModel implements Observer {
     });
   }
 
-  /** An assignment to a position that no longer exists counts as none. The two bytes before the last one choose the default coordinator. */
+  /**
+   * An assignment to a position that no longer exists counts as none. The two bytes before the last one
+   * choose the default coordinator.
+   */
   #coordinatorOf(key: Digest): ReplicaId {
     const { n } = this.#options;
     const assigned = this.clients.get(key).coordinator ?? n;
@@ -226,7 +235,10 @@ export class SequentialModel implements Observer {
   }
 }
 
-/** An admission, read by hand: whose, of which epoch before and which now (hybster.md 10.1). Null if it is another request. */
+/**
+ * An admission, read by hand: whose, of which epoch before and which now (hybster.md 10.1). Null if it is
+ * another request.
+ */
 function readAdmission(
   request: Request,
   { members, isApproval }: SequentialModelOptions,

@@ -30,9 +30,10 @@ interface Subject extends SlotDigest {
 }
 
 /**
- * S3 for protocols whose replicas sign without counters: behind each header, prepared certificate, commit statement, piece of
- * evidence and NewView that a correct replica passes on are the signatures that it takes, and behind a correct replica's
- * statement is a Commit that it sent; and it says that a value is decided only if a quorum stands behind it.
+ * S3 for protocols whose replicas sign without counters: behind each header, prepared certificate, commit
+ * statement, piece of evidence and NewView that a correct replica passes on are the signatures that it takes,
+ * and behind a correct replica's statement is a Commit that it sent; and it says that a value is decided only
+ * if a quorum stands behind it.
  */
 export class SignedProofs implements Observer {
   readonly #options: CertificatesOptions;

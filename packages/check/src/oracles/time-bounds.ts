@@ -25,8 +25,10 @@ interface Stamp {
 }
 
 /**
- * S15: the agreed time never goes back, is never ahead of all correct clocks, and is at most the tolerance behind what a correct clock showed
- * after the call was made. The elapsed time, by which leases expire, differs from the clocks by no more than these have stepped. The oracle sees clocks, receipts and services, and knows nothing of rounds.
+ * S15: the agreed time never goes back, is never ahead of all correct clocks, and is at most the tolerance
+ * behind what a correct clock showed after the call was made. The elapsed time, by which leases expire,
+ * differs from the clocks by no more than these have stepped. The oracle sees clocks, receipts and services,
+ * and knows nothing of rounds.
  */
 export class TimeBounds implements Observer {
   readonly #options: TimeBoundsOptions;

@@ -40,8 +40,9 @@ export class Transactions implements Observer {
 }
 
 /**
- * S18, second half: the order in which the model ran all operations agrees with real time, so that order is a linearization. Each
- * operation has a place of its own, because other requests can run between two operations of a deferred request.
+ * S18, second half: the order in which the model ran all operations agrees with real time, so that order is a
+ * linearization. Each operation has a place of its own, because other requests can run between two operations
+ * of a deferred request.
  */
 export function checkRealTime(clients: readonly Pick<SessionClient, "calls">[], model: Answers): void {
   const placed = clients.flatMap(({ calls }, client) =>

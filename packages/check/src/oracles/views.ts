@@ -44,7 +44,10 @@ interface Known {
   readonly leftFor: Map<InstanceId, View>;
 }
 
-/** S7: views, watermarks and execution never go back, and who has left a view votes in it no more, not even after a restart. */
+/**
+ * S7: views, watermarks and execution never go back, and who has left a view votes in it no more, not even
+ * after a restart.
+ */
 export class Views implements Observer {
   readonly #options: ViewsOptions;
   readonly #known = new Map<ReplicaId, Known>();

@@ -1,6 +1,9 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 
-/** Names of what must always hold, as in reliability.md: S for safety, E for epochs, L for liveness, W for what is sent. */
+/**
+ * Names of what must always hold, as in reliability.md: S for safety, E for epochs, L for liveness, W for
+ * what is sent.
+ */
 export type OracleName =
   | "S1 agreement"
   | "S2 one certified value"

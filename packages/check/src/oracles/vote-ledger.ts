@@ -130,7 +130,10 @@ export class VoteLedger implements Observer {
     return this.certified(instance, seq);
   }
 
-  /** All slots of an instance that have a value with a quorum behind it, in the order in which they came to that. */
+  /**
+   * All slots of an instance that have a value with a quorum behind it, in the order in which they came to
+   * that.
+   */
   certifiedIn(instance: InstanceId): readonly CertifiedSlot[] {
     return this.#certified.get(instance) ?? [];
   }
@@ -154,8 +157,8 @@ function conflict({ instance, seq, view, digest }: Ballot, other: Digest, by: st
 }
 
 /**
- * `("LH", v, o, d, x)` (linear-hybster.md 2), or `("P", v, o, d, x)` or `("C", v, o, d)` (hybster.md 2), read by hand; null if it
- * is none.
+ * `("LH", v, o, d, x)` (linear-hybster.md 2), or `("P", v, o, d, x)` or `("C", v, o, d)` (hybster.md 2), read
+ * by hand; null if it is none.
  */
 export function readSlotMessage(instance: InstanceId, bytes: Uint8Array): Ballot | null {
   if (bytes.length !== 52 && bytes.length !== 46) return null;

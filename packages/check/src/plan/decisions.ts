@@ -67,7 +67,10 @@ export type SlowLinkDecision = Span & {
   readonly micros: Micros;
 };
 
-/** Links that share one pipe, which lets so many bytes pass in a second: one link, or all that leave a replica. */
+/**
+ * Links that share one pipe, which lets so many bytes pass in a second: one link, or all that leave a
+ * replica.
+ */
 export type ThinLinkDecision = Span & {
   readonly kind: "thin-link";
   readonly links: readonly ReplicaPair[];
@@ -108,7 +111,10 @@ interface Mishap<Kind extends string> {
 /** A replica crashes and comes back. */
 export interface CrashDecision extends Mishap<"crash"> {
   readonly downMicros: Micros;
-  /** At the `count`-th effect of this kind from `at` on: before it is performed, or right after. At once if null. */
+  /**
+   * At the `count`-th effect of this kind from `at` on: before it is performed, or right after. At once if
+   * null.
+   */
   readonly boundary: {
     readonly effect: Boundary;
     readonly count: number;
@@ -119,8 +125,8 @@ export interface CrashDecision extends Mishap<"crash"> {
 }
 
 /**
- * For a while a machine stands still, or nothing becomes durable on it, or its disk is full, and the replica stops at its next write
- * until there is room.
+ * For a while a machine stands still, or nothing becomes durable on it, or its disk is full, and the replica
+ * stops at its next write until there is room.
  */
 export interface StandstillDecision extends Mishap<"pause" | "stall" | "full"> {
   readonly forMicros: Micros;
@@ -148,8 +154,8 @@ export interface ClockJumpDecision extends Span {
 }
 
 /**
- * How the clock of a faulty replica can lie. A forging replica also sends readings for other rounds. A bursting replica proposes bursts
- * of requests that read the time.
+ * How the clock of a faulty replica can lie. A forging replica also sends readings for other rounds. A
+ * bursting replica proposes bursts of requests that read the time.
  */
 export const CLOCK_LIES = [
   "far ahead",
@@ -179,7 +185,10 @@ export interface ReaderDecision {
   readonly seed: number;
 }
 
-/** A gateway reads keys from the state of the replica at position `home`, and submits its barriers as `client`. */
+/**
+ * A gateway reads keys from the state of the replica at position `home`, and submits its barriers as
+ * `client`.
+ */
 export interface GatewayDecision {
   readonly kind: "gateway";
   readonly home: ReplicaId;
@@ -197,14 +206,18 @@ export interface ByzantineClientDecision {
 }
 
 /**
- * A trusted subsystem loses its memory, and another one takes its place. From then on its replica is one of the f until it votes
- * again: where there is no room among them, it happens later, or not at all. All the same it does nothing wrong.
+ * A trusted subsystem loses its memory, and another one takes its place. From then on its replica is one of
+ * the f until it votes again: where there is no room among them, it happens later, or not at all. All the
+ * same it does nothing wrong.
  */
 export interface LossDecision extends Mishap<"subsystem-lost"> {
   readonly downMicros: Micros;
   /** Whether the disk is lost too. */
   readonly wiped: boolean;
-  /** Whether its host, if it is Byzantine, has in truth kept it, and runs a second replica with it for some of the others. */
+  /**
+   * Whether its host, if it is Byzantine, has in truth kept it, and runs a second replica with it for some of
+   * the others.
+   */
   readonly kept: boolean;
   readonly seed: number;
 }
@@ -212,7 +225,10 @@ export interface LossDecision extends Mishap<"subsystem-lost"> {
 /** How long an intruder keeps two halves of the correct replicas apart. */
 export const SPLIT_MICROS: Micros = 4_000_000;
 
-/** An intruder takes over a host, asks for the admission of a signer whose keys it knows, and then runs the replica twice. */
+/**
+ * An intruder takes over a host, asks for the admission of a signer whose keys it knows, and then runs the
+ * replica twice.
+ */
 export interface IntruderDecision extends Mishap<"intruder"> {
   /** When the intruder stops asking, and goes on with the real signer. */
   readonly until: Micros;
@@ -276,8 +292,8 @@ export function faultyIn(decisions: readonly Decision[]): ReadonlySet<ReplicaId>
 }
 
 /**
- * Replicas whose trusted subsystem may say two things at one value of a counter. Hybrid protocols promise nothing from then
- * on: such a run may only be caught at it.
+ * Replicas whose trusted subsystem may say two things at one value of a counter. Hybrid protocols promise
+ * nothing from then on: such a run may only be caught at it.
  */
 export function untrustedIn(decisions: readonly Decision[]): ReadonlySet<ReplicaId> {
   const broken = faultsIn(decisions).filter(

@@ -13,7 +13,10 @@ const STEP_MILLIS_MAX = 3_000;
 const JUMP_MICROS_MAX = 4_000_000;
 const HOUR_MILLIS = 3_600_000;
 
-/** The plan with all its faults, and with clocks, readers of events, gateways, transactions, leases and proven replies added. */
+/**
+ * The plan with all its faults, and with clocks, readers of events, gateways, transactions, leases and proven
+ * replies added.
+ */
 export function withApplications(plan: Plan, maxFaulty: number): Plan {
   const random = new Random(plan.seed).fork(STREAM);
   const added = [
@@ -29,7 +32,10 @@ export function withApplications(plan: Plan, maxFaulty: number): Plan {
   return { ...plan, applications: true, parameters, decisions: [...plan.decisions, ...added] };
 }
 
-/** Replicas that lie about their clocks and about events: those that are faulty anyway, and others while there is room among the f. */
+/**
+ * Replicas that lie about their clocks and about events: those that are faulty anyway, and others while there
+ * is room among the f.
+ */
 function drawLiars(random: Random, plan: Plan, maxFaulty: number): Decision[] {
   const liars = new Set(faultyIn(plan.decisions));
   // A lost subsystem needs the room among the f itself.
@@ -45,7 +51,10 @@ function drawLiars(random: Random, plan: Plan, maxFaulty: number): Decision[] {
   });
 }
 
-/** Clocks of correct replicas: a little off for good, each far off for a while, all set back together, or all far ahead for a moment. */
+/**
+ * Clocks of correct replicas: a little off for good, each far off for a while, all set back together, or all
+ * far ahead for a moment.
+ */
 function drawClocks(random: Random, { n, troubleMicros }: Plan): Decision[] {
   const replicas: ReplicaId[] = Array.from({ length: n }, (_, replica) => replica);
   const around = (millis: number): number => random.below(2 * millis + 1) - millis;
@@ -68,7 +77,10 @@ function drawClocks(random: Random, { n, troubleMicros }: Plan): Decision[] {
   return [...wrong, { kind: "clock-jump", from, until: Math.min(until, from + JUMP_MICROS_MAX) }];
 }
 
-/** Readers of all events, of a prefix and of one key. Some begin late, when their first events may have expired. */
+/**
+ * Readers of all events, of a prefix and of one key. Some begin late, when their first events may have
+ * expired.
+ */
 function drawReaders(random: Random, { troubleMicros }: Plan): Decision[] {
   return Array.from({ length: 1 + random.below(3) }, () => {
     const key = oneOf(["", "", STORE_PREFIX, drawKey(random)], random);
@@ -77,7 +89,10 @@ function drawReaders(random: Random, { troubleMicros }: Plan): Decision[] {
   });
 }
 
-/** Gateways at two replicas. The client of a gateway may have another coordinator, and so be answered before the gateway's replica executes. */
+/**
+ * Gateways at two replicas. The client of a gateway may have another coordinator, and so be answered before
+ * the gateway's replica executes.
+ */
 function drawGateways(random: Random, { n, homes }: Plan): Decision[] {
   return shuffled(n, random)
     .slice(0, 2)

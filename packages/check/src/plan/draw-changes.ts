@@ -5,7 +5,9 @@ import { withApplications } from "./draw-applications.ts";
 import { CHANGE_TYPES, type ChangeDecision, PRELUDES, SABOTAGES, STEPS } from "./epoch-decisions.ts";
 import { oneOf, type Plan, shuffled } from "./plan.ts";
 
-/** Keeps this random stream apart from those of the rest of the plan, of the clients and of the applications. */
+/**
+ * Keeps this random stream apart from those of the rest of the plan, of the clients and of the applications.
+ */
 const STREAM = 3_000;
 const CHANGES_MAX = 3;
 /** About so many commands of a plan are kept. A change under load adds commands where they matter. */
@@ -15,8 +17,9 @@ const SECOND: Micros = 1_000_000;
 const LOW_KEPT_BYTES = [1_000, 4_000];
 
 /**
- * The plan with up to three changes, and with the faults that concern changes. One plan of five begins like a released cluster,
- * with a flat state and a lower feature level. Three of ten get applications, so that requests wait for the agreed time.
+ * The plan with up to three changes, and with the faults that concern changes. One plan of five begins like a
+ * released cluster, with a flat state and a lower feature level. Three of ten get applications, so that
+ * requests wait for the agreed time.
  */
 export function withChanges(drawn: Plan, maxFaulty: number): Plan {
   const random = new Random(drawn.seed).fork(STREAM);
@@ -51,7 +54,9 @@ function withSetup(random: Random, plan: Plan, maxFaulty: number): Plan {
   return { ...plan, parameters: { ...parameters, treeFrom: undefined, featureLevel: 1 + random.below(2) } };
 }
 
-/** Leaves out many commands, gluttons, and most other Byzantine clients. They would take most of a run's time. */
+/**
+ * Leaves out many commands, gluttons, and most other Byzantine clients. They would take most of a run's time.
+ */
 export function lightened(random: Random, decisions: readonly Decision[]): Decision[] {
   const share = Math.min(1, COMMANDS / decisions.filter(({ kind }) => kind === "command").length);
   return decisions.filter((each) => {
@@ -72,7 +77,10 @@ function withinBounds(decisions: readonly Decision[], maxFaulty: number): Decisi
   });
 }
 
-/** Sabotage by faulty machines. If there is room among the f: one more saboteur, a restored folder, or a sleeper. */
+/**
+ * Sabotage by faulty machines. If there is room among the f: one more saboteur, a restored folder, or a
+ * sleeper.
+ */
 function drawSuspects(random: Random, plan: Plan, bounds: { maxFaulty: number; count: number }): Decision[] {
   const sabotage = (replica: ReplicaId): Decision => ({
     kind: "sabotage",

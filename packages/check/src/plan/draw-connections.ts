@@ -16,8 +16,9 @@ const LEVEL_WITHOUT_SESSIONS = 4;
 const CLOCK_OFFSETS = [0, 0, 1_000, -1_000, 3_600_000, -3_600_000];
 
 /**
- * The plan with clients that connect again and share keys, and with replicas that lie to clients. Half of the plans begin at the last
- * feature level without client sessions. Half of a plan's changes remove a client's key or admit it again.
+ * The plan with clients that connect again and share keys, and with replicas that lie to clients. Half of the
+ * plans begin at the last feature level without client sessions. Half of a plan's changes remove a client's
+ * key or admit it again.
  */
 export function withConnections(plan: Plan, maxFaulty: number): Plan {
   const random = new Random(plan.seed).fork(STREAM);
@@ -39,7 +40,10 @@ export function withConnections(plan: Plan, maxFaulty: number): Plan {
   return { ...plan, connections: true, parameters, decisions };
 }
 
-/** The model of the agreed time does not know what becomes of a removed key's leases, so plans with applications keep their changes. */
+/**
+ * The model of the agreed time does not know what becomes of a removed key's leases, so plans with
+ * applications keep their changes.
+ */
 function withClientChanges(random: Random, { decisions, applications }: Plan): readonly Decision[] {
   if (applications === true) return decisions;
   return decisions.map((each) =>
@@ -68,8 +72,9 @@ function drawConnects(random: Random, { homes, n, troubleMicros }: Plan): Connec
 }
 
 /**
- * Two processes that start together with one key and right clocks, and make their calls at the same moments, as two gateways may. Clones
- * also draw the same session. Only the digest tells their requests apart, so clones put different values, and then connect anew.
+ * Two processes that start together with one key and right clocks, and make their calls at the same moments,
+ * as two gateways may. Clones also draw the same session. Only the digest tells their requests apart, so
+ * clones put different values, and then connect anew.
  */
 function drawTwins(
   random: Random,

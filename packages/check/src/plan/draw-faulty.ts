@@ -81,8 +81,8 @@ const SUBSYSTEMS_LOST = 0.35;
 const LOST_MAX = 3;
 
 /**
- * Trusted subsystems that lose their memory, each once: of replicas that are correct otherwise, if there is room among the f, and
- * of Byzantine ones, whose hosts may have kept them.
+ * Trusted subsystems that lose their memory, each once: of replicas that are correct otherwise, if there is
+ * room among the f, and of Byzantine ones, whose hosts may have kept them.
  */
 export function drawLosses(context: DrawContext, faults: readonly Decision[]): Decision[] {
   const { random, kind, n, maxFaulty, permanent } = context;

@@ -10,8 +10,9 @@ const PATIENCE_MICROS: Micros = 2_000_000;
 const COMMAND_PERIOD: Micros = 500_000;
 
 /**
- * The plan with an intruder in the place of its faulty replicas. Two more clients keep writing, so that both halves of a split cluster
- * have something to execute. No client is evicted, because the intruder counts its timestamps from 1.
+ * The plan with an intruder in the place of its faulty replicas. Two more clients keep writing, so that both
+ * halves of a split cluster have something to execute. No client is evicted, because the intruder counts its
+ * timestamps from 1.
  */
 export function withIntruder(plan: Plan): Plan {
   const random = new Random(plan.seed).fork(STREAM);

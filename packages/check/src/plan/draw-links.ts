@@ -10,7 +10,10 @@ const STREAM = 6_000;
 const RATES = [125_000, 250_000, 500_000];
 const VALUE_BYTES = [5_000, 20_000, 100_000];
 const PUTS_MAX = 60;
-/** In plans without faults. The pipelines of fewer clients would hold a burst back, so that it could not overload the links. */
+/**
+ * In plans without faults. The pipelines of fewer clients would hold a burst back, so that it could not
+ * overload the links.
+ */
 const CLIENTS_MIN = 12;
 /** How long one link needs to send a burst to all peers. */
 const BURST_SECONDS = { min: 4, max: 20 };
@@ -18,8 +21,9 @@ const BURST_SECONDS = { min: 4, max: 20 };
 const FIRST_KEY = 100;
 
 /**
- * The plan with each replica behind a thin link, and a burst of large puts. Half of the plans keep their faults and small windows. The
- * others have no fault and the parameters of a new cluster, so that L14 can demand timely answers.
+ * The plan with each replica behind a thin link, and a burst of large puts. Half of the plans keep their
+ * faults and small windows. The others have no fault and the parameters of a new cluster, so that L14 can
+ * demand timely answers.
  */
 export function withThinLinks(plan: Plan): Plan {
   const { n } = plan;

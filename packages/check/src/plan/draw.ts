@@ -11,7 +11,9 @@ import { type DrawContext, type DrawOptions, type LogPlan, oneOf, type Plan } fr
 const SECOND: Micros = 1_000_000;
 const TROUBLE_MAX: Micros = 10 * SECOND;
 
-/** The plan that a seed stands for. Each kind of fault is on in some seeds and off in others: swarm testing. */
+/**
+ * The plan that a seed stands for. Each kind of fault is on in some seeds and off in others: swarm testing.
+ */
 export function drawPlan(options: DrawOptions): Plan {
   const { protocol, kind, n, slow, seed } = options;
   const random = new Random(seed);
@@ -67,7 +69,10 @@ function pick(random: Random | undefined): Random {
   return random ?? new Random(0);
 }
 
-/** Small windows, so that a few commands cross checkpoints and fill them; machines and links of several speeds. */
+/**
+ * Small windows, so that a few commands cross checkpoints and fill them; machines and links of several
+ * speeds.
+ */
 function drawShape(
   random: Random,
 ): Pick<Plan, "parameters" | "delays" | "latency" | "historySlots" | "overTheWire"> {

@@ -1,6 +1,9 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 
-/** `disjoint` replaces all members at once. `upgrade` converts the service's data, and turns a flat state into a tree. */
+/**
+ * `disjoint` replaces all members at once. `upgrade` converts the service's data, and turns a flat state into
+ * a tree.
+ */
 export const CHANGE_TYPES = [
   "replace",
   "rotate",
@@ -10,10 +13,16 @@ export const CHANGE_TYPES = [
   "administrators",
   "upgrade",
 ] as const;
-/** `clients` removes the first key of the client whose number is the change's position, or admits that key again. */
+/**
+ * `clients` removes the first key of the client whose number is the change's position, or admits that key
+ * again.
+ */
 export type ChangeType = (typeof CHANGE_TYPES)[number] | "clients";
 
-/** What the operator submits before a change. A competitor has the previous serial number, and a tie has the same one. */
+/**
+ * What the operator submits before a change. A competitor has the previous serial number, and a tie has the
+ * same one.
+ */
 export const PRELUDES = [
   "competitor",
   "tie",
@@ -24,7 +33,10 @@ export const PRELUDES = [
 ] as const;
 export type Prelude = (typeof PRELUDES)[number];
 
-/** What a faulty machine does to a change. A machine that votes on, or claims `Ready` falsely, never enters the next epoch. */
+/**
+ * What a faulty machine does to a change. A machine that votes on, or claims `Ready` falsely, never enters
+ * the next epoch.
+ */
 export const SABOTAGES = [
   "votes on",
   "replays old frames",
@@ -67,7 +79,10 @@ export interface ChangeDecision {
   readonly traitor: Sabotage | null;
 }
 
-/** Machines crash at a step of the change that begins an epoch: the first to reach the step, each that does, or all with the first. */
+/**
+ * Machines crash at a step of the change that begins an epoch: the first to reach the step, each that does,
+ * or all with the first.
+ */
 export interface StepCrashDecision {
   readonly kind: "step-crash";
   readonly epoch: number;
@@ -88,12 +103,20 @@ export interface SabotageDecision {
 export type EpochDecision =
   | ChangeDecision
   | StepCrashDecision
-  /** A machine is down, or a client learns of no handover, until two more epochs have begun or all changes are over. */
+  /**
+   * A machine is down, or a client learns of no handover, until two more epochs have begun or all changes are
+   * over.
+   */
   | { readonly kind: "sleep"; readonly replica: ReplicaId; readonly at: Micros }
   | { readonly kind: "client-sleep"; readonly client: number; readonly at: Micros }
-  /** Whoever fetches handovers also gets forged ones. The forger has all keys of the members of ended epochs. */
+  /**
+   * Whoever fetches handovers also gets forged ones. The forger has all keys of the members of ended epochs.
+   */
   | { readonly kind: "forged-handovers"; readonly seed: number }
-  /** A thief with the keys of all former members asks the members for their state, and sends them the frames of the previous epoch. */
+  /**
+   * A thief with the keys of all former members asks the members for their state, and sends them the frames
+   * of the previous epoch.
+   */
   | { readonly kind: "retired-keys" };
 
 export function describeEpochDecision(decision: EpochDecision | SabotageDecision): string {

@@ -3,7 +3,10 @@ import type { Decision, ReplicaPair } from "./decisions.ts";
 
 type Move = (replica: ReplicaId) => ReplicaId | null;
 
-/** The decision with other numbers for its replicas; none if `move` gives null for the replicas that the decision is about. */
+/**
+ * The decision with other numbers for its replicas; none if `move` gives null for the replicas that the
+ * decision is about.
+ */
 export function movedDecision(
   decision: Decision,
   move: Move,

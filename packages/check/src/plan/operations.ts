@@ -21,7 +21,10 @@ export function encodeKeyed(operation: KeyedOperation): Uint8Array {
   }
 }
 
-/** Whether all these operations were made by {@link encodeKeyed}. No other operation of a plan touches their keys. */
+/**
+ * Whether all these operations were made by {@link encodeKeyed}. No other operation of a plan touches their
+ * keys.
+ */
 export function isKeyed(operations: readonly Uint8Array[]): boolean {
   return operations.every((operation) => readOperation(operation)?.key.startsWith("k") === true);
 }
@@ -37,7 +40,9 @@ export interface ReadOperation {
 const KEY_BYTES_MAX = 1_024;
 const VALUE_BYTES_MAX = 262_080;
 
-/** An operation taken apart by hand, without the service's own code; null if it is none. Keys are plain ASCII. */
+/**
+ * An operation taken apart by hand, without the service's own code; null if it is none. Keys are plain ASCII.
+ */
 export function readOperation(operation: Uint8Array): ReadOperation | null {
   if (operation.length < 6) return null;
   const bytes = new DataView(operation.buffer, operation.byteOffset, operation.length);

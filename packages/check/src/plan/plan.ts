@@ -22,7 +22,10 @@ export interface Plan {
   readonly latency: { readonly min: Micros; readonly max: Micros };
   /** Absent in stored plans whose replicas measure no links, and whose clients send no inquiries. */
   readonly links?: MeshOptions;
-  /** Slots of each instance below the watermark that disks keep for peers who come late: others must transfer the state. */
+  /**
+   * Slots of each instance below the watermark that disks keep for peers who come late: others must transfer
+   * the state.
+   */
   readonly historySlots: number;
   /** Present if replicas keep their records in the node's log. Otherwise they have a lighter model of it. */
   readonly log?: LogPlan;
@@ -37,7 +40,10 @@ export interface Plan {
   readonly decisions: readonly Decision[];
   /** Whether replicas have clocks, and the oracles for the agreed time, events and transactions watch. */
   readonly applications?: true;
-  /** Whether the cluster accepts changes, and the oracles for epochs watch. Decisions then name machines, not positions. */
+  /**
+   * Whether the cluster accepts changes, and the oracles for epochs watch. Decisions then name machines, not
+   * positions.
+   */
   readonly changes?: true;
   /** Whether clients connect again and share keys, and replicas lie to them. */
   readonly connections?: true;

@@ -33,7 +33,10 @@ export interface PlannedComparison {
   readonly operand: number;
 }
 
-/** A request of etcd's API. `operand` is the value of a put, or a revision. A range and a delete cover the keys as in a {@link PlannedStep}. */
+/**
+ * A request of etcd's API. `operand` is the value of a put, or a revision. A range and a delete cover the
+ * keys as in a {@link PlannedStep}.
+ */
 interface EtcdAction {
   readonly type: "etcd";
   readonly call: "put" | "range" | "delete" | "compact";
@@ -41,7 +44,10 @@ interface EtcdAction {
   readonly operand: number;
 }
 
-/** What an operation asks of the store. An operation on a lease means the newest lease that its client knows of. */
+/**
+ * What an operation asks of the store. An operation on a lease means the newest lease that its client knows
+ * of.
+ */
 export type StoreAction =
   | EtcdAction
   | { readonly type: "plain"; readonly step: KeyStep }

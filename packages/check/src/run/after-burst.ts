@@ -4,7 +4,10 @@ import { encodeKeyed } from "../plan/operations.ts";
 import { demandAnswers } from "./recovery.ts";
 import type { Tally } from "./tally.ts";
 
-/** The backlog may take this multiple of the time in which the thinnest link could receive all values and send them to all peers. */
+/**
+ * The backlog may take this multiple of the time in which the thinnest link could receive all values and send
+ * them to all peers.
+ */
 const BACKLOG_FACTOR = 1.5;
 /** The messages in a row that a call may take. */
 const STEPS_PER_CALL = 10;

@@ -69,7 +69,10 @@ function isLaterEpoch({ world }: Harness): boolean {
   return world.trust.preamble.configuration > 0;
 }
 
-/** Runs the world until every call has ended. Throws a violation of `oracle` if that takes longer than `bound`. */
+/**
+ * Runs the world until every call has ended. Throws a violation of `oracle` if that takes longer than
+ * `bound`.
+ */
 export function demandAnswers(harness: Harness, bound: Micros, oracle: OracleName): void {
   const open = (): number => harness.clients.reduce((sum, { outstanding }) => sum + outstanding, 0);
   if (waitFor(harness, bound, () => open() === 0)) return;
@@ -147,9 +150,9 @@ interface BoundOptions {
 }
 
 /**
- * How long after the trouble every command must be answered, at the latest. The primaries that are faulty come first, one
- * after the other, each suspected and replaced with timers as long as the trouble can have made them; then a client tries
- * every coordinator, as slowly as the trouble can have made it.
+ * How long after the trouble every command must be answered, at the latest. The primaries that are faulty
+ * come first, one after the other, each suspected and replaced with timers as long as the trouble can have
+ * made them; then a client tries every coordinator, as slowly as the trouble can have made it.
  */
 function livenessBound({ parameters, n, faulty, retryMicros, latencyMax }: BoundOptions): Micros {
   const { suspicionDelay, viewChangeDelay, pullDelay, statusPeriod } = parameters;

@@ -38,7 +38,10 @@ export interface Finding {
 export interface RunResult {
   /** The violation; null if there was none. */
   readonly finding: Finding | null;
-  /** A trusted subsystem that broke its rules, because the plan says so, was seen at it: nothing is promised from there on. */
+  /**
+   * A trusted subsystem that broke its rules, because the plan says so, was seen at it: nothing is promised
+   * from there on.
+   */
   readonly sighting: Finding | null;
   readonly tally: Tally;
   readonly traceHash: string;
@@ -160,8 +163,9 @@ export function countRun({ world, clients, plan }: Harness, { model, views }: Or
 }
 
 /**
- * Sends what replicas send each other as bytes, so that every receiver has a message of its own: what one of them has noted in
- * it no other knows. W1: whatever a correct replica sends has bytes, and they say what it meant.
+ * Sends what replicas send each other as bytes, so that every receiver has a message of its own: what one of
+ * them has noted in it no other knows. W1: whatever a correct replica sends has bytes, and they say what it
+ * meant.
  */
 export function sendBytes({ world, faults, faulty }: Harness): void {
   const { n } = faults;

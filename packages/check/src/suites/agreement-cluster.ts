@@ -270,7 +270,10 @@ export class AgreementCluster extends SimulatedCluster {
     this.release();
   }
 
-  /** Takes from a replica that is down all that its disk holds: it comes back as a new one whose counters have moved. */
+  /**
+   * Takes from a replica that is down all that its disk holds: it comes back as a new one whose counters have
+   * moved.
+   */
   wipe(self: ReplicaId): void {
     this.world.host(self).disk.wipe();
   }

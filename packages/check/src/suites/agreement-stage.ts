@@ -12,15 +12,15 @@ export interface AgreementWords {
   readonly vote: MessageKind;
   readonly certificate: MessageKind;
   /**
-   * Votes are claims of their senders, and slots do not wait for each other: there are no shares to collect and no order
-   * to keep, and what one replica alone says of a decision proves nothing.
+   * Votes are claims of their senders, and slots do not wait for each other: there are no shares to collect
+   * and no order to keep, and what one replica alone says of a decision proves nothing.
    */
   readonly claims?: boolean;
   /** Certificates are lists of votes, and everybody makes their own: there are no shares to collect. */
   readonly lists?: boolean;
   /**
-   * There are shares to collect, but slots do not wait for each other; and a collector may lag behind those who send it shares, so
-   * that none is misbehaviour because of its slot.
+   * There are shares to collect, but slots do not wait for each other; and a collector may lag behind those
+   * who send it shares, so that none is misbehaviour because of its slot.
    */
   readonly unordered?: boolean;
   /** Makes a replica's share, if that is no Vote. */

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 
-/** The matchers that the suites use. They throw Node's `AssertionError`, which every test runner shows with its difference. */
+/**
+ * The matchers that the suites use. They throw Node's `AssertionError`, which every test runner shows with
+ * its difference.
+ */
 export interface Matchers<T> {
   toBe(expected: T): void;
   toEqual(expected: unknown): void;

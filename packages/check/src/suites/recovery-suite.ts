@@ -9,7 +9,10 @@ import {
 } from "./agreement-stage.ts";
 import { expect } from "./expect.ts";
 
-/** Losses, silence, catching up and restarts in the first view: contract C3 and C8 of dqbft.md 1, part of the agreement suite. */
+/**
+ * Losses, silence, catching up and restarts in the first view: contract C3 and C8 of dqbft.md 1, part of the
+ * agreement suite.
+ */
 export function recoverySuite(stage: AgreementStage, words: AgreementWords): void {
   const { protocol, faultModel } = stage;
   const contract = stage.contract.bind(stage);

@@ -15,7 +15,10 @@ export interface ViewChangeWords {
   readonly decisions: readonly MessageKind[];
   /** Opens a view. */
   readonly newView: MessageKind;
-  /** How long after it is proposed a value survives every view change, when nothing is lost: one phase, or two. */
+  /**
+   * How long after it is proposed a value survives every view change, when nothing is lost: one phase, or
+   * two.
+   */
   readonly preparedMicros?: Micros;
   /** Chooses the moments at which replicas crash in a cluster of n; all of them if absent. */
   readonly sample?: (moments: readonly Micros[], n: number) => readonly Micros[];

@@ -17,8 +17,9 @@ const KEY: SignerKey = {
 };
 
 /**
- * Measures the processor time of an embedded signer for a single Ed25519 signature, with requests that advance no
- * counter. The cost of making a counter durable is part of writing a record, which `store-probe.ts` measures.
+ * Measures the processor time of an embedded signer for a single Ed25519 signature, with requests that
+ * advance no counter. The cost of making a counter durable is part of writing a record, which
+ * `store-probe.ts` measures.
  */
 export async function signerCosts(): Promise<SignerCosts> {
   const cryptography = signerCryptographyOf(openBls(() => undefined));

@@ -21,7 +21,10 @@ const ADVICE: Partial<Record<Obstacle["kind"], (member: number) => string>> = {
 /** How a command has ended. */
 export type Outcome = "done" | "in-force" | "dry-run" | "written" | "cancelled" | "nothing-pending";
 
-/** What a change command prints: results on standard output, as lines or as one JSON value, and progress on standard error. */
+/**
+ * What a change command prints: results on standard output, as lines or as one JSON value, and progress on
+ * standard error.
+ */
 export class ChangeOutput {
   readonly #isJson: boolean;
   readonly #obstacles = new Map<number, { readonly cause: string; since: number; shown?: string }>();

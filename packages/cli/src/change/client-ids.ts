@@ -5,7 +5,10 @@ import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 
-/** Reads clients from arguments, each a key file, a file of ids, or ids with commas or spaces between them. Returns each id once. */
+/**
+ * Reads clients from arguments, each a key file, a file of ids, or ids with commas or spaces between them.
+ * Returns each id once.
+ */
 export function readClientIds(words: readonly string[]): string[] {
   return [...new Set(words.flatMap(idsIn))];
 }

@@ -55,11 +55,16 @@ export interface PresentEpoch {
   readonly statuses: readonly (StatusReport | null)[];
   readonly change: PendingStatus | null;
   readonly guests: readonly GuestStatus[];
-  /** The port at which each member has answered, by position. Absent unless the client ports were asked too. */
+  /**
+   * The port at which each member has answered, by position. Absent unless the client ports were asked too.
+   */
   readonly answeredAt?: readonly ("status" | "client" | "none")[];
 }
 
-/** Follows the verified handovers from the genesis in a cluster's folder, and asks the machines of the newest epoch. */
+/**
+ * Follows the verified handovers from the genesis in a cluster's folder, and asks the machines of the newest
+ * epoch.
+ */
 export async function presentEpoch(directory: string, first: Genesis): Promise<PresentEpoch> {
   const known = readClientFile(directory);
   const chain = new VerifiedEpochs(first, known?.cluster === clusterOf(first) ? known : undefined);
@@ -103,7 +108,10 @@ function readClientFile(directory: string): ClusterDescription | null {
   return isThere(path) ? readClusterFile(path, "copy the cluster's client.json again") : null;
 }
 
-/** The members that `client.json` names, if it is of a later epoch. They lead there when all known members are gone. */
+/**
+ * The members that `client.json` names, if it is of a later epoch. They lead there when all known members are
+ * gone.
+ */
 function laterMachines(known: ClusterDescription | null, genesis: Genesis): readonly Machine[] {
   if (known === null || (known.epoch ?? 0) <= (genesis.epoch ?? 0)) return [];
   return known.replicas.map(({ clientHost: host, clientPort: port, fingerprint }) => ({

@@ -12,7 +12,10 @@ import {
 import { genesisFromAnswers, machinesOf, readLocalGenesis } from "@destiny/node/operator/changes/survey";
 import { followToPresent, type PresentEpoch } from "./present-epoch.ts";
 
-/** Like `presentEpoch`, with only a `client.json`: the members send the genesis and the handovers at their client ports. */
+/**
+ * Like `presentEpoch`, with only a `client.json`: the members send the genesis and the handovers at their
+ * client ports.
+ */
 export async function remoteEpoch(clientFile: string): Promise<PresentEpoch> {
   const known = readClusterFile(clientFile, "name the cluster's client.json with --connect");
   const answers = await Promise.all(machinesOf(known).map((machine) => askMachine(machine, 0)));
@@ -33,8 +36,8 @@ export async function remoteEpoch(clientFile: string): Promise<PresentEpoch> {
 }
 
 /**
- * Gives the genesis the addresses of epoch 0, which its digest does not cover. Unless f + 1 members agree on them, each member is
- * believed only about its own ports, on the host that `client.json` names.
+ * Gives the genesis the addresses of epoch 0, which its digest does not cover. Unless f + 1 members agree on
+ * them, each member is believed only about its own ports, on the host that `client.json` names.
  */
 function withAddresses(genesis: Genesis, known: ClusterDescription, answers: readonly Answer[]): Genesis {
   if (genesis.format === 1 || (known.epoch ?? 0) > 0) return genesis;

@@ -56,8 +56,8 @@ export async function useConnection<T>(
 }
 
 /**
- * Repeats the work of a command that runs until Ctrl-C, for as long as the cluster cannot be reached at its start. A
- * `--deadline` on the command line makes the command give up instead.
+ * Repeats the work of a command that runs until Ctrl-C, for as long as the cluster cannot be reached at its
+ * start. A `--deadline` on the command line makes the command give up instead.
  */
 export async function untilReached<T>(command: Command, work: () => Promise<T>): Promise<T> {
   for (let isFirst = true; ; isFirst = false) {
@@ -82,7 +82,10 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
   return error instanceof Error && hasCode(error.cause, ...codes);
 }
 
-/** The message of a client's error. Advice names flags in place of the library's options, and a refusal shows its code and data. */
+/**
+ * The message of a client's error. Advice names flags in place of the library's options, and a refusal shows
+ * its code and data.
+ */
 function messageOf({ code, message, cause, refusal, versions }: DestinyError): string {
   if (refusal !== undefined) return `${message} (refusal ${refusal.code}: ${JSON.stringify(refusal.data)})`;
   if (versions?.client === null) return `${message}: give --service-version`;

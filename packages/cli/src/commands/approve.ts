@@ -75,7 +75,10 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   else saveProposal(run, approved, file);
 }
 
-/** Throws unless the next epoch names the digest of the program in `file`. A digest that is in force may be of feature level 4. */
+/**
+ * Throws unless the next epoch names the digest of the program in `file`. A digest that is in force may be of
+ * feature level 4.
+ */
 function checkProgram(file: string, current: Genesis, next: Genesis | null | undefined, load = false): void {
   const named = next?.programDigest;
   const sourceDigest = sourceDigestOf(file);

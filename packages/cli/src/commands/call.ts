@@ -31,7 +31,10 @@ interface CallOptions extends ClientOptions {
   readonly json?: true;
 }
 
-/** A result, and the version of the service whose form the result has. Clusters below feature level 4 name none. */
+/**
+ * A result, and the version of the service whose form the result has. Clusters below feature level 4 name
+ * none.
+ */
 interface Answered {
   readonly result: Json;
   readonly version: string | undefined;

@@ -114,7 +114,10 @@ async function proofOf(call: Call<unknown>): Promise<Proof> {
   }
 }
 
-/** Verifies the proof against `client.json` as a later reader would, and returns the fields that `--proof` adds to the output. */
+/**
+ * Verifies the proof against `client.json` as a later reader would, and returns the fields that `--proof`
+ * adds to the output.
+ */
 async function provenPart(proof: Proof, cluster: ClusterDescription): Promise<Record<string, unknown>> {
   const reply = replyFromJson(proof.reply);
   const voucher = await voucherOfReply(reply, cluster);

@@ -46,7 +46,10 @@ export function idempotencyOf(flags: IdempotencyFlags): StandaloneOptions["idemp
   };
 }
 
-/** Callers know a gateway by its address, so the address tells a gateway with a new key from another gateway in the same folder. */
+/**
+ * Callers know a gateway by its address, so the address tells a gateway with a new key from another gateway
+ * in the same folder.
+ */
 function identitiesFileOf({ key, listen, idempotencyFile }: IdempotencyFlags): string {
   if (idempotencyFile !== undefined || listen.port === 0)
     return resolve(`${idempotencyFile ?? key}.identities`);

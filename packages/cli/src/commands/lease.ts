@@ -84,8 +84,8 @@ function keepAlive(id: number, options: LeaseOptions, isPatient: boolean): Promi
 }
 
 /**
- * Other commands use the same key meanwhile, and may overtake a renewal. Repeating a renewal does no harm. A patient
- * renewal waits through an outage, and gives null after Ctrl-C.
+ * Other commands use the same key meanwhile, and may overtake a renewal. Repeating a renewal does no harm. A
+ * patient renewal waits through an outage, and gives null after Ctrl-C.
  */
 async function renew(db: Connection, id: number, isPatient: boolean): Promise<Lease | null> {
   const signal = isPatient ? interruption() : undefined;

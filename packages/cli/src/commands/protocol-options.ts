@@ -21,8 +21,8 @@ export function protocolOrFileOption(named: readonly Protocol[] = CATALOGUE): Op
 }
 
 /**
- * Adds `--compose` to a command. Before the command's action runs, the files in the option (`protocol`, or the list `protocols`) are
- * loaded and replaced by the names of their protocols.
+ * Adds `--compose` to a command. Before the command's action runs, the files in the option (`protocol`, or
+ * the list `protocols`) are loaded and replaced by the names of their protocols.
  */
 export function takeProtocolFiles(command: Command, use: Use, option = "protocol"): Command {
   const description =

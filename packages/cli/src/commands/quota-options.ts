@@ -3,7 +3,10 @@ import { InvalidArgumentError, Option } from "commander";
 
 const PREFIXES = "kmgt";
 
-/** Parses a size such as `2GiB` or `500MB`. The unit is required, because a forgotten one would make a cluster read-only. */
+/**
+ * Parses a size such as `2GiB` or `500MB`. The unit is required, because a forgotten one would make a cluster
+ * read-only.
+ */
 export function size(text: string): number {
   const [, number, prefix, binary] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b$/.exec(text.toLowerCase()) ?? [];
   const power = prefix === undefined ? 0 : PREFIXES.indexOf(prefix) + 1;

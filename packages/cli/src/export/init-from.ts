@@ -20,7 +20,9 @@ export interface FromOptions {
   readonly json?: true | undefined;
 }
 
-/** Makes the cluster of `init --from`, and says what it begins with. `restored` is for the output of `--json`. */
+/**
+ * Makes the cluster of `init --from`, and says what it begins with. `restored` is for the output of `--json`.
+ */
 export async function initFrom(
   plan: ClusterPlan,
   options: FromOptions,

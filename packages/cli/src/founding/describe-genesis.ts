@@ -193,7 +193,9 @@ function stateLines({ start }: Genesis, { head, from, cluster }: NamedExport): s
   ];
 }
 
-/** The parameters that differ from those of a new cluster of this size, as the replicas will run with them. */
+/**
+ * The parameters that differ from those of a new cluster of this size, as the replicas will run with them.
+ */
 function unusualParameters(genesis: Genesis): Record<string, unknown> {
   const usual: Record<string, unknown> = {
     ...DEFAULT_RETENTION,

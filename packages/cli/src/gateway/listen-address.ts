@@ -19,7 +19,10 @@ export function parseListenAddress(text: string): HostPort {
   }
 }
 
-/** Throws {@link UsageError} if other machines could use the gateway's key at this address, and the user has not chosen that. */
+/**
+ * Throws {@link UsageError} if other machines could use the gateway's key at this address, and the user has
+ * not chosen that.
+ */
 export function checkExposure(
   flag: string,
   address: HostPort,

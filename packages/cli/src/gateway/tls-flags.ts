@@ -26,7 +26,9 @@ export function tlsOptions(): Option[] {
   ];
 }
 
-/** The files that the flags name, or undefined without TLS. Throws {@link UsageError} if a flag is missing. */
+/**
+ * The files that the flags name, or undefined without TLS. Throws {@link UsageError} if a flag is missing.
+ */
 export function tlsFilesOf({
   certFile,
   keyFile,

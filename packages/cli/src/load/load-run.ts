@@ -21,7 +21,10 @@ export interface LoadPlan {
   readonly keys: number;
   /** Options of Node for the generator processes. */
   readonly runtimeOptions?: readonly string[] | undefined;
-  /** Spreads the clients over the regions of this network. Each client stays with the coordinator that it would choose there. */
+  /**
+   * Spreads the clients over the regions of this network. Each client stays with the coordinator that it
+   * would choose there.
+   */
   readonly wan?: LocalWan | undefined;
 }
 

@@ -11,7 +11,10 @@ export interface GeneratorPlan {
   /** The number of different keys that all clients together write. */
   readonly keys: number;
   readonly deadlineMillis: number;
-  /** Under `--wan`: the relay's port, whether links have a rate, and the region of each client in the order of `seeds`. */
+  /**
+   * Under `--wan`: the relay's port, whether links have a rate, and the region of each client in the order of
+   * `seeds`.
+   */
   readonly wan?:
     | { readonly relayPort: number; readonly isLimited: boolean; readonly regions: readonly number[] }
     | undefined;

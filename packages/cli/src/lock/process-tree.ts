@@ -12,8 +12,9 @@ interface ProcessEntry {
 }
 
 /**
- * The processes that a command has started. A process belongs to the tree if it has the tree's mark in its environment,
- * is in the command's process group, or descends from such a process. So the tree includes orphans and daemons.
+ * The processes that a command has started. A process belongs to the tree if it has the tree's mark in its
+ * environment, is in the command's process group, or descends from such a process. So the tree includes
+ * orphans and daemons.
  */
 export class ProcessTree {
   readonly #mark: string;

@@ -27,7 +27,10 @@ export interface Ending {
   readonly keepsBackground: boolean;
 }
 
-/** Runs a command under a lock, and gives its exit status once none of its processes is left. Rejects if the lock was lost. */
+/**
+ * Runs a command under a lock, and gives its exit status once none of its processes is left. Rejects if the
+ * lock was lost.
+ */
 export async function runLocked(
   lock: Lock,
   program: string,
@@ -110,7 +113,10 @@ async function supervise(
   return child.exitCode ?? SIGNALLED + constants.signals[child.signalCode as NodeJS.Signals];
 }
 
-/** Returns a function that says whether SIGKILL is due: after the grace period, before the lease can end, or soon after a loss. */
+/**
+ * Returns a function that says whether SIGKILL is due: after the grace period, before the lease can end, or
+ * soon after a loss.
+ */
 function killTimer(lock: Lock, graceMillis: number, lastGrace: number): () => boolean {
   let killAt = performance.now() + graceMillis;
   return () => {
@@ -121,7 +127,10 @@ function killTimer(lock: Lock, graceMillis: number, lastGrace: number): () => bo
   };
 }
 
-/** Sends SIGTERM once, so that the processes of a cleanup run undisturbed, and SIGKILL when it is due. Resolves when the tree is empty. */
+/**
+ * Sends SIGTERM once, so that the processes of a cleanup run undisturbed, and SIGKILL when it is due.
+ * Resolves when the tree is empty.
+ */
 async function endTree(
   tree: ProcessTree,
   members: readonly number[],

@@ -3,7 +3,10 @@
 import { createInterface } from "node:readline";
 import { ProcessTree, signalAll } from "./process-tree.ts";
 
-/** A process may fork while it is killed, so the search is repeated. Processes of other users never end, so it is bounded. */
+/**
+ * A process may fork while it is killed, so the search is repeated. Processes of other users never end, so it
+ * is bounded.
+ */
 const ROUNDS_MAX = 100;
 
 const tree = new ProcessTree(process.argv[2] as string);

@@ -5,8 +5,8 @@ import { UsageError } from "./failure.ts";
 const COMMAND_LINE = "/proc/self/cmdline";
 
 /**
- * Refuses an argument that is not UTF-8. Node replaces such bytes by U+FFFD, so different keys would become one. Only Linux shows the
- * original bytes, which tell a replacement from a typed U+FFFD.
+ * Refuses an argument that is not UTF-8. Node replaces such bytes by U+FFFD, so different keys would become
+ * one. Only Linux shows the original bytes, which tell a replacement from a typed U+FFFD.
  */
 export function checkArgumentEncoding(args: readonly string[]): void {
   const index = args.findIndex((each) => each.includes("\ufffd"));

@@ -70,7 +70,10 @@ export function describeCheck({ subject, seconds, result, shrunk }: CheckReport)
   ].join("\n");
 }
 
-/** The lines that say how to record a failing seed and look at it; none for a run with changes, which cannot be recorded. */
+/**
+ * The lines that say how to record a failing seed and look at it; none for a run with changes, which cannot
+ * be recorded.
+ */
 export function viewAdvice(subject: NamedSubject, seed: number): readonly string[] {
   if (subject.changes === true) return [];
   const file = `seed-${seed}.trace`;

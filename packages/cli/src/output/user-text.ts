@@ -32,7 +32,10 @@ export function writeJson(value: unknown, indent?: number): Promise<void> {
   return write(`${JSON.stringify(value, undefined, indent).replaceAll(/[\x7f-\x9f]/g, printable)}\n`);
 }
 
-/** Writes a key and, if there is one, its value, each with an end of line. A file or a pipe gets their exact bytes. */
+/**
+ * Writes a key and, if there is one, its value, each with an end of line. A file or a pipe gets their exact
+ * bytes.
+ */
 export function writeEntry(key: string, value: Uint8Array | undefined): Promise<void> {
   if (process.stdout.isTTY)
     return write(`${printable(key)}\n${value === undefined ? "" : forTerminal(value)}`);

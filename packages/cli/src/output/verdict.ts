@@ -5,7 +5,10 @@ import type { ReceiptOutcome } from "@destiny/client/proofs/receipt-contents";
 import { toHex } from "@destiny/core/wire/hex";
 import { formatPairs } from "./print.ts";
 
-/** Characters that a terminal obeys, or that hide or reorder text, and that `JSON.stringify` leaves as they are. */
+/**
+ * Characters that a terminal obeys, or that hide or reorder text, and that `JSON.stringify` leaves as they
+ * are.
+ */
 const UNSAFE = /[\x7f-\x9f\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** What a valid proof of a result shows. */

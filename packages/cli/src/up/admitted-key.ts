@@ -7,8 +7,8 @@ import type { LocalCluster } from "@destiny/node/operator/local/local-cluster";
 import { isThere } from "@destiny/system/files/read-text";
 
 /**
- * The key with which `destiny up` submits its own commands if the cluster lists its clients: `client.key`, or a gateway's key if
- * `client.key` was removed. Otherwise no seed is returned, and the client draws a new key.
+ * The key with which `destiny up` submits its own commands if the cluster lists its clients: `client.key`, or
+ * a gateway's key if `client.key` was removed. Otherwise no seed is returned, and the client draws a new key.
  */
 export function admittedKey(cluster: LocalCluster): { readonly seed?: Uint8Array } {
   const { admission } = cluster.genesis;

@@ -20,7 +20,10 @@ export function isForGateway({ url = "" }: IncomingMessage): boolean {
   return SERVICE_PATH.test(url);
 }
 
-/** Passes a request to a gateway, and its response back. Rejects with an {@link HttpError} if no response has begun. */
+/**
+ * Passes a request to a gateway, and its response back. Rejects with an {@link HttpError} if no response has
+ * begun.
+ */
 export async function forward(
   request: IncomingMessage,
   response: ServerResponse,

@@ -10,7 +10,10 @@ export type MemberChange =
   | { readonly type: "add" }
   | { readonly type: "replace" | "remove"; readonly member: number };
 
-/** Makes the changes of members that the live page asks for, one at a time, and reports the progress of the newest. */
+/**
+ * Makes the changes of members that the live page asks for, one at a time, and reports the progress of the
+ * newest.
+ */
 export class MemberChanges {
   readonly #cluster: LocalCluster;
   #report: ChangeReport | null = null;

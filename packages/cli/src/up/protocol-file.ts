@@ -4,7 +4,10 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { flawOfProtocolFile } from "@destiny/node/protocols/cluster-protocol";
 import { UsageError } from "../output/failure.ts";
 
-/** Makes an existing cluster remember the file that `--protocol` has named, which may have moved but not changed. */
+/**
+ * Makes an existing cluster remember the file that `--protocol` has named, which may have moved but not
+ * changed.
+ */
 export function adoptProtocolFile(directory: string, genesis: Genesis): void {
   const file = findProtocol(genesis.protocol)?.source?.file;
   if (file === undefined) return;

@@ -7,8 +7,8 @@ import { Failure } from "../output/failure.ts";
 const FOLDER: URL = new URL("../../dist/viewer/", import.meta.url);
 
 /**
- * One HTML file with the viewer and the text of a trace file. The text is compressed and in Base64, so none of its characters is
- * markup. The page's policy allows its own script and style sheet, and no request.
+ * One HTML file with the viewer and the text of a trace file. The text is compressed and in Base64, so none
+ * of its characters is markup. The page's policy allows its own script and style sheet, and no request.
  */
 export function viewerPage(trace: string): string {
   const [script, style] = [builtFile("viewer.js"), builtFile("viewer.css")];

@@ -22,8 +22,9 @@ interface Held {
 }
 
 /**
- * Passes all bytes of `source` to `sink` in order, each `millis` after all `links` have carried it. The source is not read
- * while its bytes wait for a link. The sink closes `millis` after the source, and after the last byte.
+ * Passes all bytes of `source` to `sink` in order, each `millis` after all `links` have carried it. The
+ * source is not read while its bytes wait for a link. The sink closes `millis` after the source, and after
+ * the last byte.
  */
 export function delayStream(
   source: Readable,

@@ -5,7 +5,10 @@ import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Call, Route } from "@destiny/node/network/relay-protocol";
 import { ClusterMachines } from "@destiny/node/operator/local/cluster-machines";
 
-/** A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own delays and limits their connections. */
+/**
+ * A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own
+ * delays and limits their connections.
+ */
 export class LocalWan {
   readonly placement: Placement;
   /** The relay's port on the loopback address. */

@@ -2,7 +2,10 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { LinkPool } from "@destiny/client/links/link-pool";
 import { throughRelay } from "@destiny/node/network/dial-relay";
 
-/** Returns a function that gives the pool of connections for the clients of one region. Each pool dials through the relay. */
+/**
+ * Returns a function that gives the pool of connections for the clients of one region. Each pool dials
+ * through the relay.
+ */
 export function regionalLinks(cluster: ClusterDescription, relayPort: number): (region: number) => LinkPool {
   const pools: LinkPool[] = [];
   return (region) => {

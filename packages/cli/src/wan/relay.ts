@@ -10,7 +10,10 @@ const CALL_BYTES_MAX = 1_024;
 /** The limited links that bytes cross from one member to another; null stands for a client. */
 type LinksBetween = (from: number | null, to: number | null, mbit: number) => LinkRate[];
 
-/** A server that connects each caller to its target and delays and limits both directions. It dials only targets for which `routeOf` has a route. */
+/**
+ * A server that connects each caller to its target and delays and limits both directions. It dials only
+ * targets for which `routeOf` has a route.
+ */
 export function createRelay(routeOf: (call: Call) => Promise<Route | null>): Server {
   const linksBetween = memberLinks();
   const server = createServer({ noDelay: true }, (caller) => {

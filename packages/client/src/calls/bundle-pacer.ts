@@ -5,14 +5,22 @@ import type { Countdown, Timing } from "@destiny/system/time/running-time";
  * answers sooner. A distant cluster gets several requests at once.
  */
 export const HOLD_MILLIS = 20;
-/** After this time, operations that still arrive in every turn of the event loop no longer delay a request. */
+/**
+ * After this time, operations that still arrive in every turn of the event loop no longer delay a request.
+ */
 const GATHER_MILLIS = 5;
 /** Longest time for which a request waits for the next operations of callers in other processes. */
 const RETURN_MILLIS = 2;
-/** Callers are awaited after a bundle of this many operations or bytes, until this share of its bytes has come. */
+/**
+ * Callers are awaited after a bundle of this many operations or bytes, until this share of its bytes has
+ * come.
+ */
 const RETURN = { operationsMin: 8, bytesMin: 4_096, share: 0.9 };
 
-/** The bytes to await after a bundle's reply. Without that wait, remote callers form two groups with a slot each. */
+/**
+ * The bytes to await after a bundle's reply. Without that wait, remote callers form two groups with a slot
+ * each.
+ */
 export function returningBytesOf(operations: number, bytes: number): number {
   return operations >= RETURN.operationsMin || bytes >= RETURN.bytesMin ? RETURN.share * bytes : 0;
 }
@@ -38,7 +46,10 @@ export class BundlePacer {
     this.#send = send;
   }
 
-  /** Called when an operation was queued. Unless `mayWait`, the queue is sent as soon as the caller's code has run. */
+  /**
+   * Called when an operation was queued. Unless `mayWait`, the queue is sent as soon as the caller's code has
+   * run.
+   */
   onQueued(mayWait: boolean, bytes = 0): void {
     this.#queuedCount += 1;
     this.#awaitedBytes -= bytes;
@@ -57,8 +68,9 @@ export class BundlePacer {
   }
 
   /**
-   * Called when a request has ended and several callers are active. Sends after the first turn of the event loop that
-   * adds no operation, and waits {@link RETURN_MILLIS} longer unless operations of `awaitedBytes` have come.
+   * Called when a request has ended and several callers are active. Sends after the first turn of the event
+   * loop that adds no operation, and waits {@link RETURN_MILLIS} longer unless operations of `awaitedBytes`
+   * have come.
    */
   gather(awaitedBytes: number): void {
     if (this.#isScheduled) return;

@@ -33,12 +33,18 @@ export interface ClientParts {
 
 /** Follows the events of a client that concern its further sessions. */
 export interface ClientListener {
-  /** Called when the coordinator says that links are the limit, with the coordinator that the client will have. */
+  /**
+   * Called when the coordinator says that links are the limit, with the coordinator that the client will
+   * have.
+   */
   advised(coordinator: ReplicaId): void;
   closing?(): void;
 }
 
-/** The parts of a further session. It shares the key, the connections and the verifiers, and goes where it is advised. */
+/**
+ * The parts of a further session. It shares the key, the connections and the verifiers, and goes where it is
+ * advised.
+ */
 export function furtherParts(parts: ClientParts, first: ReplicaId): ClientParts {
   const options: FullOptions = {
     ...parts.options,

@@ -37,9 +37,9 @@ interface PendingSubmission {
 }
 
 /**
- * A client of a cluster, created by `openClient`. Each submission executes at most once, and from feature level 4
- * never after a later one. Every promise settles by its deadline. The protocol is in {@link
- * Session}; this class supplies the links, timers and proof verification.
+ * A client of a cluster, created by `openClient`. Each submission executes at most once, and from feature
+ * level 4 never after a later one. Every promise settles by its deadline. The protocol is in {@link Session};
+ * this class supplies the links, timers and proof verification.
  */
 export class Client {
   /** The client's public key: its identity for the service, for access rules and in the cluster's list. */
@@ -129,7 +129,10 @@ export class Client {
     return this.#links.get(this.coordinator ?? -1)?.up === true;
   }
 
-  /** Starts a further client session of this key at a coordinator. The caller closes it no later than this client. */
+  /**
+   * Starts a further client session of this key at a coordinator. The caller closes it no later than this
+   * client.
+   */
   openSession(first: ReplicaId): Client {
     const client = new Client(furtherParts(this.#parts, first));
     client.start();
@@ -169,10 +172,10 @@ export class Client {
   }
 
   /**
-   * Returns the reply with all handovers (the signed transitions from one epoch's members to the next) from the
-   * genesis on, so that its proof verifies against the `client.json` of any epoch. Without the handovers, the
-   * proof verifies only against the file with which this client began, and against later files. Returns the
-   * reply unchanged if no replica supplies the handovers.
+   * Returns the reply with all handovers (the signed transitions from one epoch's members to the next) from
+   * the genesis on, so that its proof verifies against the `client.json` of any epoch. Without the handovers,
+   * the proof verifies only against the file with which this client began, and against later files. Returns
+   * the reply unchanged if no replica supplies the handovers.
    */
   async withLineage(reply: VerifiedReply): Promise<VerifiedReply> {
     const { pool } = this.#parts;
@@ -250,7 +253,10 @@ export class Client {
     notifyEpoch(onEpoch, next);
   }
 
-  /** Continues in a client session, once the cluster has reached feature level 5 and no request without a session is in flight. */
+  /**
+   * Continues in a client session, once the cluster has reached feature level 5 and no request without a
+   * session is in flight.
+   */
   #beginClientSession(): void {
     if (this.#clientId !== this.id || this.#lifetime.signal.aborted) return;
     const first = this.#chosenCoordinator ?? this.coordinator ?? this.id;

@@ -8,17 +8,17 @@ import type { ProofVerifier } from "../proof-verifier.ts";
 export interface ConnectOptions {
   readonly cluster: ClusterDescription;
   /**
-   * Seed of the client's Ed25519 key, 32 bytes; without one, a new key is made, for clusters that admit anyone. Any
-   * number of clients may share a key.
+   * Seed of the client's Ed25519 key, 32 bytes; without one, a new key is made, for clusters that admit
+   * anyone. Any number of clients may share a key.
    */
   readonly seed?: Uint8Array;
   /**
    * The replica that proposes this client's commands: `"nearest"` by round-trip time, a replica id, or
    * `"assigned"`, the replica that the cluster derives from this key. The default is `"nearest"`, or
    * `"assigned"` if `links` is given. A client always leaves a coordinator that fails. Unless this option is
-   * set to `"assigned"`, the client also leaves a slow coordinator for a faster one. Without the option, or with
-   * `"nearest"`, it follows the advice of a coordinator whose links are saturated. The option has no effect
-   * in protocols in which one replica proposes all commands.
+   * set to `"assigned"`, the client also leaves a slow coordinator for a faster one. Without the option, or
+   * with `"nearest"`, it follows the advice of a coordinator whose links are saturated. The option has no
+   * effect in protocols in which one replica proposes all commands.
    */
   readonly coordinator?: ReplicaId | "nearest" | "assigned";
   /** The default of {@link SubmitOptions.deadlineMillis} for this client; 30,000 if absent. */

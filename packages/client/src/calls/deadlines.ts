@@ -8,7 +8,10 @@ const GRACE_MILLIS = 25;
 /** The timer may run this much longer, so that items with similar deadlines expire in one pass. */
 const SLACK_MILLIS = 25;
 
-/** Watches the deadlines of many items with one timer, which runs only while there are items. Deadlines are on `runningMillis`. */
+/**
+ * Watches the deadlines of many items with one timer, which runs only while there are items. Deadlines are on
+ * `runningMillis`.
+ */
 export class Deadlines<Item extends { readonly deadline: number }> {
   readonly #items = new Set<Item>();
   readonly #expire: (item: Item) => void;

@@ -36,7 +36,10 @@ const SEEK_AGAIN_MILLIS = 600_000;
 /** The clients of one process take the buckets in turn. */
 let lastBucket: number | undefined;
 
-/** The replica at which a new client should begin, if the options prefer one. `client` is a key that the cluster admits. */
+/**
+ * The replica at which a new client should begin, if the options prefer one. `client` is a key that the
+ * cluster admits.
+ */
 export async function firstCoordinator(
   cluster: ClusterDescription,
   { coordinator, connectMillis }: FullOptions,
@@ -60,8 +63,8 @@ interface LocatedClient {
 }
 
 /**
- * Calls `prefer` with the nearest replica shortly after the start, unless the client `isPlaced` there, and later with any replica that is clearly
- * nearer than the client's coordinator. Stops when the signal aborts.
+ * Calls `prefer` with the nearest replica shortly after the start, unless the client `isPlaced` there, and
+ * later with any replica that is clearly nearer than the client's coordinator. Stops when the signal aborts.
  */
 export function keepNearest(
   client: LocatedClient,

@@ -14,9 +14,9 @@ export interface BundledOperation extends SizedOperation {
 }
 
 /**
- * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum size, fit in one reply. A call
- * for a receipt, a large operation and an operation with a large result are bundles of their own. A barrier ends its bundle, as does
- * the operation with which the bundle reaches `bundleBytes`.
+ * Returns the longest prefix of the queue that fits in one request and whose results, at their maximum size,
+ * fit in one reply. A call for a receipt, a large operation and an operation with a large result are bundles
+ * of their own. A barrier ends its bundle, as does the operation with which the bundle reaches `bundleBytes`.
  */
 export function nextBundle<Operation extends BundledOperation>(
   queue: Iterable<Operation>,

@@ -16,7 +16,9 @@ export class OperationFailedError extends Error {
   }
 }
 
-/** Returns the bytes of an operation's result. Throws {@link OperationFailedError} if the operation failed. */
+/**
+ * Returns the bytes of an operation's result. Throws {@link OperationFailedError} if the operation failed.
+ */
 export function resultOf(outcome: Outcome | undefined): Uint8Array {
   if (outcome === undefined) throw new OperationFailedError(OutcomeCode.Malformed);
   if (!outcome.ok) throw new OperationFailedError(outcome.code, outcome.text);

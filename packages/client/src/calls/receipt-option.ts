@@ -1,6 +1,9 @@
 /** Lets the caller ask for the receipt of an operation until the operation is sent. */
 export interface ReceiptOption {
-  /** If true, the operation is sent as a call for a receipt, and in a request of its own: a receipt shows all results of its request. */
+  /**
+   * If true, the operation is sent as a call for a receipt, and in a request of its own: a receipt shows all
+   * results of its request.
+   */
   readonly isWanted: boolean;
   /** If set, the operation is rejected with this error instead of being sent. */
   readonly refusal: Error | undefined;

@@ -13,7 +13,10 @@ export function isQuery({ operation }: SizedOperation): boolean {
   return operation[0] === OperationKind.Query;
 }
 
-/** Whether an operation of the store changes no key. A connection's first reads are commands, because they may build the index. */
+/**
+ * Whether an operation of the store changes no key. A connection's first reads are commands, because they may
+ * build the index.
+ */
 export function isStoreRead(each: SizedOperation): boolean {
   if (isQuery(each)) return true;
   return unlessMalformed(() => onlyReads(decodeRequest(each.operation.subarray(1)))) === true;

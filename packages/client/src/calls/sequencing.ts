@@ -1,8 +1,14 @@
-/** How the operations of one call depart from the plain queue of a bundler. All attempts of a call pass the same object. */
+/**
+ * How the operations of one call depart from the plain queue of a bundler. All attempts of a call pass the
+ * same object.
+ */
 export interface Sequencing {
   /** Whether the operation is sent before the queued ones, as the renewal of a lease is. */
   readonly isUrgent?: boolean;
-  /** For a call that may have to be sent again: later operations wait until the call has ended, so that none overtakes it. */
+  /**
+   * For a call that may have to be sent again: later operations wait until the call has ended, so that none
+   * overtakes it.
+   */
   readonly barrier?: {
     /** Asked when the operation is sent. If false, the operation is sent like any other. */
     isNeeded(): boolean;

@@ -8,7 +8,10 @@ import type { SubmitOptions } from "./connect-options.ts";
 
 /** In a larger cluster, a group uses this many of the coordinators. */
 const SESSIONS_MAX = 32;
-/** Bundles are so small that each session has this many in flight. With one, its coordinator's link would be idle during the votes. */
+/**
+ * Bundles are so small that each session has this many in flight. With one, its coordinator's link would be
+ * idle during the votes.
+ */
 const BUNDLES_EACH = 3;
 /** Smaller bundles would take too many slots. */
 const BUNDLE_BYTES_MIN = 32_768;
@@ -20,8 +23,9 @@ interface Member {
 }
 
 /**
- * Submits requests that may execute in any order. It uses one client until a coordinator says that links are the limit, and then a
- * client session of the same key at each coordinator. The further sessions need feature level 5, and close with the first client.
+ * Submits requests that may execute in any order. It uses one client until a coordinator says that links are
+ * the limit, and then a client session of the same key at each coordinator. The further sessions need feature
+ * level 5, and close with the first client.
  */
 export class SessionGroup {
   /** The limits of all sessions together, for a bundler. */

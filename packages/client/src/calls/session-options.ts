@@ -44,8 +44,9 @@ interface Sources {
 }
 
 /**
- * Creates the signer of a connection that begins in the epoch `current`: with a session that starts at `first` if the epoch has client
- * sessions, and otherwise with reserved timestamps, unless the key was made for this connection.
+ * Creates the signer of a connection that begins in the epoch `current`: with a session that starts at
+ * `first` if the epoch has client sessions, and otherwise with reserved timestamps, unless the key was made
+ * for this connection.
  */
 export function createSigner(
   { cluster, key, hasNewKey }: { cluster: Preamble; key: Ed25519Key; hasNewKey: boolean },

@@ -11,7 +11,10 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { ClusterDescription } from "../cluster-description.ts";
 
-/** Returns the verdicts on a handover's certificate and approvals, under the keys of the epoch that has `ended`. */
+/**
+ * Returns the verdicts on a handover's certificate and approvals, under the keys of the epoch that has
+ * `ended`.
+ */
 export async function verifyHandoverChecks(
   checks: readonly Check[],
   ended: ClusterDescription,

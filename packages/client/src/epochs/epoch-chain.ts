@@ -24,7 +24,10 @@ import { contradicts, withEarlier } from "./vouching.ts";
 
 /** Unverified data that claims to prove later epochs. */
 export interface EpochEvidence {
-  /** The bytes whose digest is the cluster's identity. Needed only for a description that names no administrators. */
+  /**
+   * The bytes whose digest is the cluster's identity. Needed only for a description that names no
+   * administrators.
+   */
   readonly identity?: Uint8Array | undefined;
   /** Encoded handovers, oldest first. */
   readonly handovers: readonly Uint8Array[];
@@ -47,7 +50,9 @@ export class EpochChain {
   readonly #decoded: Handover[] = [];
   #identity: Uint8Array | undefined;
 
-  /** The chain refuses a handover that contradicts `trusted`, which may describe a later epoch than `first`. */
+  /**
+   * The chain refuses a handover that contradicts `trusted`, which may describe a later epoch than `first`.
+   */
   constructor(first: ClusterDescription, trusted: ClusterDescription = first) {
     this.#trusted = trusted;
     this.#firstEpoch = first.epoch ?? 0;
@@ -59,7 +64,10 @@ export class EpochChain {
     return this.#firstEpoch + this.#handovers.length;
   }
 
-  /** The description of the newest epoch, with the keys of the earlier ones: the content of a new `client.json`. */
+  /**
+   * The description of the newest epoch, with the keys of the earlier ones: the content of a new
+   * `client.json`.
+   */
   get current(): ClusterDescription {
     return this.#descriptions[this.#handovers.length] as ClusterDescription;
   }
@@ -74,7 +82,10 @@ export class EpochChain {
     return this.#decoded;
   }
 
-  /** The bytes whose digest is the cluster's identity, if the chain began with the genesis and has been given them. */
+  /**
+   * The bytes whose digest is the cluster's identity, if the chain began with the genesis and has been given
+   * them.
+   */
   get identity(): Uint8Array | undefined {
     return this.#identity;
   }
@@ -94,7 +105,9 @@ export class EpochChain {
     for (const bytes of handovers) await this.#verifyAndAppend(bytes);
   }
 
-  /** Like {@link extend}, but resolves with the error about an invalid handover; with null if there is none. */
+  /**
+   * Like {@link extend}, but resolves with the error about an invalid handover; with null if there is none.
+   */
   tryExtend(evidence: EpochEvidence): Promise<HandoverError | null> {
     return this.extend(evidence).then(
       () => null,

@@ -37,7 +37,10 @@ export interface MachineReport {
   /** The number of changes that the epoch has accepted. */
   readonly serial: number;
   readonly pending: PendingReport | null;
-  /** Why this machine is not ready for the pending change, as a sentence for operators; null if it is ready or not required. */
+  /**
+   * Why this machine is not ready for the pending change, as a sentence for operators; null if it is ready or
+   * not required.
+   */
   readonly unready: string | null;
   /**
    * The error of the service's data conversion, if that error has cancelled the last change; otherwise null.
@@ -54,9 +57,14 @@ export interface MachineReport {
   readonly engine: { readonly version: string; readonly featureLevel: number };
   /** The versions of the service that the machine's program can run. */
   readonly services: readonly ServiceVersion[];
-  /** The digest of the machine's program, in hex. Absent for the key-value store, and before version 0.4.0. */
+  /**
+   * The digest of the machine's program, in hex. Absent for the key-value store, and before version 0.4.0.
+   */
   readonly programDigest?: string | undefined;
-  /** The digest of feature level 5, over all loaded modules. Absent for a program with one version, and before version 0.5.0. */
+  /**
+   * The digest of feature level 5, over all loaded modules. Absent for a program with one version, and before
+   * version 0.5.0.
+   */
   readonly loadedDigest?: string | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,

@@ -10,7 +10,10 @@ export const FOLLOWING_PROTOCOL = "destiny-client/4";
  */
 const EPOCH_NOTICE_KIND = 32;
 
-/** A longer handover is left out of a notice, because a replica writes the notice to all its connections at once. */
+/**
+ * A longer handover is left out of a notice, because a replica writes the notice to all its connections at
+ * once.
+ */
 const HANDOVER_BYTES_MAX = 32_768;
 
 /**

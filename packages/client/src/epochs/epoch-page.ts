@@ -2,9 +2,14 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import type { EpochSource, MachineReport } from "./epoch-messages.ts";
 import { readMachineReport } from "./report-shape.ts";
 
-/** The ALPN name of a connection to the client port that carries one question for handovers, and one page in answer. */
+/**
+ * The ALPN name of a connection to the client port that carries one question for handovers, and one page in
+ * answer.
+ */
 export const EPOCH_PROTOCOL = "destiny-epochs/1";
-/** The length of the question: the epoch that the asker knows, as an unsigned 32-bit little-endian integer. */
+/**
+ * The length of the question: the epoch that the asker knows, as an unsigned 32-bit little-endian integer.
+ */
 export const QUESTION_BYTES = 4;
 /** The longest page that a client reads. */
 export const PAGE_BYTES_MAX: number = 16 * 1_048_576;

@@ -54,7 +54,8 @@ export function lastSlotOf(trusted: ClusterDescription, epoch: number): number {
 
 /**
  * Whether an epoch that a handover begins differs from what the trusted description says about that epoch.
- * Stolen keys of an ended epoch can sign a second handover, which leads to other keys or ends the epoch later.
+ * Stolen keys of an ended epoch can sign a second handover, which leads to other keys or ends the epoch
+ * later.
  */
 export function contradicts(trusted: ClusterDescription, next: ClusterDescription): boolean {
   const { epoch = 0, slotsBefore = 0 } = next;

@@ -16,7 +16,10 @@ export function cursorOf({ cluster }: { readonly cluster: Digest }, number: numb
   return `${toHex(cluster.slice(0, CLUSTER_PREFIX_BYTES))}-${String(number).padStart(EVENT_NUMBER_DIGITS, "0")}`;
 }
 
-/** The number of the event that a cursor names. Throws {@link BadCursorError} unless the cursor is one of this cluster. */
+/**
+ * The number of the event that a cursor names. Throws {@link BadCursorError} unless the cursor is one of this
+ * cluster.
+ */
 export function numberOfCursor({ cluster }: { readonly cluster: Digest }, cursor: unknown): number {
   const [, owner, digits] =
     (typeof cursor === "string" && CURSOR_PATTERN.exec(cursor.trim().toLowerCase())) || [];

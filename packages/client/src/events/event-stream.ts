@@ -32,7 +32,10 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   readonly #options: EventStreamOptions<T>;
   readonly #filter: NamedFilter;
   #pages: SharedPages | undefined;
-  /** The description of the epoch in which `#pages` is shared with other keys; undefined if it is the reader's own cache. */
+  /**
+   * The description of the epoch in which `#pages` is shared with other keys; undefined if it is the reader's
+   * own cache.
+   */
   #publicIn: ClusterDescription | undefined;
   /** The number of the last event that the present page covers. */
   #position: number;
@@ -175,7 +178,10 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     this.#pages = this.#publicIn === undefined ? own : SharedPages.ofCluster(reader);
   }
 
-  /** Resolves with undefined if the stream has ended, or if a shared fetch has failed and the stream must ask again. */
+  /**
+   * Resolves with undefined if the stream has ended, or if a shared fetch has failed and the stream must ask
+   * again.
+   */
   async #fetchPage(pages: SharedPages): Promise<EventPage | undefined> {
     try {
       return await this.#wait<EventPage>((waiter) =>

@@ -42,7 +42,10 @@ export async function readLogFacts(
   return { ...decodeLogFacts(read.answer), newest: decodeEventQuestion(read.question).last };
 }
 
-/** The number of the newest event, which is at least that of one correct replica. Rejects like `CertifiedReader.read`. */
+/**
+ * The number of the newest event, which is at least that of one correct replica. Rejects like
+ * `CertifiedReader.read`.
+ */
 export function readNewestEvent(
   reader: CertifiedReader,
   options: Pick<NewestOptions, "signal" | "trusted">,
@@ -78,7 +81,10 @@ export async function readEventPage(
   return eventPageOf(request.after, read);
 }
 
-/** Whether the answer to this question continues the stream without a gap, or says that its next event has expired. Throws `DecodeError`. */
+/**
+ * Whether the answer to this question continues the stream without a gap, or says that its next event has
+ * expired. Throws `DecodeError`.
+ */
 export function isQuestionFor({ filter, after }: PageRequest, bytes: Uint8Array): boolean {
   const question = decodeEventQuestion(bytes);
   if (question.type !== "page") return question.type === "expired" && question.last > after;

@@ -6,7 +6,9 @@ import { SharedWork, type Waiter } from "./shared-work.ts";
 
 /** Least time between the requests for two consecutive pages. Every page costs the replicas a certificate. */
 const PACE_MILLIS = 50;
-/** After a page of so many events or bytes the stream is probably behind, and asks for the next page at once. */
+/**
+ * After a page of so many events or bytes the stream is probably behind, and asks for the next page at once.
+ */
 const LARGE_PAGE_THRESHOLD = { events: 1_024, bytes: 131_072 } as const;
 const KEPT_PAGES_MAX = 64;
 const KEPT_BYTES_MAX = 4_194_304;
@@ -28,7 +30,10 @@ type EventLogFacts = Awaited<ReturnType<typeof readLogFacts>>;
 const cachesByReader = new WeakMap<CertifiedReader, SharedPages>();
 const cachesByCluster = new Map<string, WeakRef<SharedPages>>();
 
-/** Fetches and verifies each page once for all streams that need it, and keeps the newest pages for streams that are a little behind. */
+/**
+ * Fetches and verifies each page once for all streams that need it, and keeps the newest pages for streams
+ * that are a little behind.
+ */
 export class SharedPages {
   readonly #logFactReads = new SharedWork<EventLogFacts>();
   readonly #fetches = new SharedWork<EventPage>();

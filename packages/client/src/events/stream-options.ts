@@ -24,7 +24,10 @@ export interface EventStreamOptions<T> {
    * its bytes before changing them or handing them out.
    */
   readonly present: (event: NumberedEvent) => T;
-  /** Called during `next` with the new position, when the stream has passed events of which the filter selects none. */
+  /**
+   * Called during `next` with the new position, when the stream has passed events of which the filter selects
+   * none.
+   */
   readonly onProgress?: ((position: number) => void) | undefined;
   /** Translates the errors that the stream throws. */
   readonly explain?: ((error: unknown) => unknown) | undefined;

@@ -14,16 +14,17 @@ export const ConnectionLimit = {
 export type ConnectionLimit = (typeof ConnectionLimit)[keyof typeof ConnectionLimit];
 
 /**
- * The refusal of a hello at a limit. A hello has no timestamp and no coordinator, so these two fields carry the value and the
- * number of the limit. Clients before version 0.3.0 ignore both fields and read the refusal as `Busy`.
+ * The refusal of a hello at a limit. A hello has no timestamp and no coordinator, so these two fields carry
+ * the value and the number of the limit. Clients before version 0.3.0 ignore both fields and read the refusal
+ * as `Busy`.
  */
 export function refusalAtLimit(client: Digest, limit: ConnectionLimit, value: number): Refusal {
   return { type: "refusal", client, code: RefusalCode.Busy, timestamp: value, coordinator: limit };
 }
 
 /**
- * The reason of a link whose replica does not admit the client. Clients recognise the refusal by this text, also those of earlier
- * versions, because a gateway's relay passes on only the text.
+ * The reason of a link whose replica does not admit the client. Clients recognise the refusal by this text,
+ * also those of earlier versions, because a gateway's relay passes on only the text.
  */
 export const UNLISTED_REASON = "this client may not submit: its key is not in the genesis";
 

@@ -5,8 +5,8 @@ import { type ClientId, clientIdOf, SESSION_BYTES } from "@destiny/core/wire/cli
 import type { ClusterDescription } from "../cluster-description.ts";
 
 /**
- * Draws the id of a client session. Two of its bytes select the session's first coordinator (`defaultCoordinatorOf`): the given
- * replica, or the default coordinator of the given key.
+ * Draws the id of a client session. Two of its bytes select the session's first coordinator
+ * (`defaultCoordinatorOf`): the given replica, or the default coordinator of the given key.
  */
 export function drawSession(
   first: ReplicaId | Digest,
@@ -19,7 +19,10 @@ export function drawSession(
   return session;
 }
 
-/** The id for a connection that sends no requests. It has a session where that is possible, as replicas limit the connections of one id. */
+/**
+ * The id for a connection that sends no requests. It has a session where that is possible, as replicas limit
+ * the connections of one id.
+ */
 export function drawClientId(
   cluster: ClusterDescription,
   identity: Digest,

@@ -12,7 +12,10 @@ export class HandshakeQueue {
   readonly #waitingStarts = new Set<() => void>();
   #runningCount = 0;
 
-  /** Calls `start` when a place is free. The returned function frees the place or leaves the queue; further calls do nothing. */
+  /**
+   * Calls `start` when a place is free. The returned function frees the place or leaves the queue; further
+   * calls do nothing.
+   */
   enter(start: () => void): () => void {
     let holdsPlace = false;
     const begin = (): void => {

@@ -11,7 +11,10 @@ export interface Target {
   readonly port: number;
 }
 
-/** Opens a TCP connection, as {@link openSocket} does. `--wan` of the command line substitutes a function that adds delay. */
+/**
+ * Opens a TCP connection, as {@link openSocket} does. `--wan` of the command line substitutes a function that
+ * adds delay.
+ */
 export type OpenSocket = (target: Target, signal: AbortSignal) => Promise<Socket>;
 
 /** The functions that resolve names and open sockets. Only tests replace them. */

@@ -53,7 +53,10 @@ export interface LinkOptions {
   readonly heartbeatMillis?: number | undefined;
   /** The epoch in which the replica has the id `address.id`; 0 by default. */
   readonly epoch?: number;
-  /** Until this value of `performance.now()`, the link redials without backing off, because the replica is entering the epoch. */
+  /**
+   * Until this value of `performance.now()`, the link redials without backing off, because the replica is
+   * entering the epoch.
+   */
   readonly hurriesUntil?: number;
   /**
    * Called with the reason when a connection or an attempt has ended, before the clients get their `down`

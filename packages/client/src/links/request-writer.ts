@@ -9,7 +9,10 @@ const BACKLOG_BYTES_MAX = 16_777_216;
  * slower.
  */
 const LARGE_BYTES = 65_536;
-/** Least time between two copies of a large message on one connection, unless the replica has refused a request as busy. */
+/**
+ * Least time between two copies of a large message on one connection, unless the replica has refused a
+ * request as busy.
+ */
 const REPEAT_MILLIS = 5_000;
 
 /** Writes the messages of one connection. All messages of one event-loop turn go out in one write. */
@@ -41,7 +44,10 @@ export class RequestWriter {
     this.write(message);
   }
 
-  /** Called when the replica lacks a request, or has refused one as busy. Lets every large message be repeated at once. */
+  /**
+   * Called when the replica lacks a request, or has refused one as busy. Lets every large message be repeated
+   * at once.
+   */
   allowRepeats(): void {
     this.#largeSentAt = new WeakMap();
   }

@@ -79,7 +79,10 @@ export function toProof(reply: VerifiedReply, position: number, encoding: Encodi
   return { value: decodeResultAt(reply, position, encoding), encoding, position, reply: replyToJson(reply) };
 }
 
-/** Whether the cluster's certificate covers everything that the proof claims. False for a value that is no proof. */
+/**
+ * Whether the cluster's certificate covers everything that the proof claims. False for a value that is no
+ * proof.
+ */
 export async function proofHolds(proof: AnyProof, cluster: ClusterDescription): Promise<boolean> {
   if (typeof proof !== "object" || proof === null) return false;
   if ("entryProof" in proof) return isEntryProofValid(proof as EntryProof, cluster);

@@ -25,7 +25,10 @@ const ROTATION_MILLIS = 10_000;
 
 export interface CertifiedReaderOptions {
   readonly cluster: ClusterDescription;
-  /** Seed of the client's Ed25519 key, 32 bytes. Without a seed or a key, a new key is made, for clusters that admit anyone. */
+  /**
+   * Seed of the client's Ed25519 key, 32 bytes. Without a seed or a key, a new key is made, for clusters that
+   * admit anyone.
+   */
   readonly seed?: Uint8Array | undefined;
   readonly key?: Ed25519Key | undefined;
   /** The id under which the reader says hello, if it shares the links of a `Client`. */
@@ -65,7 +68,10 @@ export interface ReadOptions {
   readonly onAnswer?: ((replica: ReplicaId) => void) | undefined;
   /** Called with each `ReadRefusal` of a replica. A single refusal has no proof, so the read continues. */
   readonly onRefusal?: ((replica: ReplicaId, refusal: number) => void) | undefined;
-  /** Limits the read to this epoch: the read rejects with {@link EpochEndedError} as soon as the reader is in another. */
+  /**
+   * Limits the read to this epoch: the read rejects with {@link EpochEndedError} as soon as the reader is in
+   * another.
+   */
   readonly within?: ClusterDescription | undefined;
 }
 
@@ -157,8 +163,8 @@ export class CertifiedReader {
   }
 
   /**
-   * Resolves with a verified answer as soon as a replica has one, however long that takes. Rejects with `ReadRefusedError` if f + 1
-   * replicas refuse the request, with `ClosedError`, or with the signal's reason.
+   * Resolves with a verified answer as soon as a replica has one, however long that takes. Rejects with
+   * `ReadRefusedError` if f + 1 replicas refuse the request, with `ClosedError`, or with the signal's reason.
    */
   read(
     topic: number,
@@ -242,8 +248,8 @@ export class CertifiedReader {
 interface SavedRead extends CertifiedRead {
   readonly topic: number;
   /**
-   * The last slot that the answer is about, which the caller must know from the question or the answer. The keys of an ended epoch count
-   * only if this slot is given, and is not after that epoch's end.
+   * The last slot that the answer is about, which the caller must know from the question or the answer. The
+   * keys of an ended epoch count only if this slot is given, and is not after that epoch's end.
    */
   readonly slot?: number | undefined;
   /** The answer to `GET /epochs`, if the read is of a later epoch than the description. */

@@ -6,13 +6,17 @@ export interface NewestOptions extends Pick<ReadOptions, "accepts"> {
   readonly signal: AbortSignal;
   /** The position in the log that an accepted question names. */
   readonly positionOf: (question: Uint8Array) => number;
-  /** The certificate fingerprint of a replica whose answer suffices, because the caller runs in that replica's process. */
+  /**
+   * The certificate fingerprint of a replica whose answer suffices, because the caller runs in that replica's
+   * process.
+   */
   readonly trusted?: string | undefined;
 }
 
 /**
- * Asks all replicas where a log ends, and returns the highest certified position. The certificate of an old position stays valid, and a
- * faulty replica can answer in the place of each slow one. So this function waits until f + 1 different replicas have answered.
+ * Asks all replicas where a log ends, and returns the highest certified position. The certificate of an old
+ * position stays valid, and a faulty replica can answer in the place of each slow one. So this function waits
+ * until f + 1 different replicas have answered.
  */
 export async function readNewest(
   reader: Pick<CertifiedReader, "cluster" | "read">,

@@ -3,7 +3,10 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { type CertifiedRead, ReadRefusal, type ReadReply } from "@destiny/core/wire/client-reads";
 import { ReadRefusedError } from "../client-errors.ts";
 
-/** After each such period without an answer, one more replica is asked. No replica is asked twice in one period. */
+/**
+ * After each such period without an answer, one more replica is asked. No replica is asked twice in one
+ * period.
+ */
 const WIDEN_MILLIS = 500;
 /**
  * A request is cancelled after this many periods without an answer. That is twice the time for which a

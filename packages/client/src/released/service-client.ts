@@ -22,7 +22,10 @@ export interface Answered<T> {
 /** A {@link Client}, or any object with the same `submit` method. */
 export type Submitter = Pick<Client, "submit">;
 
-/** The commands and queries of a service as calls. Both reject as {@link Client.submit}, or with {@link OperationFailedError}. */
+/**
+ * The commands and queries of a service as calls. Both reject as {@link Client.submit}, or with
+ * {@link OperationFailedError}.
+ */
 export interface ServiceClient<Commands, Queries> {
   /** Executes a command, once. */
   command<N extends Name<Commands>>(

@@ -1,7 +1,10 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { OverloadedError } from "../client-errors.ts";
 
-/** The most bytes that wait in one queue of a client: 512 MiB. It is reached only while nothing is known of the cluster's rate. */
+/**
+ * The most bytes that wait in one queue of a client: 512 MiB. It is reached only while nothing is known of
+ * the cluster's rate.
+ */
 const BACKLOG_BYTES_MAX = 536_870_912;
 /** The least time over which a rate is measured. */
 const INTERVAL_MICROS: Micros = 1_000_000;
@@ -28,8 +31,9 @@ interface Interval {
 }
 
 /**
- * Measures how fast a queue of unsigned items is served, and refuses the items that would miss their deadlines. If they were sent,
- * they would take the links from the others, and their callers would not know whether they have executed.
+ * Measures how fast a queue of unsigned items is served, and refuses the items that would miss their
+ * deadlines. If they were sent, they would take the links from the others, and their callers would not know
+ * whether they have executed.
  */
 export class Backlog<Item extends { readonly bytes: number }> {
   /** The total size of the queued items. The queue's owner keeps it up to date. */
@@ -45,8 +49,8 @@ export class Backlog<Item extends { readonly bytes: number }> {
   }
 
   /**
-   * The time until this many items of this total size are served; 0 if unknown. The cluster's limit may be bytes or items, and one
-   * interval may include a failover, so the shortest estimate counts.
+   * The time until this many items of this total size are served; 0 if unknown. The cluster's limit may be
+   * bytes or items, and one interval may include a failover, so the shortest estimate counts.
    */
   waitOf(count: number, bytes: number = this.bytes): Micros {
     if (this.#measured.length < 2) return 0;
@@ -56,7 +60,10 @@ export class Backlog<Item extends { readonly bytes: number }> {
     return wait;
   }
 
-  /** The error for a new item behind `count` others that has `left` until its deadline and may wait for `waitMax`; null if it may be queued. */
+  /**
+   * The error for a new item behind `count` others that has `left` until its deadline and may wait for
+   * `waitMax`; null if it may be queued.
+   */
   refusalOf(count: number, left: Micros, waitMax: Micros = left): OverloadedError | null {
     if (this.bytes >= BACKLOG_BYTES_MAX)
       return new OverloadedError(
@@ -69,13 +76,19 @@ export class Backlog<Item extends { readonly bytes: number }> {
     return wait > Math.min(waitMax, left - this.#timeNeeded(2)) ? lateError(wait) : null;
   }
 
-  /** Forgets the rate. Called when an item enters an empty queue, because the rate of a connection that had nothing to send is no limit. */
+  /**
+   * Forgets the rate. Called when an item enters an empty queue, because the rate of a connection that had
+   * nothing to send is no limit.
+   */
   restart(): void {
     this.#current = null;
     this.#measured.length = 0;
   }
 
-  /** Called for a reply that comes while `queued` items wait. Checks the oldest items, and once in each interval all of them. */
+  /**
+   * Called for a reply that comes while `queued` items wait. Checks the oldest items, and once in each
+   * interval all of them.
+   */
   onServed(served: Pick<Interval, "bytes" | "count">, queued: number, now: Micros): void {
     const checksAll = this.#measure(served, now);
     // Under lasting overload every item is sent at the last moment, so the margin is larger then.

@@ -18,10 +18,13 @@ interface ChoiceOptions extends Pick<SessionOptions, "faults" | "leavesSlow" | "
 }
 
 /**
- * Decides when a client leaves a working coordinator: for a replica given to `prefer`, for a faster one, or on the coordinator's advice.
+ * Decides when a client leaves a working coordinator: for a replica given to `prefer`, for a faster one, or
+ * on the coordinator's advice.
  */
 export class CoordinatorChoice {
-  /** Whether the last preference came from the coordinator, which then stops proposing the client's requests. */
+  /**
+   * Whether the last preference came from the coordinator, which then stops proposing the client's requests.
+   */
   isAdvisedMove = false;
   readonly #coordination: Coordination;
   readonly #links: Links;
@@ -57,7 +60,10 @@ export class CoordinatorChoice {
     else this.#home = replica;
   }
 
-  /** Takes the advice of a coordinator whose links are the limit. The coordinator names itself if the client should stay. */
+  /**
+   * Takes the advice of a coordinator whose links are the limit. The coordinator names itself if the client
+   * should stay.
+   */
   advised(replica: ReplicaId, now: Micros): void {
     const { coordinator } = this.#coordination;
     const { faults, followsAdvice = true } = this.#options;
@@ -198,8 +204,8 @@ export class LatencyComparison {
   }
 
   /**
-   * Postpones the next trial, because saturated links make all coordinators slow. This works once until replies are fast or a trial
-   * has ended, so a slow coordinator cannot keep its clients by advice.
+   * Postpones the next trial, because saturated links make all coordinators slow. This works once until
+   * replies are fast or a trial has ended, so a slow coordinator cannot keep its clients by advice.
    */
   postpone(now: Micros): void {
     if (!this.#mayPostpone) return;

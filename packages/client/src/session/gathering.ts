@@ -1,14 +1,20 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 
-/** The period over which a rate is measured. A coordinator whose links are saturated gives advice several times in it. */
+/**
+ * The period over which a rate is measured. A coordinator whose links are saturated gives advice several
+ * times in it.
+ */
 const PERIOD_MICROS: Micros = 5_000_000;
-/** The time without advice after which a client gathers although its rate has not fallen. It doubles whenever that was wrong. */
+/**
+ * The time without advice after which a client gathers although its rate has not fallen. It doubles whenever
+ * that was wrong.
+ */
 const PATIENCE_MICROS_MIN: Micros = 60_000_000;
 const PATIENCE_MICROS_MAX: Micros = 960_000_000;
 
 /**
- * Decides when a client that has spread out returns to its first coordinator. The end of advice is not enough, because the spreading
- * itself may have ended the saturation.
+ * Decides when a client that has spread out returns to its first coordinator. The end of advice is not
+ * enough, because the spreading itself may have ended the saturation.
  */
 export class Gathering {
   readonly #jitter: number;

@@ -2,7 +2,10 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { RefusalCode } from "@destiny/core/wire/reply";
 import { DeadlineError, describeRefusal, RefusedError, SupersededError } from "../client-errors.ts";
 
-/** The error for a refusal on which enough replicas agree. An expired request has an unknown outcome, like one that timed out. */
+/**
+ * The error for a refusal on which enough replicas agree. An expired request has an unknown outcome, like one
+ * that timed out.
+ */
 export function errorOfRefusal(code: RefusalCode, replicas: readonly ReplicaId[]): Error {
   if (code === RefusalCode.Expired) return new DeadlineError(describeRefusal(code), true);
   if (code !== RefusalCode.TimestampUsed) return new RefusedError(code, replicas);

@@ -19,8 +19,9 @@ interface SenderParts {
 }
 
 /**
- * Sends a session's requests over the links that are up. The session decides when, and to which replicas. This class decides whether a
- * replica gets a request whole or only its digest. Replicas before version 0.5.0, and those behind a relay, always get whole requests.
+ * Sends a session's requests over the links that are up. The session decides when, and to which replicas.
+ * This class decides whether a replica gets a request whole or only its digest. Replicas before version
+ * 0.5.0, and those behind a relay, always get whole requests.
  */
 export class RequestSender {
   readonly #parts: SenderParts;
@@ -31,7 +32,10 @@ export class RequestSender {
     this.#parts = parts;
   }
 
-  /** Sends the requests that a replica has asked for in answer to an inquiry, once for each inquiry. A witness of progress need not look for censorship. */
+  /**
+   * Sends the requests that a replica has asked for in answer to an inquiry, once for each inquiry. A witness
+   * of progress need not look for censorship.
+   */
   onNotice(
     replica: ReplicaId,
     { queue, assigns, lacks = [], passed = [] }: Notice,
@@ -105,8 +109,8 @@ export class RequestSender {
   }
 
   /**
-   * Sends all requests in flight over a link that is up, whole or by digest. A coordinator proposes requests as they arrive, so the
-   * oldest goes first, and no whole request follows one that the replica may lack.
+   * Sends all requests in flight over a link that is up, whole or by digest. A coordinator proposes requests
+   * as they arrive, so the oldest goes first, and no whole request follows one that the replica may lack.
    */
   sendRequestsTo(replica: ReplicaId): void {
     const getsAllWhole = this.#getsAllWhole(replica);
@@ -139,7 +143,10 @@ export class RequestSender {
     return replica === this.#parts.coordination.coordinator || submission.isDisputed;
   }
 
-  /** Whether a replica gets a request to check that it is ordered. The oldest one suffices, and a client that can choose moves instead. */
+  /**
+   * Whether a replica gets a request to check that it is ordered. The oldest one suffices, and a client that
+   * can choose moves instead.
+   */
   #showsCensorship(replica: ReplicaId, submission: Submission): boolean {
     return !this.mayAssignTo(replica) && this.#parts.submissions.isOldest(submission);
   }

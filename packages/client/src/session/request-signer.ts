@@ -9,7 +9,10 @@ import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
 import { Reservation } from "./reservation.ts";
 import type { Timestamps } from "./timestamps.ts";
 
-/** Signs a request. `key` must be the key that `fields.client` names, and `preamble` the one that lasts through all epochs. */
+/**
+ * Signs a request. `key` must be the key that `fields.client` names, and `preamble` the one that lasts
+ * through all epochs.
+ */
 export function signRequest(
   fields: Parameters<typeof Request.create>[0],
   key: Ed25519Key,
@@ -19,8 +22,9 @@ export function signRequest(
 }
 
 /**
- * How a connection keeps its requests apart from those of other connections with its key: by a random session from feature level 5, and
- * below that level by reserved timestamps. A key that no other connection has ever had needs neither.
+ * How a connection keeps its requests apart from those of other connections with its key: by a random session
+ * from feature level 5, and below that level by reserved timestamps. A key that no other connection has ever
+ * had needs neither.
  */
 export interface Separation {
   readonly session?: Uint8Array;

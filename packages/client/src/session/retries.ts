@@ -20,10 +20,16 @@ interface RetryParts {
   readonly witnesses: Witnesses;
 }
 
-/** What a session does while its requests have no replies: it asks its coordinator, then all replicas, and then moves to another coordinator. */
+/**
+ * What a session does while its requests have no replies: it asks its coordinator, then all replicas, and
+ * then moves to another coordinator.
+ */
 export class Retries {
   readonly #parts: RetryParts;
-  /** Requests that were sent before this time have waited for a failover, so their latency says nothing about the links. */
+  /**
+   * Requests that were sent before this time have waited for a failover, so their latency says nothing about
+   * the links.
+   */
   #recoveredAt: Micros = 0;
   /** Whether the coordinator has made a claim of progress that counts, since it was last asked. */
   #hasClaimed = false;
@@ -117,7 +123,10 @@ export class Retries {
     this.#reassign();
   }
 
-  /** Called while the link to the coordinator is down. Moves as soon as a replica is linked that lets clients choose. */
+  /**
+   * Called while the link to the coordinator is down. Moves as soon as a replica is linked that lets clients
+   * choose.
+   */
   onUnreachable(now: Micros): void {
     const { coordination, links, schedule, submissions, signer } = this.#parts;
     if (!submissions.underWay) return;
@@ -137,7 +146,9 @@ export class Retries {
     sender.broadcast();
   }
 
-  /** Requests assignment to the next coordinator that `may` accepts, and broadcasts the requests in flight. */
+  /**
+   * Requests assignment to the next coordinator that `may` accepts, and broadcasts the requests in flight.
+   */
   #reassign(may = (replica: ReplicaId): boolean => this.#parts.links.isUp(replica)): void {
     const { coordination, signer, sender, submissions } = this.#parts;
     // Clients with long requests disperse, because together they would fill the next coordinator's link too.

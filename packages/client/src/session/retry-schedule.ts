@@ -8,8 +8,8 @@ export const RetryStep = {
   /** The coordinator was asked about the request. */
   Resend: 1,
   /**
-   * The request or its digest was sent to every replica. A replica that has the reply sends that reply; one that holds the request checks
-   * that the request gets ordered.
+   * The request or its digest was sent to every replica. A replica that has the reply sends that reply; one
+   * that holds the request checks that the request gets ordered.
    */
   Broadcast: 2,
   /** This step and each later step request assignment to the next coordinator. */
@@ -17,13 +17,16 @@ export const RetryStep = {
 } as const;
 
 const DOUBLINGS_MAX = 32;
-/** Giving up costs a second copy of the requests in flight, so a client waits this much longer for each of their bytes. */
+/**
+ * Giving up costs a second copy of the requests in flight, so a client waits this much longer for each of
+ * their bytes.
+ */
 const PATIENCE_MICROS_PER_BYTE = 200;
 
 /**
- * Times the retry steps. The first two steps last `retryMicros` each, the first longer if replies take longer; then the delay doubles, up to
- * `retryMaxMicros`. The timer runs only while a request is in flight, and only a reply resets the steps, so
- * the waiting times of submissions with short deadlines add up.
+ * Times the retry steps. The first two steps last `retryMicros` each, the first longer if replies take
+ * longer; then the delay doubles, up to `retryMaxMicros`. The timer runs only while a request is in flight,
+ * and only a reply resets the steps, so the waiting times of submissions with short deadlines add up.
  */
 export class RetrySchedule {
   readonly #retryMicros: Micros;
@@ -70,8 +73,8 @@ export class RetrySchedule {
   }
 
   /**
-   * Waits longer for a coordinator that claims progress, and returns false if its claims no longer count. Between two replies they count
-   * for one to three times `retryMaxMicros`, depending on the bytes in flight.
+   * Waits longer for a coordinator that claims progress, and returns false if its claims no longer count.
+   * Between two replies they count for one to three times `retryMaxMicros`, depending on the bytes in flight.
    */
   postpone(now: Micros, bytes: number): boolean {
     if (this.step === RetryStep.Wait) return false;
@@ -94,7 +97,10 @@ export class RetrySchedule {
     this.#patientUntil = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns to the first step. Called when the oldest request has been answered, with the time that replies have recently taken. */
+  /**
+   * Returns to the first step. Called when the oldest request has been answered, with the time that replies
+   * have recently taken.
+   */
   reset(now: Micros, replyMicros: Micros): void {
     this.#firstMicros = Math.max(
       this.#retryMicros,

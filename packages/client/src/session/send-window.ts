@@ -1,7 +1,10 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { QueueReport } from "@destiny/core/wire/client-link";
 
-/** The time for which requests may wait in the cluster's queues. It is above a coordinator's own limit, so that the coordinator has full batches. */
+/**
+ * The time for which requests may wait in the cluster's queues. It is above a coordinator's own limit, so
+ * that the coordinator has full batches.
+ */
 const QUEUE_MICROS: Micros = 700_000;
 /** Smaller bundles would spend too much on signatures and proofs. */
 const BUNDLE_BYTES_MIN = 32_768;
@@ -21,8 +24,9 @@ interface Answered {
 }
 
 /**
- * Measures a connection's replies, and limits its bytes in flight to what the cluster serves during twice the least latency and
- * {@link QUEUE_MICROS}. The rest waits in the client, where it can still be refused as not executed (docs/adr/waiting-clients.md).
+ * Measures a connection's replies, and limits its bytes in flight to what the cluster serves during twice the
+ * least latency and {@link QUEUE_MICROS}. The rest waits in the client, where it can still be refused as not
+ * executed (docs/adr/waiting-clients.md).
  */
 export class SendWindow {
   /** No further request is sent while this many bytes are in flight. */
@@ -30,7 +34,10 @@ export class SendWindow {
   /** The size at which a bundle is full. */
   bundleBytes: number = BUNDLE_BYTES_MIN;
   servedBytes = 0;
-  /** The time within which nearly every reply has recently come: 1.5 to 2 times their mean latency; 0 before the first reply. */
+  /**
+   * The time within which nearly every reply has recently come: 1.5 to 2 times their mean latency; 0 before
+   * the first reply.
+   */
   replyMicros: Micros = 0;
   readonly #pipeline: number;
   #latency: Micros = 0;
@@ -49,7 +56,10 @@ export class SendWindow {
     this.#reportedAt = now;
   }
 
-  /** How long a long request would wait at the coordinator now. The coordinator is believed only as far as its replies were slow. */
+  /**
+   * How long a long request would wait at the coordinator now. The coordinator is believed only as far as its
+   * replies were slow.
+   */
   coordinatorWait(now: Micros): Micros {
     return Math.max(0, Math.min(this.#report?.wait ?? 0, this.#latency) - (now - this.#reportedAt));
   }

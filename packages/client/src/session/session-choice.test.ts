@@ -12,7 +12,10 @@ function begin({ choice = true } = {}): SessionStage {
   return stage;
 }
 
-/** Sends one request after the other; the coordinator takes its time for each. Gives who was asked for meanwhile. */
+/**
+ * Sends one request after the other; the coordinator takes its time for each. Gives who was asked for
+ * meanwhile.
+ */
 function serve(
   stage: SessionStage,
   requests: number,

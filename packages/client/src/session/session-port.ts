@@ -38,7 +38,10 @@ export interface SessionPort {
   settle(ticket: number, settlement: Settlement): void;
   /** Calls {@link Session.tick} at this time or soon after. Only the latest call counts. */
   wake(at: Micros): void;
-  /** Reports that a session with the option `isDraining` has no request in flight. It may be called repeatedly. */
+  /**
+   * Reports that a session with the option `isDraining` has no request in flight. It may be called
+   * repeatedly.
+   */
   drained?(): void;
   /** Reports that a replica sent a message that no correct replica would send. */
   report(replica: ReplicaId, misbehaviour: Misbehaviour): void;
@@ -53,11 +56,20 @@ export interface SessionOptions {
    * Whether every replica replies without a certificate. If so, the session dials all replicas at the start.
    */
   readonly plainReplies: boolean;
-  /** Whether each request names the previous one that is in flight, which needs feature level 4; false by default. */
+  /**
+   * Whether each request names the previous one that is in flight, which needs feature level 4; false by
+   * default.
+   */
   readonly namesPredecessors?: boolean;
-  /** Whether a request may consist of one large operation of etcd's API, which needs feature level 5; false by default. */
+  /**
+   * Whether a request may consist of one large operation of etcd's API, which needs feature level 5; false by
+   * default.
+   */
   readonly allowsLarge?: boolean;
-  /** Whether the session signs no further request, because the client will continue under another id; false by default. */
+  /**
+   * Whether the session signs no further request, because the client will continue under another id; false by
+   * default.
+   */
   readonly isDraining?: boolean;
   /** The replica that is asked first for this client's coordinator. */
   readonly firstReplica: ReplicaId;

@@ -2,7 +2,9 @@ import { RefusalCode } from "@destiny/core/wire/reply";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 
-/** A client that had to ask all three replicas, because its coordinator was down, and has been answered since. */
+/**
+ * A client that had to ask all three replicas, because its coordinator was down, and has been answered since.
+ */
 function afterRestart(options: { plainReplies?: boolean } = {}): SessionStage {
   const stage = new SessionStage(3, { ...options, hangsUp: true });
   stage.begin(0);

@@ -8,8 +8,9 @@ import { expect, test } from "vitest";
 const N = 5;
 
 /**
- * Five replicas of which two lie at will, in a network that loses, repeats and reorders, behind a client that submits,
- * gives up and waits. Replicas execute a request at most once and, as correct ones do, none below the last executed.
+ * Five replicas of which two lie at will, in a network that loses, repeats and reorders, behind a client that
+ * submits, gives up and waits. Replicas execute a request at most once and, as correct ones do, none below
+ * the last executed.
  */
 class Chaos {
   readonly stage = new SessionStage(N, { pipeline: 4, queueMax: 8 });

@@ -34,10 +34,10 @@ const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another k
 /**
  * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
  * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
- * `submit` queues a submission, `#advance` signs it and sends it to the coordinator, and `tick` retries
- * by way of {@link Retries}. `receive` passes a reply with a certificate to the port for
- * verification, and `verified` then settles the submission. A reply is accepted only with a valid certificate,
- * from f + 1 replicas that agree, or from a replica that the port trusts.
+ * `submit` queues a submission, `#advance` signs it and sends it to the coordinator, and `tick` retries by
+ * way of {@link Retries}. `receive` passes a reply with a certificate to the port for verification, and
+ * `verified` then settles the submission. A reply is accepted only with a valid certificate, from f + 1
+ * replicas that agree, or from a replica that the port trusts.
  */
 export class Session {
   /** The limits on the bytes in flight and on a bundle. The sessions of later epochs have the same object. */
@@ -59,7 +59,10 @@ export class Session {
   readonly #coordinatorChoice: CoordinatorChoice;
   /** Time at which to dial all replicas if the first has not answered. Infinity once a link is up. */
   #dialAllAt: Micros = Number.POSITIVE_INFINITY;
-  /** The coordinator to which the client moves when its long requests are answered. Nothing is signed until then. */
+  /**
+   * The coordinator to which the client moves when its long requests are answered. Nothing is signed until
+   * then.
+   */
   #nextCoordinator: ReplicaId | null = null;
   #closed = false;
 
@@ -111,7 +114,8 @@ export class Session {
 
   /**
    * Ends this session and returns one for a later epoch. Only the submissions carry over, because replica ids
-   * may change. The driver closes the old links, then starts the new session. The signer may change only while no request is in flight.
+   * may change. The driver closes the old links, then starts the new session. The signer may change only
+   * while no request is in flight.
    */
   follow(options: SessionOptions, signer: RequestSigner = this.#signer): Session {
     this.#closed = true;
@@ -305,9 +309,10 @@ export class Session {
   }
 
   /**
-   * Moves from a working coordinator to a preferred one. The new coordinator gets the requests in flight, because
-   * those that are ordered after the move execute only if it proposes them, and before any later request.
-   * Long requests would thus cross the links twice, so the move waits for their replies, unless the coordinator has advised it.
+   * Moves from a working coordinator to a preferred one. The new coordinator gets the requests in flight,
+   * because those that are ordered after the move execute only if it proposes them, and before any later
+   * request. Long requests would thus cross the links twice, so the move waits for their replies, unless the
+   * coordinator has advised it.
    */
   #moveTo(next: ReplicaId, now: Micros): void {
     // When replies take this long, a request that begins again in another queue would miss its deadline.

@@ -36,7 +36,10 @@ export class Submission {
   digest: Digest = "";
   /** The timestamp of the request that the signed request names as its predecessor, or 0. */
   predecessor = 0;
-  /** Whether the caller has got an error already, and the request stays in flight only because a later one names it. */
+  /**
+   * Whether the caller has got an error already, and the request stays in flight only because a later one
+   * names it.
+   */
   isAbandoned = false;
   /**
    * The newest epoch that the client knew when the request was signed. A proof under the keys of an earlier
@@ -75,7 +78,10 @@ export class Submission {
     this.forgetResponses();
   }
 
-  /** Whether a reply with this request's timestamp is about this request, and not about another one with that timestamp. */
+  /**
+   * Whether a reply with this request's timestamp is about this request, and not about another one with that
+   * timestamp.
+   */
   matches({ client, digest, results }: PlainReply | ProvenReply): boolean {
     return results.length === this.operations.length && (digest === this.digest || !hasSession(client));
   }

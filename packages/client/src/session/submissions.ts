@@ -12,7 +12,10 @@ import { SendWindow } from "./send-window.ts";
 import type { SessionOptions, SessionPort, Settlement } from "./session-port.ts";
 import { Submission } from "./submission.ts";
 
-/** A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs no room in the window. */
+/**
+ * A request up to this size fits in one packet. Sending it costs no more than asking about it, and it needs
+ * no room in the window.
+ */
 export const SHORT_BYTES_MAX = 1_024;
 /** A request up to this size needs no permit. It fits in the first round trip of a TCP connection. */
 const UNASKED_BYTES_MAX = 8_192;
@@ -27,10 +30,10 @@ type Options = Pick<SessionOptions, "pipeline" | "queueMax" | "epoch" | "namesPr
  * Holds a session's unsettled submissions: the signed ones, which are in flight, and the queued ones, which
  * wait for room in the pipeline and in the window.
  *
- * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and replicas
- * never execute a timestamp below one that has executed. From feature level 4, each request also names the previous one
- * in flight, so that replicas skip none. Below that level, a skipped request is signed again, and may then execute after
- * later ones (docs/adr/call-order.md).
+ * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and
+ * replicas never execute a timestamp below one that has executed. From feature level 4, each request also
+ * names the previous one in flight, so that replicas skip none. Below that level, a skipped request is signed
+ * again, and may then execute after later ones (docs/adr/call-order.md).
  */
 export class Submissions {
   readonly window: SendWindow;
@@ -117,7 +120,10 @@ export class Submissions {
     return submission.place === this.#signedCount - 1;
   }
 
-  /** Queues a submission. Rejects the submission at once if it is malformed, the queue is full, or it would be late. */
+  /**
+   * Queues a submission. Rejects the submission at once if it is malformed, the queue is full, or it would be
+   * late.
+   */
   enqueue(submission: Submission, now: Micros): void {
     const flaw = flawOf(submission.operations, this.#options);
     if (flaw !== null) return this.refuse(submission, new RefusedError(RefusalCode.Malformed, [], flaw));
@@ -188,7 +194,10 @@ export class Submissions {
     this.#signed.set(submission.timestamp, submission);
   }
 
-  /** Claims a new range of timestamps if a call waits for one, and drops the claims if no call waits any longer. */
+  /**
+   * Claims a new range of timestamps if a call waits for one, and drops the claims if no call waits any
+   * longer.
+   */
   #reserve(reservation: Reservation, now: Micros): void {
     this.#reservation = reservation;
     if (this.#queued.size === 0 && this.#claims.size > 0) this.dropReservation();
@@ -212,7 +221,10 @@ export class Submissions {
     if (waiting !== undefined) this.settle(waiting, settlement);
   }
 
-  /** Returns null if the newest request in flight is too old to be named. The submission then waits for that request. */
+  /**
+   * Returns null if the newest request in flight is too old to be named. The submission then waits for that
+   * request.
+   */
   #sign(signer: RequestSigner, { operations }: Submission): Request | null {
     let newest = 0;
     if (this.#options.namesPredecessors === true)
@@ -228,8 +240,8 @@ export class Submissions {
   }
 
   /**
-   * If all requests in flight were skipped, their submissions return to the front of the queue. Returns the highest
-   * timestamp of these requests, or 0.
+   * If all requests in flight were skipped, their submissions return to the front of the queue. Returns the
+   * highest timestamp of these requests, or 0.
    */
   resolveSkipped(): number {
     if (this.#skippedCount === 0 || this.#skippedCount < this.#signed.size) return 0;
@@ -252,8 +264,8 @@ export class Submissions {
   }
 
   /**
-   * Rejects a submission whose caller no longer waits. Its request stays in flight while a later request names it as the
-   * predecessor, because the later request could not execute otherwise.
+   * Rejects a submission whose caller no longer waits. Its request stays in flight while a later request
+   * names it as the predecessor, because the later request could not execute otherwise.
    */
   abandon(submission: Submission, error: unknown): void {
     if (submission.isAbandoned) return;
@@ -294,7 +306,8 @@ export class Submissions {
    * Whether another request may be signed. The pipeline is counted from the oldest unanswered request and
    * includes answered ones, because replicas keep only that many of a client's latest replies. Until the
    * first reply, only one request is in flight, in case the cluster has seen timestamps of this key that are
-   * ahead of our clock. A new request would overtake a skipped one, so none is signed until that one is resolved.
+   * ahead of our clock. A new request would overtake a skipped one, so none is signed until that one is
+   * resolved.
    */
   #hasRoom({ bytes }: Submission): boolean {
     const [oldest] = this.#signed.values();

@@ -16,7 +16,10 @@ const MEASURED_MICROS: Micros = 10_000_000;
 const REPEAT_MICROS: Micros = 4_000_000;
 /** A call is refused at once if it would be late even at this multiple of the coordinator's rate. */
 const SPEED_UP_MAX = 1.5;
-/** Without a permit for one to two times these multiples of `retryMaxMicros`, a client leaves its coordinator, and sends anyway. */
+/**
+ * Without a permit for one to two times these multiples of `retryMaxMicros`, a client leaves its coordinator,
+ * and sends anyway.
+ */
 const PATIENCE = { leave: 3, send: 15 };
 
 interface PermitParts extends Pick<SessionOptions, "retryMicros" | "retryMaxMicros"> {
@@ -30,8 +33,9 @@ interface PermitParts extends Pick<SessionOptions, "retryMicros" | "retryMaxMicr
 }
 
 /**
- * Asks the coordinator before a long request is signed, unless a recent reply shows that the links have room. Many connections would
- * otherwise fill a link with one request each, and none of these calls could be refused any more (docs/adr/waiting-clients.md).
+ * Asks the coordinator before a long request is signed, unless a recent reply shows that the links have room.
+ * Many connections would otherwise fill a link with one request each, and none of these calls could be
+ * refused any more (docs/adr/waiting-clients.md).
  */
 export class UploadPermit {
   /** When {@link tick} is due. */
@@ -55,7 +59,10 @@ export class UploadPermit {
     this.#patience = Math.ceil(parts.retryMaxMicros * (1 + parts.seed / 256));
   }
 
-  /** Whether this submission, which is the next one, may be signed now. It is rejected if its permit would be late. */
+  /**
+   * Whether this submission, which is the next one, may be signed now. It is rejected if its permit would be
+   * late.
+   */
   check(submission: Submission, now: Micros): boolean | "refused" {
     const { coordination, links, sender, submissions } = this.#parts;
     const { coordinator } = coordination;
@@ -150,7 +157,9 @@ export class UploadPermit {
     this.#asked = null;
   }
 
-  /** Moves to the next coordinator in ring order that can be reached, so that f moves pass all faulty ones. */
+  /**
+   * Moves to the next coordinator in ring order that can be reached, so that f moves pass all faulty ones.
+   */
   #leave(now: Micros): void {
     const { coordination, links, sender, moveTo } = this.#parts;
     if (coordination.coordinator === null || !sender.mayAssignTo(coordination.coordinator)) return;

@@ -5,8 +5,9 @@ import type { SessionOptions } from "./session-port.ts";
 const PATIENCE = 3;
 
 /**
- * The replicas that see the client's coordinator send values as fast as its links allow. While f + 1 of them do, a late reply is probably
- * due to a queue, which further copies of the request would lengthen. A busy coordinator can still censor, so they count for a limited time.
+ * The replicas that see the client's coordinator send values as fast as its links allow. While f + 1 of them
+ * do, a late reply is probably due to a queue, which further copies of the request would lengthen. A busy
+ * coordinator can still censor, so they count for a limited time.
  */
 export class Witnesses {
   readonly #options: Pick<SessionOptions, "faults" | "retryMaxMicros">;

@@ -21,7 +21,10 @@ export function lockRangeOf(name: string): { prefix: string; keysOnly: true; lim
   return { prefix: `${name}/`, keysOnly: true, limit: STORE_LIMITS.rangeKeysMax };
 }
 
-/** The entries of a lock's range that contend for the lock through either API. Other keys in the range are left out. */
+/**
+ * The entries of a lock's range that contend for the lock through either API. Other keys in the range are
+ * left out.
+ */
 export function contendersOf(name: string, entries: readonly LockEntry[]): LockEntry[] {
   return entries.filter(({ key, lease }) => {
     // The key has the id that a client of etcd has chosen, which this API does not show.
@@ -37,8 +40,9 @@ export interface Listing {
 }
 
 /**
- * Waits until the caller's key is the oldest of a queue, watching only the key before it. Returns the last listing with the
- * caller's entry, or null if the key has left the queue. A rejection by `list` or `waitFor` ends the wait.
+ * Waits until the caller's key is the oldest of a queue, watching only the key before it. Returns the last
+ * listing with the caller's entry, or null if the key has left the queue. A rejection by `list` or `waitFor`
+ * ends the wait.
  */
 export async function awaitTurn<Listed extends Listing>(queue: {
   isOwn(entry: LockEntry): boolean;

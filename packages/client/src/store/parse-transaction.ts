@@ -68,7 +68,10 @@ export function rangeOf(range: GivenRange = {}): RangeStep {
   throw badArgument('"after" lies outside the range: pass the "next" of a page of the same range');
 }
 
-/** The step that deletes a range. The range needs a bound, so that a forgotten argument does not delete all keys. */
+/**
+ * The step that deletes a range. The range needs a bound, so that a forgotten argument does not delete all
+ * keys.
+ */
 export function deletionOf(range: GivenRange = {}): DeleteRangeStep {
   if (range.prefix === undefined && range.from === undefined && range.to === undefined)
     throw badArgument('deleteRange needs a prefix, from or to. To delete all keys, pass the prefix ""');
@@ -86,7 +89,10 @@ export function bytesOf(value: unknown): Uint8Array {
   return encodeUtf8(value);
 }
 
-/** A condition that is present but undefined is an error. Leaving it out would make the comparison hold more often. */
+/**
+ * A condition that is present but undefined is an error. Leaving it out would make the comparison hold more
+ * often.
+ */
 function comparisonsOf(comparison: unknown): Comparison[] {
   const { key: name, ...conditions } = membersOf("a comparison", comparison ?? null, COMPARISON_NAMES);
   const key = name as string;
@@ -142,7 +148,10 @@ function flagOf(name: string, flag: unknown): boolean {
   throw badArgument(`${name} is true or false, not ${typeof flag}`);
 }
 
-/** Refuses other members than these: a condition that is ignored would let a write happen that its caller did not want. */
+/**
+ * Refuses other members than these: a condition that is ignored would let a write happen that its caller did
+ * not want.
+ */
 function membersOf<Name extends string>(what: string, given: unknown, names: Record<Name, true>) {
   checkOptionNames(given, names, (message) => badArgument(`${what}: ${message}`));
   return given as Record<Name, unknown>;

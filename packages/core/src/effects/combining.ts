@@ -12,7 +12,8 @@ export interface ShareSource {
 
 /**
  * Ends a `combine` job: tells `source` who sent invalid shares, and reports these senders. Returns the
- * certificate's aggregate, or null if too few shares were valid. `source` is null if the shares are discarded.
+ * certificate's aggregate, or null if too few shares were valid. `source` is null if the shares are
+ * discarded.
  */
 export function endCombining(result: JobResult, source: ShareSource | null, port: Port): Uint8Array | null {
   invariant(result.type === "combined", "the driver answers a combine job with a combination");

@@ -38,7 +38,10 @@ export type Effect =
   | { readonly type: "reply"; readonly reply: Reply }
   /** Sends a notice to its client, over the links that carry a notice's optional members. */
   | { readonly type: "notice"; readonly notice: Notice }
-  /** Hands over the answer to a query of this replica's state. Like a reply, it waits until earlier records are durable. */
+  /**
+   * Hands over the answer to a query of this replica's state. Like a reply, it waits until earlier records
+   * are durable.
+   */
   | { readonly type: "answer"; readonly deliver: () => void }
   | { readonly type: "serve-history"; readonly request: HistoryRequest }
   | { readonly type: "serve-state"; readonly request: StateRequest }
@@ -59,7 +62,10 @@ export type EpochNews =
   | { readonly type: "change"; readonly pending: ApprovedChange | null }
   /** The epoch has ended, and its final state is durable here. */
   | { readonly type: "handover"; readonly handover: Handover }
-  /** A learner has saved a recent state. A joining machine may say that it is ready, and a member must restart as a replica. */
+  /**
+   * A learner has saved a recent state. A joining machine may say that it is ready, and a member must restart
+   * as a replica.
+   */
   | { readonly type: "caught-up" }
   /** The epoch has a stable checkpoint, so a machine that has left is no longer needed. */
   | { readonly type: "leave" };

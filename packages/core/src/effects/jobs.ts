@@ -26,15 +26,17 @@ export class Jobs {
     this.#port.certify(this.#registerContinuation(claim, then), claim);
   }
 
-  /** Combines shares, and leaves the senders of invalid shares to `then`. {@link combineFrom} handles them. */
+  /**
+   * Combines shares, and leaves the senders of invalid shares to `then`. {@link combineFrom} handles them.
+   */
   combine(claim: Claim, shares: readonly Share[], then: Continuation): void {
     this.#port.combine(this.#registerContinuation(claim, then), claim, shares);
   }
 
   /**
-   * Combines `shares` of `source`. The senders of invalid shares are reported, and `source` leaves them out from
-   * then on. `then` gets the certificate's aggregate, or null if too few shares were valid: a caller that still
-   * needs the certificate then tries again.
+   * Combines `shares` of `source`. The senders of invalid shares are reported, and `source` leaves them out
+   * from then on. `then` gets the certificate's aggregate, or null if too few shares were valid: a caller
+   * that still needs the certificate then tries again.
    */
   combineFrom(
     source: ShareSource,

@@ -16,7 +16,10 @@ export function present<T>(value: T | null | undefined, message: string): T {
   return value;
 }
 
-/** Throws an {@link InvariantViolation}. After `??`, it asserts that a value is present at no cost if the value is. */
+/**
+ * Throws an {@link InvariantViolation}. After `??`, it asserts that a value is present at no cost if the
+ * value is.
+ */
 export function violated(message: string): never {
   throw new InvariantViolation(message);
 }

@@ -3,7 +3,10 @@
 /** A place in a JSON text whose content the parsed value lacks. */
 export interface JsonLoss {
   readonly offset: number;
-  /** The cause and its remedy, to follow a subject such as "line 3". It may quote a member's name, but no value. */
+  /**
+   * The cause and its remedy, to follow a subject such as "line 3". It may quote a member's name, but no
+   * value.
+   */
   readonly cause: string;
 }
 
@@ -51,8 +54,9 @@ export function findJsonLoss(text: string): JsonLoss | undefined {
 }
 
 /**
- * Whether a decimal number without a sign survives as a 64-bit float. A whole number must be printed again with the same digits, so
- * no two of them become one. A number with a point or an exponent may also be another language's way to print the float.
+ * Whether a decimal number without a sign survives as a 64-bit float. A whole number must be printed again
+ * with the same digits, so no two of them become one. A number with a point or an exponent may also be
+ * another language's way to print the float.
  */
 export function keepsItsValue(literal: string): boolean {
   if (literal.length <= EXACT_DIGITS && !/e/i.test(literal)) return true;
@@ -68,7 +72,9 @@ function significantDigits(literal: string): string {
   return /[1-9](?:\d*[1-9])?/.exec(literal.replace(/\.|e.*/gi, ""))?.[0] ?? "";
 }
 
-/** The offset after the closing quotation mark. A pattern for this would overflow the stack on a long text. */
+/**
+ * The offset after the closing quotation mark. A pattern for this would overflow the stack on a long text.
+ */
 function endOfString(text: string, start: number): number {
   let at = start + 1;
   while (at < text.length && text[at] !== '"') at += text[at] === "\\" ? 2 : 1;

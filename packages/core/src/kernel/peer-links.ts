@@ -1,8 +1,9 @@
 import type { Micros, ReplicaId } from "./ids.ts";
 
 /**
- * What a driver has measured of the link to one peer. *Bulk* is every message that carries values or state. A faulty peer can falsify
- * all figures of its own link, so they may delay a decision about that peer only for a bounded time.
+ * What a driver has measured of the link to one peer. *Bulk* is every message that carries values or state. A
+ * faulty peer can falsify all figures of its own link, so they may delay a decision about that peer only for
+ * a bounded time.
  */
 export interface LinkState {
   /** False before the first connection, and from the moment at which a connection has closed. */
@@ -21,7 +22,10 @@ export interface LinkState {
   readonly receivedBytes: number;
 }
 
-/** A driver's measurements of its links. They decide when a replica sends, asks or suspects, and never what it executes. */
+/**
+ * A driver's measurements of its links. They decide when a replica sends, asks or suspects, and never what it
+ * executes.
+ */
 export interface PeerLinks {
   /** The driver's monotonic time. */
   now(): Micros;

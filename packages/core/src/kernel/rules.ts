@@ -1,7 +1,7 @@
 /**
- * Feature levels. A change to results, state digests or messages applies only in clusters whose genesis names its level or a higher
- * one. A cluster that an earlier version created therefore replays its log as it executed the log, and its replicas agree while
- * they run different versions.
+ * Feature levels. A change to results, state digests or messages applies only in clusters whose genesis names
+ * its level or a higher one. A cluster that an earlier version created therefore replays its log as it
+ * executed the log, and its replicas agree while they run different versions.
  *
  * Level N is the behaviour of version 0.N.0.
  */
@@ -19,70 +19,142 @@ const FIRST_LEVEL = {
   milestones: 2,
   /** A full client table evicts the clients with the lowest timestamps instead of refusing new clients. */
   clientEviction: 3,
-  /** References inside a command behave as on plain objects, and cannot change the state after the command. */
+  /**
+   * References inside a command behave as on plain objects, and cannot change the state after the command.
+   */
   plainReferences: 3,
-  /** Async functions of a service are refused; the clock, randomness, timers and the locale throw in commands; the time zone is UTC. */
+  /**
+   * Async functions of a service are refused; the clock, randomness, timers and the locale throw in commands;
+   * the time zone is UTC.
+   */
   guardedCommands: 3,
-  /** A proposer logs its certificate in a record of its own instead of logging its batch again. Earlier versions cannot read that log. */
+  /**
+   * A proposer logs its certificate in a record of its own instead of logging its batch again. Earlier
+   * versions cannot read that log.
+   */
   separateCertificates: 3,
-  /** Commands get their caller, the agreed time, events and schedules. Replicas certify receipts, events and history. */
+  /**
+   * Commands get their caller, the agreed time, events and schedules. Replicas certify receipts, events and
+   * history.
+   */
   applications: 3,
-  /** No replica lets a command change a built-in, so a replay need not expect such a command. The built-ins are frozen at every level. */
+  /**
+   * No replica lets a command change a built-in, so a replay need not expect such a command. The built-ins
+   * are frozen at every level.
+   */
   frozenBuiltIns: 4,
   /** Leases measure elapsed time, which steps of the clocks do not change. */
   elapsedTime: 4,
-  /** A restore of the store continues above all earlier revisions. Below this level it continues with the export's next revision, unless the operator asks otherwise. */
+  /**
+   * A restore of the store continues above all earlier revisions. Below this level it continues with the
+   * export's next revision, unless the operator asks otherwise.
+   */
   newRevisionsAtRestore: 4,
-  /** Requests restart a round of clock readings at most once, and readings execute after an entry's results have reached their limit. */
+  /**
+   * Requests restart a round of clock readings at most once, and readings execute after an entry's results
+   * have reached their limit.
+   */
   protectedRounds: 4,
   /** One client may use only a share of the room for scheduled commands and deferred requests. */
   clientShares: 4,
-  /** Powers, sorting, letter case and the built-ins that Node 20 lacks behave alike on all supported versions of Node. */
+  /**
+   * Powers, sorting, letter case and the built-ins that Node 20 lacks behave alike on all supported versions
+   * of Node.
+   */
   portableBuiltIns: 4,
   /** Collections and the context refuse options that they do not know. */
   checkedOptions: 4,
   /** `schedule` returns an id, by which a command can cancel the scheduled command. */
   cancellation: 4,
-  /** A member that is `undefined` is dropped from plain data, and the error for a refused value names the value's path. */
+  /**
+   * A member that is `undefined` is dropped from plain data, and the error for a refused value names the
+   * value's path.
+   */
   undefinedMembers: 4,
-  /** An upgrade of the service names the digest of its program. Earlier versions cannot read such a description. */
+  /**
+   * An upgrade of the service names the digest of its program. Earlier versions cannot read such a
+   * description.
+   */
   programDigests: 4,
-  /** New clusters get the parameter `checkpointBytes` and a longer checkpoint period. Earlier versions refuse that parameter. */
+  /**
+   * New clusters get the parameter `checkpointBytes` and a longer checkpoint period. Earlier versions refuse
+   * that parameter.
+   */
   checkpointsByWork: 4,
-  /** The digest of a long batch is computed from the digests of its requests, so a replica hashes each command once. */
+  /**
+   * The digest of a long batch is computed from the digests of its requests, so a replica hashes each command
+   * once.
+   */
   batchSummaries: 4,
-  /** A request may name a predecessor, before which it does not execute. Earlier versions cannot decode such a request. */
+  /**
+   * A request may name a predecessor, before which it does not execute. Earlier versions cannot decode such a
+   * request.
+   */
   predecessors: 4,
-  /** Replicas ask each other how far they have executed, so a gateway's read needs no slot. Earlier versions cannot decode the question. */
+  /**
+   * Replicas ask each other how far they have executed, so a gateway's read needs no slot. Earlier versions
+   * cannot decode the question.
+   */
   polls: 4,
-  /** Replicas certify the calls and schemas of their service for `destiny gateway`. Earlier versions refuse the question. */
+  /**
+   * Replicas certify the calls and schemas of their service for `destiny gateway`. Earlier versions refuse
+   * the question.
+   */
   certifiedDescriptions: 4,
-  /** If commit certificates list Ed25519 signatures, the primary's share is also the certificate of its Prepare. */
+  /**
+   * If commit certificates list Ed25519 signatures, the primary's share is also the certificate of its
+   * Prepare.
+   */
   shareCertificates: 4,
-  /** The store takes the requests of etcd's API, and keeps a history of changes from the first such request on. */
+  /**
+   * The store takes the requests of etcd's API, and keeps a history of changes from the first such request
+   * on.
+   */
   etcdRequests: 4,
   /** Short events share entries of the state tree. */
   groupedEvents: 4,
-  /** A service checks the version of each call, and tags results, events and scheduled commands with a version. */
+  /**
+   * A service checks the version of each call, and tags results, events and scheduled commands with a
+   * version.
+   */
   serviceVersions: 4,
-  /** The text of a failed outcome ends with the code and data of a refusal, or with the versions that do not fit. */
+  /**
+   * The text of a failed outcome ends with the code and data of a refusal, or with the versions that do not
+   * fit.
+   */
   failureDetails: 4,
-  /** Collections have indexes and pages, and their entries are converted one by one. Ranges take `after` and `limit`. */
+  /**
+   * Collections have indexes and pages, and their entries are converted one by one. Ranges take `after` and
+   * `limit`.
+   */
   largeCollections: 4,
   /**
-   * A change of clients or access rules needs any n − f members to be ready, and ends the leases and deferred requests of removed keys. A
-   * cluster that admits anyone can exclude keys, and access rules can be turned on and off.
+   * A change of clients or access rules needs any n − f members to be ready, and ends the leases and deferred
+   * requests of removed keys. A cluster that admits anyone can exclude keys, and access rules can be turned
+   * on and off.
    */
   clientChanges: 4,
   /** After `revertTo`, an entry for which the reverted conversion fails has its earlier value again. */
   undoneConversions: 5,
-  /** A request may belong to a client session, and its proof then covers the request's digest. Earlier versions cannot decode such a request. */
+  /**
+   * A request may belong to a client session, and its proof then covers the request's digest. Earlier
+   * versions cannot decode such a request.
+   */
   clientSessions: 5,
-  /** The `next` of an index's page is bound to its index and range, and a page refuses an `after` from elsewhere. */
+  /**
+   * The `next` of an index's page is bound to its index and range, and a page refuses an `after` from
+   * elsewhere.
+   */
   boundCursors: 5,
-  /** Files, the environment, processes and the network throw in commands, unless the service's definition allows them. */
+  /**
+   * Files, the environment, processes and the network throw in commands, unless the service's definition
+   * allows them.
+   */
   guardedResources: 5,
-  /** An upgrade names a digest of all modules that its program loads, packages included. Earlier versions cannot compute that digest. */
+  /**
+   * An upgrade names a digest of all modules that its program loads, packages included. Earlier versions
+   * cannot compute that digest.
+   */
   loadedDigests: 5,
   /** A client can request a checkpoint before the period ends. */
   requestedCheckpoints: 5,
@@ -90,21 +162,35 @@ const FIRST_LEVEL = {
   workLimits: 5,
   /** Outages do not count against leases, and requests do not wait while many leases expire. */
   leaseTime: 5,
-  /** Leases have higher limits, shares, chosen ids and lists in pages. A revocation cancels the lease's scheduled check. */
+  /**
+   * Leases have higher limits, shares, chosen ids and lists in pages. A revocation cancels the lease's
+   * scheduled check.
+   */
   largeLeases: 5,
   /** The state has a quota, and identities may have shares of it. */
   stateQuota: 5,
-  /** The store's history has an index, counts against the quota, and stays until a client or the retention compacts it. */
+  /**
+   * The store's history has an index, counts against the quota, and stays until a client or the retention
+   * compacts it.
+   */
   keptHistory: 5,
   /** The replicated state keeps the outcomes of calls that have an idempotency key. */
   idempotencyKeys: 5,
-  /** The replicated state does not keep the results of a request whose operations all have the kind `Read`. */
+  /**
+   * The replicated state does not keep the results of a request whose operations all have the kind `Read`.
+   */
   unkeptReads: 5,
-  /** The store takes values of 1.5 MiB through etcd's API. Operations, results, events and entries of the state have room for them. */
+  /**
+   * The store takes values of 1.5 MiB through etcd's API. Operations, results, events and entries of the
+   * state have room for them.
+   */
   largeValues: 5,
   /** The store's index has the size of each value that it does not copy. */
   indexedSizes: 5,
-  /** A deletion of etcd's API and the end of a lease may leave keys to steps, which remove them at the same revision. */
+  /**
+   * A deletion of etcd's API and the end of a lease may leave keys to steps, which remove them at the same
+   * revision.
+   */
   largeDeletions: 5,
   /** A client can raise the etcd revision, to continue above the revisions of an imported etcd. */
   skippedRevisions: 5,
@@ -112,7 +198,10 @@ const FIRST_LEVEL = {
   binaryKeys: 5,
 } as const;
 
-/** The behaviours on which all replicas of an epoch must agree. There is one such record for each feature level. */
+/**
+ * The behaviours on which all replicas of an epoch must agree. There is one such record for each feature
+ * level.
+ */
 export type Rules = { readonly level: number } & { readonly [Name in keyof typeof FIRST_LEVEL]: boolean };
 
 const RULES_BY_LEVEL: readonly Rules[] = Array.from({ length: NEWEST_FEATURE_LEVEL + 1 }, (_, level) => {
@@ -120,7 +209,10 @@ const RULES_BY_LEVEL: readonly Rules[] = Array.from({ length: NEWEST_FEATURE_LEV
   return Object.freeze({ level, ...Object.fromEntries(rules) });
 });
 
-/** The rules of an epoch. Parameters without a level count as level 1, and a client takes a level of a later version for the newest. */
+/**
+ * The rules of an epoch. Parameters without a level count as level 1, and a client takes a level of a later
+ * version for the newest.
+ */
 export function rulesOf({ featureLevel = 1 }: { readonly featureLevel?: number | undefined } = {}): Rules {
   return RULES_BY_LEVEL[Math.min(featureLevel, NEWEST_FEATURE_LEVEL)] as Rules;
 }

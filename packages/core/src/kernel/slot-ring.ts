@@ -24,7 +24,10 @@ export class SlotRing<Slot extends { readonly seq: SequenceNumber }> {
   readonly #proposalWindow: number;
   readonly #makeSlot: (seq: SequenceNumber) => Slot;
   #slots: (Slot | undefined)[] = new Array<Slot | undefined>(FIRST_CAPACITY);
-  /** Low watermark: everything up to it is executed and covered by a stable checkpoint. Only {@link advance} changes it. */
+  /**
+   * Low watermark: everything up to it is executed and covered by a stable checkpoint. Only {@link advance}
+   * changes it.
+   */
   low: SequenceNumber = 0;
   /** High watermark: the last slot that may be in use. Only {@link advance} changes it. */
   high: SequenceNumber;

@@ -11,7 +11,10 @@ function stage() {
   const states = Array.from({ length: 5 }, () => ({ ...UNMEASURED_LINKS.of(0) }));
   const of = (peer: number) => states[peer] as (typeof states)[number];
   const transit = new Transit(0, FaultModel.hybrid(5), { now: () => now, of, areSaturated: false });
-  /** The seconds for which `holds` stays true, while each peer with announced bytes delivers `rate` bytes per second. */
+  /**
+   * The seconds for which `holds` stays true, while each peer with announced bytes delivers `rate` bytes per
+   * second.
+   */
   const secondsWhile = (rate: number, holds: () => boolean): number => {
     let steps = -1;
     do {

@@ -8,20 +8,29 @@ const RATE_MIN = 4_096;
 const PAUSE_MICROS: Micros = 1_000_000;
 /** Bulk that a peer has not acknowledged this long after one round trip waits in a queue. */
 const QUEUED_MICROS: Micros = 50_000;
-/** Bulk that stays unacknowledged for the first time is a backlog. It is remembered for the second, as callers often send in rounds. */
+/**
+ * Bulk that stays unacknowledged for the first time is a backlog. It is remembered for the second, as callers
+ * often send in rounds.
+ */
 const [BACKLOG_MICROS, BACKLOG_MEMORY_MICROS] = [600_000, 5_000_000];
 /** The measurements of all links are read at most once in this time. */
 const SURVEY_MICROS: Micros = 200_000;
 const ROUND_TRIP_MAX: Micros = 2_000_000;
 /** Queues delay the repeat of a vote by at most this time. */
 const QUEUE_DELAY_MAX: Micros = 500_000;
-/** A link is far slower than the others if its bulk has waited this many times as long as theirs, and this much longer. */
+/**
+ * A link is far slower than the others if its bulk has waited this many times as long as theirs, and this
+ * much longer.
+ */
 const [SLOWER_FACTOR, SLOWER_MICROS] = [3, 250_000];
 /** No announcement makes a replica wait longer for one message. */
 const ARRIVAL_MICROS_MAX: Micros = 64_000_000;
 /** Rates are averages over about this time. */
 const RATE_MICROS: Micros = 1_000_000;
-/** A link's best rate fades over about this time, so a network that has become slower is judged by its new rates. */
+/**
+ * A link's best rate fades over about this time, so a network that has become slower is judged by its new
+ * rates.
+ */
 const PEAK_MICROS: Micros = 300_000_000;
 /** A leader must send at this share of the best rates that links have shown. */
 const PEAK_SHARE_MIN = 1 / 8;
@@ -45,8 +54,9 @@ interface Inflow {
 }
 
 /**
- * Tells from the driver's measurements whether a delay may be due to bytes in transit (dqbft.md 8). A figure about the whole cluster is
- * one that f + 1 links reach, so faulty peers cannot raise it. A caller must limit how long it believes a figure about one peer.
+ * Tells from the driver's measurements whether a delay may be due to bytes in transit (dqbft.md 8). A figure
+ * about the whole cluster is one that f + 1 links reach, so faulty peers cannot raise it. A caller must limit
+ * how long it believes a figure about one peer.
  */
 export class Transit {
   readonly links: PeerLinks;
@@ -74,7 +84,9 @@ export class Transit {
   isBacklogged = false;
   /** How often an answer with missed values was found to be still arriving. Its reader resets the count. */
   slowAnswers = 0;
-  /** Whether a state transfer is making progress, or waits for the next checkpoint. The checkpointer sets it. */
+  /**
+   * Whether a state transfer is making progress, or waits for the next checkpoint. The checkpointer sets it.
+   */
   isFetchingState = false;
 
   constructor(self: ReplicaId, faults: FaultModel, links: PeerLinks) {
@@ -83,7 +95,10 @@ export class Transit {
     this.links = links;
   }
 
-  /** Reads all links, unless that has just been done. Called in every status period, and by the questions below. */
+  /**
+   * Reads all links, unless that has just been done. Called in every status period, and by the questions
+   * below.
+   */
   survey(): void {
     const now = this.links.now();
     const elapsed = now - this.#surveyedAt;
@@ -139,7 +154,10 @@ export class Transit {
     return this.#senderCount > 0 || this.isQueueing;
   }
 
-  /** Whether a peer has bulk waiting for this replica, and delivers it. Of this replica: whether its own bulk waits. */
+  /**
+   * Whether a peer has bulk waiting for this replica, and delivers it. Of this replica: whether its own bulk
+   * waits.
+   */
   isSending(replica: ReplicaId): boolean {
     if (replica !== this.#self)
       return this.#observe(replica, this.links.of(replica), this.links.now()).isSending;
@@ -147,7 +165,10 @@ export class Transit {
     return this.isQueueing;
   }
 
-  /** Whether a replica may still be sending to a quorum, which may need twice as long for its bulk as this replica did. */
+  /**
+   * Whether a replica may still be sending to a quorum, which may need twice as long for its bulk as this
+   * replica did.
+   */
   mayBeSending(replica: ReplicaId): boolean {
     if (this.isSending(replica)) return true;
     const inflow = this.#inflows.get(replica);
@@ -156,8 +177,9 @@ export class Transit {
   }
 
   /**
-   * Whether a leader, which has decided nothing for `stalled`, is far slower than f + 1 links or its own link have been. It either sends
-   * below a share of that rate, or has had the time for a large slot at that share. On a crowded link the delay may be this replica's.
+   * Whether a leader, which has decided nothing for `stalled`, is far slower than f + 1 links or its own link
+   * have been. It either sends below a share of that rate, or has had the time for a large slot at that
+   * share. On a crowded link the delay may be this replica's.
    */
   isTrickling(leader: ReplicaId, stalled: Micros): boolean {
     const inflow = this.isCrowded ? undefined : this.#inflows.get(leader);
@@ -210,7 +232,9 @@ export class Transit {
   }
 }
 
-/** The wait for a message that a peer has queued at least a round trip ago, if the peer has sent it at all. */
+/**
+ * The wait for a message that a peer has queued at least a round trip ago, if the peer has sent it at all.
+ */
 export class Arrival {
   readonly #transit: Transit;
   readonly #peer: ReplicaId;
@@ -220,7 +244,10 @@ export class Arrival {
   readonly #dueBytes: number;
   #wasInTransit = false;
 
-  /** The peer is believed for `patience`, and for longer only while correct peers wait for this replica's link too. */
+  /**
+   * The peer is believed for `patience`, and for longer only while correct peers wait for this replica's link
+   * too.
+   */
   constructor(transit: Transit, peer: ReplicaId, patience: Micros) {
     this.#transit = transit;
     this.#peer = peer;
@@ -231,7 +258,10 @@ export class Arrival {
     this.#dueBytes = receivedBytes + 4 * incomingBytes;
   }
 
-  /** Whether the message can still be on its way. True once more after its last byte, because it is then being verified. */
+  /**
+   * Whether the message can still be on its way. True once more after its last byte, because it is then being
+   * verified.
+   */
   isPending(): boolean {
     const transit = this.#transit;
     const waited = transit.links.now() - this.#since;

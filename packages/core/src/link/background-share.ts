@@ -1,11 +1,14 @@
-/** On saturated links, this many bytes of bulk allow one byte of background traffic: a quarter of all bytes. */
+/**
+ * On saturated links, this many bytes of bulk allow one byte of background traffic: a quarter of all bytes.
+ */
 const BULK_PER_BACKGROUND_BYTE = 3;
 /** How far one sender may be ahead of its share. */
 const AHEAD_BYTES_MAX = 65_536;
 
 /**
- * Limits catch-up, state transfer and exports together to a share of what a replica sends, while its links are saturated. The senders
- * have equal parts of that share, so a peer that asks for much does not starve another.
+ * Limits catch-up, state transfer and exports together to a share of what a replica sends, while its links
+ * are saturated. The senders have equal parts of that share, so a peer that asks for much does not starve
+ * another.
  */
 export class BackgroundShare {
   readonly #links: { readonly areSaturated: boolean };

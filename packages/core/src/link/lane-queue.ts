@@ -1,7 +1,10 @@
 import type { InstanceId, Micros } from "../kernel/ids.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** Messages that have waited for this long are dropped, as long as their lane holds more than {@link KEPT_BYTES}. */
+/**
+ * Messages that have waited for this long are dropped, as long as their lane holds more than
+ * {@link KEPT_BYTES}.
+ */
 const STALE_MILLIS = 10_000;
 /** On a slow link a few large values take long although the peer keeps up. */
 const KEPT_BYTES = 4_194_304;

@@ -8,12 +8,18 @@ import { Lane, type Traffic } from "./traffic.ts";
 
 /** The most messages in one lane, and the most unacknowledged chunks. */
 const MESSAGES_MAX = 16_384;
-/** While both lanes have messages, a link carries this many bytes of answers for each of bulk: its peer needs the older values first. */
+/**
+ * While both lanes have messages, a link carries this many bytes of answers for each of bulk: its peer needs
+ * the older values first.
+ */
 const BACKGROUND_WEIGHT = 7;
 /** Bulk is late if its acknowledgement takes this much longer than on the empty link. */
 const LATE_MICROS: Micros = 50_000;
 
-/** What the receiver learns with a chunk. A chunk of no bytes only announces `waitingBytes` and measures the round trip. */
+/**
+ * What the receiver learns with a chunk. A chunk of no bytes only announces `waitingBytes` and measures the
+ * round trip.
+ */
 export interface ChunkHeader {
   readonly lane: Lane;
   readonly bytes: number;
@@ -61,9 +67,10 @@ interface SentChunk {
 }
 
 /**
- * One end of one connection, which must deliver in order and lose nothing. The scheduler holds the messages that are not urgent, and
- * releases them in chunks as the peer acknowledges earlier ones. An urgent message therefore waits behind one window at most.
- * After `push` and `onAck`, the driver sends what `next` returns until that is null.
+ * One end of one connection, which must deliver in order and lose nothing. The scheduler holds the messages
+ * that are not urgent, and releases them in chunks as the peer acknowledges earlier ones. An urgent message
+ * therefore waits behind one window at most. After `push` and `onAck`, the driver sends what `next` returns
+ * until that is null.
  */
 export class LinkScheduler<Item> {
   readonly #host: LinkHost;
@@ -87,7 +94,10 @@ export class LinkScheduler<Item> {
   chunksToAck = 0;
   /** The messages that were dropped because they were stale or the queue was full. */
   droppedCount = 0;
-  /** Whether background traffic waits for its share. No acknowledgement may follow, so the driver calls `next` again soon. */
+  /**
+   * Whether background traffic waits for its share. No acknowledgement may follow, so the driver calls `next`
+   * again soon.
+   */
   isHeldBack = false;
   /** False on the link to a guest, which gets no new values. */
   hasCarriedBulk = false;
@@ -157,7 +167,10 @@ export class LinkScheduler<Item> {
     return this.#cut(message, measuresBase, now);
   }
 
-  /** A chunk of no bytes, which the driver sends with each heartbeat; null if too many chunks are unacknowledged. */
+  /**
+   * A chunk of no bytes, which the driver sends with each heartbeat; null if too many chunks are
+   * unacknowledged.
+   */
   probe(): Chunk<Item> | null {
     if (this.#sent.length >= MESSAGES_MAX) return null;
     const { inFlightBytes, waitingBytes } = this;

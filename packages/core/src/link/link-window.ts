@@ -1,11 +1,20 @@
 import type { Micros } from "../kernel/ids.ts";
 
-/** The time for which sent bytes may wait in the kernel and the network, beyond {@link ROUND_TRIP_SHARE} of the rest of the round trip. */
+/**
+ * The time for which sent bytes may wait in the kernel and the network, beyond {@link ROUND_TRIP_SHARE} of
+ * the rest of the round trip.
+ */
 const QUEUE_MICROS: Micros = 30_000;
 const ROUND_TRIP_SHARE = 0.25;
-/** That time grows by a share of the wait for the window, so that a link that lags gains on those that share its bottleneck. */
+/**
+ * That time grows by a share of the wait for the window, so that a link that lags gains on those that share
+ * its bottleneck.
+ */
 const LAG = { share: 1 / 16, microsMax: 50_000 };
-/** Takes the place of {@link QUEUE_MICROS} while a processor is busy: a smaller window would not shorten that delay. */
+/**
+ * Takes the place of {@link QUEUE_MICROS} while a processor is busy: a smaller window would not shorten that
+ * delay.
+ */
 const BUSY_QUEUE_MICROS: Micros = 300_000;
 /** Smaller chunks would spend too much of a link on headers and acknowledgements. */
 export const CHUNK_BYTES_MIN = 4_096;
@@ -19,7 +28,10 @@ const GROWTH_MAX = 4;
 const CAUTIOUS = { growth: 1.25, micros: 1_000_000 };
 /** A round trip that exceeds the base by less than this confirms the base. */
 const BASE_TOLERANCE_MICROS: Micros = 10_000;
-/** How often an unconfirmed base is measured again. That costs up to three round trips, so a distant peer has a longer period. */
+/**
+ * How often an unconfirmed base is measured again. That costs up to three round trips, so a distant peer has
+ * a longer period.
+ */
 const BASE_PERIOD_MICROS = { near: 5_000_000, distant: 30_000_000 };
 const DISTANT_MICROS: Micros = 50_000;
 
@@ -39,8 +51,8 @@ export interface WindowSample {
 }
 
 /**
- * The limit on a link's unacknowledged bytes. It follows the delay on the way to the peer, so that the link is full and its buffers
- * hold little. The delay on the way back is due to other traffic.
+ * The limit on a link's unacknowledged bytes. It follows the delay on the way to the peer, so that the link
+ * is full and its buffers hold little. The delay on the way back is due to other traffic.
  */
 export class LinkWindow {
   bytes: number = FIRST_WINDOW_BYTES;
@@ -62,7 +74,10 @@ export class LinkWindow {
     return Math.min(Math.max(Math.floor(this.bytes / chunks), CHUNK_BYTES_MIN), CHUNK_BYTES_MAX);
   }
 
-  /** Notes a short chunk on the empty link. The route may have changed, or other programs may keep a queue on it. */
+  /**
+   * Notes a short chunk on the empty link. The route may have changed, or other programs may keep a queue on
+   * it.
+   */
   onMeasuring(): void {
     if (this.#measuresUntil !== null) return;
     this.base = Number.POSITIVE_INFINITY;

@@ -32,7 +32,10 @@ export class ScheduledLinks<Item> implements PeerLinks, LinkHost {
     return { ...UNMEASURED_LINKS.of(peer), isUp: false, receivedBytes: this.#receivedBytes.get(peer) ?? 0 };
   }
 
-  /** Makes the scheduler of a new connection, which replaces the peer's earlier one and queues at most `bytesMax`. */
+  /**
+   * Makes the scheduler of a new connection, which replaces the peer's earlier one and queues at most
+   * `bytesMax`.
+   */
   open(peer: ReplicaId, bytesMax: number): LinkScheduler<Item> {
     const scheduler = new LinkScheduler<Item>(this, bytesMax);
     scheduler.receivedBytes = this.of(peer).receivedBytes;

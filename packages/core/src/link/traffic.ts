@@ -9,7 +9,10 @@ import { Value } from "../wire/value.ts";
 const BULK_BYTES_MIN = 4_096;
 const URGENT_ROLES: readonly MessageRole[] = ["vote", "proof", "view-change", "new-view"];
 
-/** The two queues of a link: `Bulk` for new values, and `Background` for the values and state that a peer has asked for. */
+/**
+ * The two queues of a link: `Bulk` for new values, and `Background` for the values and state that a peer has
+ * asked for.
+ */
 export const Lane = { Bulk: 0, Background: 1 } as const;
 export type Lane = (typeof Lane)[keyof typeof Lane];
 
@@ -17,13 +20,18 @@ export type Lane = (typeof Lane)[keyof typeof Lane];
 export interface Traffic {
   readonly lane: Lane;
   readonly instance: InstanceId;
-  /** A small message is queued only behind messages of its instance in its lane. Otherwise it is sent like an urgent one. */
+  /**
+   * A small message is queued only behind messages of its instance in its lane. Otherwise it is sent like an
+   * urgent one.
+   */
   readonly isSmall: boolean;
   /** State goes ahead of the values in its lane, which it probably covers. */
   readonly isState?: boolean;
   /** The names of what the message carries. */
   readonly names: readonly string[];
-  /** The message is dropped while one with this name is queued or unacknowledged; null if it is always sent. */
+  /**
+   * The message is dropped while one with this name is queued or unacknowledged; null if it is always sent.
+   */
   readonly duplicateOf: string | null;
 }
 

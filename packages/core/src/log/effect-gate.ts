@@ -8,9 +8,10 @@ export interface Durability {
 }
 
 /**
- * The rule of every driver: an effect that leaves the replica waits, in order, until every earlier `persist` is
- * durable. A request for a certificate need not wait if the signer's counters are in the same log, because the
- * counter's record then follows the earlier records, and the signer answers only when that record is durable.
+ * The rule of every driver: an effect that leaves the replica waits, in order, until every earlier `persist`
+ * is durable. A request for a certificate need not wait if the signer's counters are in the same log, because
+ * the counter's record then follows the earlier records, and the signer answers only when that record is
+ * durable.
  */
 export class EffectGate {
   readonly #log: Durability;
@@ -53,7 +54,9 @@ export class EffectGate {
     for (const { effect } of this.#held.splice(0, count)) this.#perform(effect);
   }
 
-  /** Drops the held effects after a crash. Returns those that needed the log only up to position `reached`. */
+  /**
+   * Drops the held effects after a crash. Returns those that needed the log only up to position `reached`.
+   */
   clear(reached: number): Effect[] {
     const ready = this.#held.filter(({ position }) => position <= reached).map(({ effect }) => effect);
     this.#held = [];

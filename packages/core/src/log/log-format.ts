@@ -43,7 +43,10 @@ export interface Place {
   readonly offset: number;
 }
 
-/** A device, and the random number with which all groups of its log begin. Clients do not know the salt, so no value looks like a group. */
+/**
+ * A device, and the random number with which all groups of its log begin. Clients do not know the salt, so no
+ * value looks like a group.
+ */
 export interface SaltedDevice {
   readonly device: LogDevice;
   readonly salt: number;
@@ -57,7 +60,9 @@ export const RecordKind = {
   Retirement: 257,
   /** The beginning of the epoch whose number is the record's `seq`. */
   Epoch: 258,
-  /** An entry of an embedded signer's first counter. Each further counter of the instance has the next kind. */
+  /**
+   * An entry of an embedded signer's first counter. Each further counter of the instance has the next kind.
+   */
   Counter: 264,
 } as const;
 
@@ -104,7 +109,10 @@ export function encodeGroup(
   return { position, entries, end: offset, parts: [head, ...values] };
 }
 
-/** The groups of a segment from an offset on, up to the first whose table is not whole. The values are not checked. */
+/**
+ * The groups of a segment from an offset on, up to the first whose table is not whole. The values are not
+ * checked.
+ */
 export function* groupsFrom(log: SaltedDevice, { segment, offset }: Place): Generator<Group> {
   const read = bufferedReader(log.device, segment);
   for (let group = groupAt(log, { segment, offset }, read); group !== null; ) {

@@ -69,7 +69,10 @@ export class LogIndex {
     return seq <= (this.#watermarks.get(instance) ?? -1) && this.isOfSlot(kind);
   }
 
-  /** Takes the next record of the log, which is in the newest segment. `valueAt` is called only for the log's own records. */
+  /**
+   * Takes the next record of the log, which is in the newest segment. `valueAt` is called only for the log's
+   * own records.
+   */
   apply(entry: Entry, valueAt: (entry: Entry) => Uint8Array): void {
     if (entry.kind === RecordKind.Head) this.#applyHead(decodeHead(valueAt(entry)));
     else if (entry.kind === RecordKind.Retirement) this.#retire(readWatermarks(new Reader(valueAt(entry))));

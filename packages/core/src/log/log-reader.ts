@@ -23,11 +23,17 @@ interface Table {
 export interface LogReaderOptions extends SaltedDevice {
   /** The space that retired records may take before the oldest are deleted. */
   readonly historyBytesMax: number;
-  /** Called each time that {@link LogReader.range} leaves out records of a segment, because they cannot be read. */
+  /**
+   * Called each time that {@link LogReader.range} leaves out records of a segment, because they cannot be
+   * read.
+   */
   readonly unreadable?: ((segment: number, cause: unknown) => void) | undefined;
 }
 
-/** Reads the durable records of a log. A value whose checksum does not match throws `DamagedRecordError`, except in {@link range}. */
+/**
+ * Reads the durable records of a log. A value whose checksum does not match throws `DamagedRecordError`,
+ * except in {@link range}.
+ */
 export class LogReader {
   readonly #log: LogReaderOptions;
   readonly #index: LogIndex;
@@ -38,7 +44,9 @@ export class LogReader {
     this.#index = index;
   }
 
-  /** The offset in the log from which retired records are *history*, which is kept for peers that are behind. */
+  /**
+   * The offset in the log from which retired records are *history*, which is kept for peers that are behind.
+   */
   get historyStart(): number {
     const { segments, end, epochStart, liveBytes } = this.#index;
     return Math.max(segments[0]?.name ?? 0, epochStart, end - liveBytes - this.#log.historyBytesMax);
@@ -48,7 +56,10 @@ export class LogReader {
     return Math.max(0, this.#index.end - this.#index.liveBytes - this.historyStart);
   }
 
-  /** The live records of the wanted kinds, by default the messages, in the order of instance, kind and sequence number. */
+  /**
+   * The live records of the wanted kinds, by default the messages, in the order of instance, kind and
+   * sequence number.
+   */
   *records(isWanted: (kind: number) => boolean = isMessage): Generator<StoredRecord> {
     const entries = this.#index.live().filter(({ kind }) => isWanted(kind));
     for (const entry of entries.sort(compareKeys)) {
@@ -59,8 +70,8 @@ export class LogReader {
 
   /**
    * The records of one instance and kind, live or history, from `first` to `last` inclusive. Returns as many
-   * as fit in `bytesMax`, but at least one if there is one. Records of slots that cannot be read are left out:
-   * a peer gets them from another replica, or fetches the state.
+   * as fit in `bytesMax`, but at least one if there is one. Records of slots that cannot be read are left
+   * out: a peer gets them from another replica, or fetches the state.
    */
   range(
     lane: Omit<LogKey, "seq">,
@@ -100,7 +111,10 @@ export class LogReader {
     return [...newest.values()].sort(compareKeys);
   }
 
-  /** The entries of a segment, in the order of writing. If some cannot be read, calls `unreadable` and returns those before them. */
+  /**
+   * The entries of a segment, in the order of writing. If some cannot be read, calls `unreadable` and returns
+   * those before them.
+   */
   tableOf(segment: number, unreadable: LogReaderOptions["unreadable"]): readonly Entry[] {
     const table = this.#tables.get(segment) ?? { entries: [], end: 0 };
     this.#tables.set(segment, table);

@@ -39,8 +39,9 @@ export function recoverLog(log: SaltedDevice, keptKinds: readonly number[]): Log
 }
 
 /**
- * Cuts the newest segment after the `length` bytes that a recovery has accepted, and makes its last group durable.
- * Throws {@link DamagedRecordError} if that group was only in the system's cache, and has left the cache since.
+ * Cuts the newest segment after the `length` bytes that a recovery has accepted, and makes its last group
+ * durable. Throws {@link DamagedRecordError} if that group was only in the system's cache, and has left the
+ * cache since.
  */
 export function confirmSegment(log: SaltedDevice, segment: number, length: number): void {
   let offset = 0;

@@ -28,8 +28,8 @@ export interface WriteAheadLogOptions extends LogReaderOptions {
 }
 
 /**
- * A replica's log (docs/adr/write-ahead.md). Records are numbered from 1 by their *position*, and become durable in
- * that order, in groups. The driver decides when to {@link flush}.
+ * A replica's log (docs/adr/write-ahead.md). Records are numbered from 1 by their *position*, and become
+ * durable in that order, in groups. The driver decides when to {@link flush}.
  */
 export class WriteAheadLog {
   readonly reader: LogReader;
@@ -53,8 +53,9 @@ export class WriteAheadLog {
   }
 
   /**
-   * Removes an incomplete last group, and makes the rest durable: the sync of the last group may have failed, or never begun.
-   * Must be called before the first flush, and before anything that depends on a record leaves the replica.
+   * Removes an incomplete last group, and makes the rest durable: the sync of the last group may have failed,
+   * or never begun. Must be called before the first flush, and before anything that depends on a record
+   * leaves the replica.
    */
   repair(): void {
     const { device } = this.#options;
@@ -93,7 +94,10 @@ export class WriteAheadLog {
     return this.#index;
   }
 
-  /** Adds a record. The value must not change until it is durable. A record at or below a watermark is dropped. */
+  /**
+   * Adds a record. The value must not change until it is durable. A record at or below a watermark is
+   * dropped.
+   */
   append(key: LogKey, value: Uint8Array, isUrgent: boolean): void {
     this.#queue.push({ key, value });
     this.#position += 1;
@@ -140,12 +144,18 @@ export class WriteAheadLog {
     this.#write(this.#queue.splice(0, count), bytes, isFull ? end - 2 * (liveBytes + segmentBytes) : null);
   }
 
-  /** Copies all live records into a new segment, so that the older segments are only history. No write may be under way. */
+  /**
+   * Copies all live records into a new segment, so that the older segments are only history. No write may be
+   * under way.
+   */
   rewrite(): void {
     this.#write([], 0, this.#index.end);
   }
 
-  /** With `carryBefore`, the group begins a segment, and repeats the live records that lie before that offset in the log. */
+  /**
+   * With `carryBefore`, the group begins a segment, and repeats the live records that lie before that offset
+   * in the log.
+   */
   #write(taken: readonly StoredRecord[], bytes: number, carryBefore: number | null): void {
     const index = this.#index;
     const opening = carryBefore === null ? null : this.#openingOfSegment(carryBefore);

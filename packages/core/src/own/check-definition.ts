@@ -50,7 +50,9 @@ export const ORDERER_METHODS: readonly (keyof Orderer)[] = [
   "status",
 ];
 
-/** Throws {@link ConfigurationError} for the first mistake in a definition, which may come from untyped code. */
+/**
+ * Throws {@link ConfigurationError} for the first mistake in a definition, which may come from untyped code.
+ */
 export function checkDefinition(definition: ProtocolDefinition): void {
   requireThat(
     isObject(definition),

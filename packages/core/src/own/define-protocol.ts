@@ -70,7 +70,9 @@ export function faultsOfDefinition({
   return (n, slow) => FaultModel.byzantine(n, fastPath === true ? slow : 0);
 }
 
-/** The agreement protocol of a definition. Every instance is checked for missing members when it is created. */
+/**
+ * The agreement protocol of a definition. Every instance is checked for missing members when it is created.
+ */
 export function agreementOf({ name, agreement }: AgreementDefinition): AgreementProtocol {
   return {
     ...agreement,

@@ -3,10 +3,15 @@ import type { FaultModel } from "../kernel/fault-model.ts";
 import type { OrderingProtocol } from "../ordering/orderer.ts";
 import type { ReplyStyle } from "../replica/executor.ts";
 
-/** The numbers that a user's messages may have, both ends included. No built-in message will ever have one of them. */
+/**
+ * The numbers that a user's messages may have, both ends included. No built-in message will ever have one of
+ * them.
+ */
 export const OWN_MESSAGE_KINDS = { first: 192, last: 255 } as const;
 
-/** The ways in which an agreement protocol can run: with one primary, or as the instances of DQBFT or of RCC. */
+/**
+ * The ways in which an agreement protocol can run: with one primary, or as the instances of DQBFT or of RCC.
+ */
 export const COMPOSITIONS = ["single", "dqbft", "rcc"] as const;
 export type Composition = (typeof COMPOSITIONS)[number];
 
@@ -15,7 +20,9 @@ interface Common {
   /** Up to 32 small letters, digits and hyphens. Reports, figures and the genesis show this name. */
   readonly name: string;
   readonly summary?: string;
-  /** `byzantine` (n > 3f, the default), `hybrid` (n > 2f, with trusted counters), or the model for n replicas. */
+  /**
+   * `byzantine` (n > 3f, the default), `hybrid` (n > 2f, with trusted counters), or the model for n replicas.
+   */
   readonly faults?: FaultModel["kind"] | ((n: number, slow?: number) => FaultModel);
   /** How clients are answered in the simulator and the checker; `plain` if absent. */
   readonly replies?: ReplyStyle;
@@ -24,7 +31,10 @@ interface Common {
    * `slow` replicas.
    */
   readonly fastPath?: true;
-  /** Whether the simulator charges a MAC for signed messages too, as it does for PBFT. Unsigned messages always pay for one. */
+  /**
+   * Whether the simulator charges a MAC for signed messages too, as it does for PBFT. Unsigned messages
+   * always pay for one.
+   */
   readonly macs?: true;
 }
 

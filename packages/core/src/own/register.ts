@@ -4,8 +4,9 @@ import { ConfigurationError } from "../kernel/configuration-error.ts";
 import type { MessageTable } from "../wire/message-table.ts";
 
 /**
- * Makes a user's protocol and its messages known to this process, so that `findProtocol`, frames, logs and oracles treat it like a
- * built-in one. Throws {@link ConfigurationError} if another protocol has its name or one of its message numbers.
+ * Makes a user's protocol and its messages known to this process, so that `findProtocol`, frames, logs and
+ * oracles treat it like a built-in one. Throws {@link ConfigurationError} if another protocol has its name or
+ * one of its message numbers.
  */
 export function registerProtocol(protocol: Protocol): void {
   const other = findProtocol(protocol.name);

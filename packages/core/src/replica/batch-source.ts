@@ -24,7 +24,10 @@ export interface BatchSourceOptions {
   readonly epoch: Pick<EpochState, "hasEnded">;
 }
 
-/** Gives the orderer the waiting requests in batches, when the pacer and the window allow it. An epoch that has ended gets no more batches. */
+/**
+ * Gives the orderer the waiting requests in batches, when the pacer and the window allow it. An epoch that
+ * has ended gets no more batches.
+ */
 export class BatchSource implements Batches {
   /** Absent if the driver measures no times. */
   readonly window: ProposalWindow | undefined;
@@ -64,7 +67,10 @@ export class BatchSource implements Batches {
     return null;
   }
 
-  /** While the disk holds back the queue, identities with few bytes are still served, once in each batch delay. */
+  /**
+   * While the disk holds back the queue, identities with few bytes are still served, once in each batch
+   * delay.
+   */
   #lightBatch(): Value | null {
     const { handler, checkpointer } = this.#options;
     this.#mayPassDisk = false;

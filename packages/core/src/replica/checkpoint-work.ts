@@ -1,16 +1,23 @@
 import type { SequenceNumber } from "../kernel/ids.ts";
 
-/** A command counts as at least this many bytes, because small commands take about as long to execute as commands of this size. */
+/**
+ * A command counts as at least this many bytes, because small commands take about as long to execute as
+ * commands of this size.
+ */
 const COMMAND_BYTES_MIN = 512;
-/** A background step counts as 4 MiB. A checkpoint hashes the pages that the steps have changed, and clients wait meanwhile. */
+/**
+ * A background step counts as 4 MiB. A checkpoint hashes the pages that the steps have changed, and clients
+ * wait meanwhile.
+ */
 const STEP_BYTES = 4_194_304;
 /** A requested checkpoint comes at least this many slots after the previous checkpoint, whoever asks. */
 const REQUESTED_SLOTS_MIN = 16;
 
 /**
- * Measures the work that has executed since the last checkpoint, so that a busy cluster takes the next checkpoint before the period
- * ends. This bounds the batches that replicas hold in memory and execute again after a restart. Every replica executes the same entries
- * and resumes only from checkpoints, so all replicas find a checkpoint due after the same slot.
+ * Measures the work that has executed since the last checkpoint, so that a busy cluster takes the next
+ * checkpoint before the period ends. This bounds the batches that replicas hold in memory and execute again
+ * after a restart. Every replica executes the same entries and resumes only from checkpoints, so all replicas
+ * find a checkpoint due after the same slot.
  */
 export class CheckpointWork {
   readonly #bytesMax: number;
@@ -35,7 +42,10 @@ export class CheckpointWork {
     this.#isRequested = true;
   }
 
-  /** Counts an executed entry: the size of its batch, and the numbers of commands and background steps that it ran. */
+  /**
+   * Counts an executed entry: the size of its batch, and the numbers of commands and background steps that it
+   * ran.
+   */
   add(batchBytes: number, commands: number, steps: number, slot: SequenceNumber): void {
     if (slot !== this.#lastSlot) this.#slots += 1;
     this.#lastSlot = slot;

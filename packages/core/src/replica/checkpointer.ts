@@ -139,7 +139,10 @@ export class Checkpointer {
     return this.#checkpoints.settled;
   }
 
-  /** The digest of the tree with which the epoch has ended; null until a checkpoint at or after the end is saved. */
+  /**
+   * The digest of the tree with which the epoch has ended; null until a checkpoint at or after the end is
+   * saved.
+   */
   get finalState(): Digest | null {
     const form = this.#forms.current;
     return this.#isFinal(this.#checkpoint.seq) && form instanceof TreeForm
@@ -174,7 +177,10 @@ export class Checkpointer {
     return bytes > SMALL_QUEUE_BYTES && this.#options.nodes.isBehind;
   }
 
-  /** Whether a stable checkpoint proves that peers have executed more slots than this replica, or the next one is awaited to skip them. */
+  /**
+   * Whether a stable checkpoint proves that peers have executed more slots than this replica, or the next one
+   * is awaited to skip them.
+   */
   get behind(): boolean {
     if (this.#trigger.isReplayPaused) return true;
     return Math.max(this.#checkpoints.settled, this.#anchors.stable) > this.#options.orderer().executed;
@@ -201,7 +207,10 @@ export class Checkpointer {
     this.#hashSlice(SLICE_BYTES);
   }
 
-  /** Does the next slice of the pending checkpoint, and of the answers to peers. Called when `takingTimer` expires. */
+  /**
+   * Does the next slice of the pending checkpoint, and of the answers to peers. Called when `takingTimer`
+   * expires.
+   */
   proceed(): void {
     this.#isTimerSet = false;
     this.#snapshots.proceed();

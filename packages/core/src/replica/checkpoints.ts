@@ -42,7 +42,10 @@ class Checkpoint {
   readonly collectors: ReplicaId[] = [];
 }
 
-/** Agreement on state digests: an aggregate of enough shares makes a checkpoint stable (linear-hybster.md 5, sbft.md 6). */
+/**
+ * Agreement on state digests: an aggregate of enough shares makes a checkpoint stable (linear-hybster.md 5,
+ * sbft.md 6).
+ */
 export class Checkpoints {
   readonly #options: CheckpointsOptions;
   readonly #pending = new Map<SequenceNumber, Checkpoint>();

@@ -12,7 +12,9 @@ const STEP_MAX = 2 ** 20;
 
 /** One identity may have this fraction of `clientsMax` as sessions. */
 const SESSIONS_DIVISOR = 16;
-/** The sessions that each listed identity may have when the table has more than twice `clientsMax` records. */
+/**
+ * The sessions that each listed identity may have when the table has more than twice `clientsMax` records.
+ */
 const CROWDED_SESSIONS_MAX = 64;
 
 /** The number of sessions above which an identity loses its oldest ones, in a table with `size` records. */
@@ -32,9 +34,10 @@ export interface Eviction {
 }
 
 /**
- * Chooses the clients with the lowest timestamps, so that fewer than `clientsMax` remain in a large table and at most `clientsMax`
- * in any. A client whose clock is ahead therefore stays in the table and does not raise the floor for other clients.
- * `timestamps[i]` is the latest timestamp of `clients[i]`. The result does not depend on the order of the clients.
+ * Chooses the clients with the lowest timestamps, so that fewer than `clientsMax` remain in a large table and
+ * at most `clientsMax` in any. A client whose clock is ahead therefore stays in the table and does not raise
+ * the floor for other clients. `timestamps[i]` is the latest timestamp of `clients[i]`. The result does not
+ * depend on the order of the clients.
  */
 export function chooseEviction(
   clients: readonly Digest[],
@@ -52,8 +55,8 @@ export function chooseEviction(
 }
 
 /**
- * Whether a timestamp is too far ahead to execute. Without this limit, a table full of keys that all signed the highest timestamp
- * would raise the floor until no timestamp is left for anybody.
+ * Whether a timestamp is too far ahead to execute. Without this limit, a table full of keys that all signed
+ * the highest timestamp would raise the floor until no timestamp is left for anybody.
  */
 export function isTooFarAhead(timestamp: number, latest: number): boolean {
   return timestamp > Math.max(CLOCK_TIMESTAMP_MAX, latest) + STEP_MAX;

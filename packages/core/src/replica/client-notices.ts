@@ -59,7 +59,10 @@ export class ClientNotices {
     this.#parts.options.outbox.push({ type: "notice", notice: { ...this.of(client), ...members } });
   }
 
-  /** Called when a batch of this replica has executed. While batches wait for the links, its clients get a notice in each status period. */
+  /**
+   * Called when a batch of this replica has executed. While batches wait for the links, its clients get a
+   * notice in each status period.
+   */
   onDelivered(requests: readonly Request[]): void {
     const { options, window } = this.#parts;
     if (options.links !== undefined) this.#deliveredAt = options.links.now();
@@ -96,7 +99,10 @@ export class ClientNotices {
     this.send(client, { lacks, passed: passed.map(({ digest }) => digest) });
   }
 
-  /** Returns false if there is no reply to send. Without a session, anybody could guess a query's digest and so ask for its result. */
+  /**
+   * Returns false if there is no reply to send. Without a session, anybody could guess a query's digest and
+   * so ask for its result.
+   */
   #replyAgain(client: Digest, { timestamp, digest }: Inquiry["requests"][number]): boolean {
     const { options, state, proofs } = this.#parts;
     const reply = (kept: Reply): void => options.outbox.push({ type: "reply", reply: kept });
@@ -105,14 +111,18 @@ export class ClientNotices {
   }
 
   /**
-   * Whether this replica leaves it to the client to bring its requests to a working coordinator. Forwarding long requests over full
-   * links would send them twice, and a client that can choose its coordinator needs no help against censorship.
+   * Whether this replica leaves it to the client to bring its requests to a working coordinator. Forwarding
+   * long requests over full links would send them twice, and a client that can choose its coordinator needs
+   * no help against censorship.
    */
   leavesToClient(client: Digest): boolean {
     return this.#holdsLong(client) && this.#parts.options.transit?.isAnySending === true;
   }
 
-  /** Whether the client can choose its coordinator and has sent a long request here, as it does when it moves here. */
+  /**
+   * Whether the client can choose its coordinator and has sent a long request here, as it does when it moves
+   * here.
+   */
   #holdsLong(client: Digest): boolean {
     const { orderer, handler } = this.#parts;
     const isLong = (request: Request): boolean => request.bytes.length > LONG_BYTES && !request.mayBeControl;

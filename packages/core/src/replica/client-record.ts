@@ -26,7 +26,10 @@ export interface ClientRecord {
 /** The records that belong to the sessions of one identity. */
 export interface IdentityRecords {
   readonly sessions: Map<ClientId, ClientRecord>;
-  /** Stands for all evicted sessions: `last` is the identity's floor, and `nonce` its advised timestamp. Null before an eviction. */
+  /**
+   * Stands for all evicted sessions: `last` is the identity's floor, and `nonce` its advised timestamp. Null
+   * before an eviction.
+   */
   evicted: ClientRecord | null;
   /** The estimated memory of the sessions' kept replies. */
   keptBytes: number;

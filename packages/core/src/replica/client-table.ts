@@ -49,7 +49,10 @@ export class ClientTable implements PagedState {
   readonly #repliesMax: number;
   readonly #keptReplies: KeptReplies;
   #timestampFloor = 0;
-  /** Clients whose clocks are behind continue above this timestamp, so that the floor does not overtake their requests. */
+  /**
+   * Clients whose clocks are behind continue above this timestamp, so that the floor does not overtake their
+   * requests.
+   */
   #advisedTimestamp = 0;
 
   /** `keptBytesMax` limits the replies of all clients together. It must be the same at every replica. */
@@ -115,14 +118,17 @@ export class ClientTable implements PagedState {
   }
 
   /**
-   * For a timestamp without a kept reply: whether the request may have executed as its client's latest one. Such a request must
-   * not be signed again.
+   * For a timestamp without a kept reply: whether the request may have executed as its client's latest one.
+   * Such a request must not be signed again.
    */
   hasExpired(client: ClientId, timestamp: number): boolean {
     return timestamp <= this.#floorOf(client) || timestamp === this.#records.get(client)?.last;
   }
 
-  /** Evicts clients if the table holds more than `clientsMax`. Returns the evicted clients whose coordinator changes by that. */
+  /**
+   * Evicts clients if the table holds more than `clientsMax`. Returns the evicted clients whose coordinator
+   * changes by that.
+   */
   evict(clientsMax: number): readonly ClientId[] {
     const moved: ClientId[] = [];
     if (this.#records.size <= clientsMax) return moved;
@@ -134,8 +140,8 @@ export class ClientTable implements PagedState {
   }
 
   /**
-   * Evicts the oldest sessions of each identity that has gained a session and has too many. Returns the evicted clients whose
-   * coordinator changes by that, or null if no session was evicted.
+   * Evicts the oldest sessions of each identity that has gained a session and has too many. Returns the
+   * evicted clients whose coordinator changes by that, or null if no session was evicted.
    */
   evictSessions(): readonly ClientId[] | null {
     if (this.#grownIdentities.size === 0) return null;
@@ -209,7 +215,9 @@ export class ClientTable implements PagedState {
     }
   }
 
-  /** Forgets an identity's oldest replies, down to three quarters of its limit so that they are rarely sorted. */
+  /**
+   * Forgets an identity's oldest replies, down to three quarters of its limit so that they are rarely sorted.
+   */
   #trimReplies(identity: IdentityRecords): void {
     const replies = [...identity.sessions.values()].flatMap((record) => record.replies);
     for (const { client } of replies.sort(inOrderOfExecution)) {
@@ -260,14 +268,20 @@ export class ClientTable implements PagedState {
     return records;
   }
 
-  /** The floor and the advised timestamp; null until the first eviction, so that a table without evictions keeps its digest. */
+  /**
+   * The floor and the advised timestamp; null until the first eviction, so that a table without evictions
+   * keeps its digest.
+   */
   floorRecord(): Uint8Array | null {
     return this.#timestampFloor === 0
       ? null
       : new Writer(FLOOR_BYTES).u48(this.#timestampFloor).u48(this.#advisedTimestamp).finish();
   }
 
-  /** Replaces the whole table by the clients' records and the floor's record, if there is one. Throws {@link DecodeError}. */
+  /**
+   * Replaces the whole table by the clients' records and the floor's record, if there is one. Throws
+   * {@link DecodeError}.
+   */
   loadRecords(records: readonly Uint8Array[]): void {
     this.#clear();
     this.#loadFloor(records.find((bytes) => bytes.length === FLOOR_BYTES));

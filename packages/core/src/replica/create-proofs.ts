@@ -17,7 +17,9 @@ interface ProofParts extends Pick<ExecutionProofsOptions, "self" | "faults" | "p
   readonly slotsBefore: number;
 }
 
-/** Connects a replica's proofs of execution with its orderer, and with the responder that answers its clients. */
+/**
+ * Connects a replica's proofs of execution with its orderer, and with the responder that answers its clients.
+ */
 export function createProofs(parts: ProofParts, responder: () => Responder): ExecutionProofs {
   const { self, faults, port, jobs, window, ordering, parameters, observer, orderer, slotsBefore } = parts;
   const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => responder().onProven(proof, waiting);

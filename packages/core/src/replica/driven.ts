@@ -19,7 +19,10 @@ export type Driven = Pick<
     Pick<Replica, "admits" | "onLinkDown" | "inquire" | "reads" | "queries" | "sayReady" | "submitAll">
   >;
 
-/** A replica's queries of its state, with each change passed through the driver's `step`; null if it answers none. */
+/**
+ * A replica's queries of its state, with each change passed through the driver's `step`; null if it answers
+ * none.
+ */
 export function drivenQueries(
   { queries }: Pick<Driven, "queries">,
   step: (event: () => void) => void,

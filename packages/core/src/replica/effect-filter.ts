@@ -5,8 +5,8 @@ import type { MemoryCheck } from "./memory-check.ts";
 
 /**
  * The outbox of all parts of a replica. It passes signing jobs through the `MemoryCheck`, and drops pulls for
- * several slots during a state transfer. The fetched state covers most of those slots, and the pulls would compete
- * with the transfer for network, disk and processor. A view change may need a pull for one slot.
+ * several slots during a state transfer. The fetched state covers most of those slots, and the pulls would
+ * compete with the transfer for network, disk and processor. A view change may need a pull for one slot.
  */
 export class EffectFilter implements Outbox {
   readonly #outbox: Outbox;

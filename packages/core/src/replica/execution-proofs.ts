@@ -256,7 +256,10 @@ export class ExecutionProofs {
     return entry >= entriesMax || seq > Math.max(this.#executed, executed()) + window;
   }
 
-  /** The entry that a peer's message names. Null if the entry is executed and forgotten, or the peer has created too many. */
+  /**
+   * The entry that a peer's message names. Null if the entry is executed and forgotten, or the peer has
+   * created too many.
+   */
   #entryForPeer(from: ReplicaId, { seq, entry: index }: ExecSig | ExecProof): Entry | null {
     const known = this.#entries.get(seq * ENTRIES + index);
     if (known !== undefined) return known;

@@ -35,7 +35,10 @@ type OptionalOption =
 export interface ExecutionStateOptions
   extends Pick<ExecutorOptions, RequiredOption | OptionalOption>,
     Pick<EpochStateOptions, "epoch" | "clientChangeOf"> {
-  /** As in {@link EpochStateOptions}. The function also gets the scheduled commands, which the next version must be able to run. */
+  /**
+   * As in {@link EpochStateOptions}. The function also gets the scheduled commands, which the next version
+   * must be able to run.
+   */
   readonly convert?: ((change: Change, scheduled?: PendingCommands) => boolean) | undefined;
   readonly faults: FaultModel;
   readonly parameters: Parameters;
@@ -46,9 +49,15 @@ export interface ExecutionStateOptions
   readonly isPartitioned: () => boolean;
   /** The identities of the replicas; absent if the cluster does not support readmission. */
   readonly identities?: Identities | undefined;
-  /** The host key of each replica, under which the replica signs readings of its clock. Without them there is no agreed time. */
+  /**
+   * The host key of each replica, under which the replica signs readings of its clock. Without them there is
+   * no agreed time.
+   */
   readonly hostKeys?: readonly Digest[] | undefined;
-  /** Lowers the limit on the kept replies of all clients, so that simulations reach it. It must be the same at every replica. */
+  /**
+   * Lowers the limit on the kept replies of all clients, so that simulations reach it. It must be the same at
+   * every replica.
+   */
   readonly keptBytesMax?: number | undefined;
   /** Lowers the share of the room for idempotency keys in the same way. */
   readonly keyShareBytes?: number | undefined;
@@ -70,13 +79,19 @@ export interface ExecutionState extends StateParts {
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state. */
   readonly sources: readonly ReadSource[];
-  /** The background work of the service's collections; undefined for other states, and after the end of the epoch. */
+  /**
+   * The background work of the service's collections; undefined for other states, and after the end of the
+   * epoch.
+   */
   background(): BackgroundWork | undefined;
   /** Begins an epoch. `restore` must load the final state of the previous epoch into the parts. */
   enterEpoch(restore: () => void): void;
 }
 
-/** Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries on the same state. */
+/**
+ * Makes the state of a cluster before its first slot. A replica and an audit of the history execute entries
+ * on the same state.
+ */
 export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
   const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
   const clients = new ClientTable(faults.n, parameters.pipeline, options.keptBytesMax, parameters.clientsMax);

@@ -38,7 +38,9 @@ export type ClientPolicy =
     }
   | { readonly type: "list"; readonly clients: ReadonlySet<Digest> };
 
-/** Whether the policy admits a client's key. Where anyone may submit, the client table may still lack room. */
+/**
+ * Whether the policy admits a client's key. Where anyone may submit, the client table may still lack room.
+ */
 export function isAdmitted(policy: ClientPolicy, client: ClientId): boolean {
   const identity = identityOf(client);
   return policy.type === "list" ? policy.clients.has(identity) : policy.removed?.has(identity) !== true;
@@ -102,7 +104,9 @@ export interface Execution {
  * `ClientTable`, and returns the root, for which `ExecutionProofs` collects a proof.
  */
 export class Executor {
-  /** Requests for a checkpoint since the start. Their outcome is `Malformed`, as at levels that ignore them. */
+  /**
+   * Requests for a checkpoint since the start. Their outcome is `Malformed`, as at levels that ignore them.
+   */
   checkpointRequests = 0;
   readonly #options: ExecutorOptions;
   readonly #runner: RequestRunner;
@@ -260,7 +264,10 @@ export class Executor {
     return request.timestamp > last && (request.predecessor <= last || this.isAdmission(request));
   }
 
-  /** Earlier versions cannot decode a batch in which a request names a predecessor or a session. At their levels, that batch is a no-op. */
+  /**
+   * Earlier versions cannot decode a batch in which a request names a predecessor or a session. At their
+   * levels, that batch is a no-op.
+   */
   #requestsOf({ value }: Delivery): readonly Request[] {
     const { hash, parameters = {} } = this.#options;
     const requests = requestsOf(value, hash);
@@ -269,8 +276,9 @@ export class Executor {
   }
 
   /**
-   * Whether the request is skipped because the entry's results have reached their limit: small requests can have large results. The
-   * request can be ordered again. A reading is not skipped, or a primary could stop the agreed time with large results.
+   * Whether the request is skipped because the entry's results have reached their limit: small requests can
+   * have large results. The request can be ordered again. A reading is not skipped, or a primary could stop
+   * the agreed time with large results.
    */
   #isBeyondLimit(request: Request, entry: RunningEntry): boolean {
     if (entry.bytes < LIMITS.entryResultsBytesMax) return false;
@@ -282,7 +290,10 @@ export class Executor {
     return this.#options.epoch?.hasEnded === true;
   }
 
-  /** Executes the request if it is a reading of a clock or a `Ready`, which get no reply. Returns whether it is one of these. */
+  /**
+   * Executes the request if it is a reading of a clock or a `Ready`, which get no reply. Returns whether it
+   * is one of these.
+   */
   #executeHostRequest(request: Request, seq: SequenceNumber): boolean {
     if (!request.mayBeControl) return false;
     const { epoch, taken } = this.#options;

@@ -7,7 +7,10 @@ import type { AssignRequest } from "../wire/messages.ts";
  * history. After a restart, the slots after the restored checkpoint are reported again.
  */
 export interface HistoryObserver {
-  /** Called first. Without `isPartitioned`, an entry's coordinator does not affect execution and may differ between replicas. */
+  /**
+   * Called first. Without `isPartitioned`, an entry's coordinator does not affect execution and may differ
+   * between replicas.
+   */
   onStart(isPartitioned: boolean): void;
   /** Called after an entry has executed. `root` is the Merkle root of its results; null if there are none. */
   onExecuted(delivery: Delivery, root: Digest | null): void;

@@ -3,9 +3,10 @@ import type { Routing } from "../ordering/orderer.ts";
 import type { Request } from "../wire/request.ts";
 
 /**
- * Times the primary until a `Ready` or a request for readmission has had its effect. The ordinary wait ends with any request of the same
- * key whose timestamp is high enough. For a host key that does not suffice: clock readings and the `Ready` requests of earlier epochs
- * have such timestamps, and a primary could propose them again and again. Each wait here has a name under which nobody can sign.
+ * Times the primary until a `Ready` or a request for readmission has had its effect. The ordinary wait ends
+ * with any request of the same key whose timestamp is high enough. For a host key that does not suffice:
+ * clock readings and the `Ready` requests of earlier epochs have such timestamps, and a primary could propose
+ * them again and again. Each wait here has a name under which nobody can sign.
  */
 export class HostRequestWaits {
   readonly #orderer: { readonly routing: Routing };
@@ -25,7 +26,10 @@ export class HostRequestWaits {
     this.#orderer.routing.expect(request.withClient(name), coordinator);
   }
 
-  /** The request that the wait with this name is for; undefined if there is none, or if the request is no longer wanted. */
+  /**
+   * The request that the wait with this name is for; undefined if there is none, or if the request is no
+   * longer wanted.
+   */
   requestOf(name: Digest): Request | undefined {
     const request = this.#requests.get(name);
     return request !== undefined && this.#isWanted(request) ? request : undefined;

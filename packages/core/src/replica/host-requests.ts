@@ -35,7 +35,10 @@ export class HostRequests {
     return this.#policy.isReady(request) || executor.wouldAdmit(request, slot);
   }
 
-  /** Queues a `Ready` or a request for readmission, if it is wanted. Where every replica proposes, every replica serves the request. */
+  /**
+   * Queues a `Ready` or a request for readmission, if it is wanted. Where every replica proposes, every
+   * replica serves the request.
+   */
   queueIfWanted(request: Request, kind: "ready" | "readmission"): void {
     if (!this.#isWanted(request)) return;
     this.#queueHostRequest(request);

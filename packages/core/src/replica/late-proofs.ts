@@ -17,7 +17,9 @@ import type { KeptReply } from "./kept-replies.ts";
 
 /** The repeated requests of one identity that a replica serves per status period. */
 export const LATE_PROOFS_MAX = 256;
-/** Limits the repeated requests of all clients in a status period, and the entries that a replica remembers. */
+/**
+ * Limits the repeated requests of all clients in a status period, and the entries that a replica remembers.
+ */
 const ALL_LATE_PROOFS_MAX = 2 * LATE_PROOFS_MAX;
 
 export interface LateProofsOptions {

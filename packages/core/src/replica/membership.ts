@@ -182,7 +182,9 @@ export class Membership implements Members, PagedState {
     this.#options.push({ type: "configure", roster });
   }
 
-  /** Whether the admission has the approvals that its replica needs: none, unless the subsystem is external. */
+  /**
+   * Whether the admission has the approvals that its replica needs: none, unless the subsystem is external.
+   */
   #hasApproval({ replica, predecessor, subsystem, approved }: Admission, hostKey: Digest): boolean {
     const { identities, administrators, hash } = this.#options;
     if (identities?.genesis[replica]?.isExternal !== true) return approved === null;

@@ -21,7 +21,10 @@ export interface MemoryCheckOptions {
   readonly origin: MemoryOrigin;
 }
 
-/** Later versions send `Milestones` with every `Status`. A peer that sends this many statuses and no milestones runs version 0.1.0. */
+/**
+ * Later versions send `Milestones` with every `Status`. A peer that sends this many statuses and no
+ * milestones runs version 0.1.0.
+ */
 const STATUSES_WITHOUT_MILESTONES = 2;
 
 /**

@@ -6,7 +6,10 @@ const SECOND = 1_000_000;
 const BYTES = new Uint8Array(524_288);
 const batchOf = (digest: string, length: number) => ({ digest, bytes: BYTES.subarray(0, length) }) as Value;
 
-/** A coordinator with an endless queue proposes for 20 s. Returns the used share of its link, and the longest latency, in the last 10 s. */
+/**
+ * A coordinator with an endless queue proposes for 20 s. Returns the used share of its link, and the longest
+ * latency, in the last 10 s.
+ */
 function saturate(rateAt: (now: number) => number, roundTrip: number) {
   let [now, linkFreeAt, taken, latency] = [0, 0, 0, 0];
   const window = new ProposalWindow({ now: () => now }, BYTES.length);

@@ -6,7 +6,9 @@ import type { Value } from "../wire/value.ts";
 const QUEUE_MICROS: Micros = 200_000;
 /** Smaller batches would spend too much of a link on votes and certificates. */
 const BATCH_BYTES_MIN = 32_768;
-/** This many batches may always be under way, so that the links carry one while another waits for its votes. */
+/**
+ * This many batches may always be under way, so that the links carry one while another waits for its votes.
+ */
 const BATCHES_MIN = 2;
 const WINDOW_BYTES_MIN = BATCHES_MIN * BATCH_BYTES_MIN;
 /** The window grows to at most this multiple of the bytes that a quorum has just taken. */
@@ -25,8 +27,9 @@ interface ProposedBatch {
 }
 
 /**
- * Limits the bytes that a coordinator has proposed and that no quorum has taken yet. The limit is what a quorum takes during the latency
- * of idle links and {@link QUEUE_MICROS}. Only a quorum's votes count, so a slow or lying peer cannot lower the limit.
+ * Limits the bytes that a coordinator has proposed and that no quorum has taken yet. The limit is what a
+ * quorum takes during the latency of idle links and {@link QUEUE_MICROS}. Only a quorum's votes count, so a
+ * slow or lying peer cannot lower the limit.
  */
 export class ProposalWindow {
   readonly #clock: Pick<PeerLinks, "now">;
@@ -100,7 +103,10 @@ export class ProposalWindow {
     return undefined;
   }
 
-  /** Stops counting the batches of this age or more. An ordering need not report every batch that a state transfer has covered. */
+  /**
+   * Stops counting the batches of this age or more. An ordering need not report every batch that a state
+   * transfer has covered.
+   */
   forget(age: Micros = LOST_MICROS): void {
     for (const batch of this.#underWay.filter(({ at }) => this.#clock.now() - at >= age)) this.remove(batch);
   }

@@ -30,14 +30,18 @@ export interface PumpOptions {
 }
 
 /**
- * Does the work that an event has made possible, outside any call of an instance: settles checkpoints, proposes batches, passes
- * the executed state to the parts that wait for it, and sets the timer for missing proofs.
+ * Does the work that an event has made possible, outside any call of an instance: settles checkpoints,
+ * proposes batches, passes the executed state to the parts that wait for it, and sets the timer for missing
+ * proofs.
  */
 export class Pump {
   readonly #parts: PumpOptions;
   /** Whether an entry has executed since the last {@link run}. */
   #hasExecuted = false;
-  /** The last executed slot at the end of the last {@link run}. A slot without entries changes only this number. */
+  /**
+   * The last executed slot at the end of the last {@link run}. A slot without entries changes only this
+   * number.
+   */
   #finishedSlot: SequenceNumber = 0;
   #isHelpTimerSet = false;
 
@@ -49,7 +53,10 @@ export class Pump {
     this.#hasExecuted = true;
   }
 
-  /** Runs after an event that concerns only the orderer or the waiting requests. Most such events execute nothing. */
+  /**
+   * Runs after an event that concerns only the orderer or the waiting requests. Most such events execute
+   * nothing.
+   */
   afterOrdering(): void {
     const { orderer, batches, checkpointer } = this.#parts;
     if (this.#hasExecuted || checkpointer.isBusy || orderer.executed !== this.#finishedSlot)

@@ -14,10 +14,10 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
   /** The protocol's default style of replies. `parameters.replies` overrides it. */
   readonly replies: ExecutionStateOptions["replies"];
   /**
-   * Whether a client also gets a plain reply from this replica as soon as its request has executed. That is for
-   * a client that trusts this replica, and for one that may lack the keys that verify proofs, because an upgrade
-   * has turned the cluster's plain replies into proven ones. The function may return different values at
-   * different replicas.
+   * Whether a client also gets a plain reply from this replica as soon as its request has executed. That is
+   * for a client that trusts this replica, and for one that may lack the keys that verify proofs, because an
+   * upgrade has turned the cluster's plain replies into proven ones. The function may return different values
+   * at different replicas.
    */
   readonly needsPlainReplies?: ((client: Digest) => boolean) | undefined;
   /**
@@ -35,8 +35,8 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
    */
   readonly memory?: MemoryOrigin | undefined;
   /**
-   * A number below 2^48 that no earlier run of this member had. Without it, the replica takes no part in the polls of
-   * linearizable reads.
+   * A number below 2^48 that no earlier run of this member had. Without it, the replica takes no part in the
+   * polls of linearizable reads.
    */
   readonly runId?: number | undefined;
   /** Sources of certified reads in addition to the event log. */

@@ -38,7 +38,9 @@ export interface ReplicaStatus {
   readonly time: TimeStatus;
   /** Absent before version 0.5.0. */
   readonly idempotency?: KeyUsage;
-  /** The collections whose conversions or indexes are unfinished; undefined for a service without collections. */
+  /**
+   * The collections whose conversions or indexes are unfinished; undefined for a service without collections.
+   */
   readonly conversions?: readonly CollectionProgress[] | undefined;
   /** Undefined below feature level 5. */
   readonly quota?: QuotaStatus | undefined;

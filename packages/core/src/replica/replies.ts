@@ -21,8 +21,8 @@ interface ReplySources {
 }
 
 /**
- * Answers a repeated request from the client table: with a proven reply if the proof is known, and with a plain one. Returns the code
- * with which the request must be refused instead, or null.
+ * Answers a repeated request from the client table: with a proven reply if the proof is known, and with a
+ * plain one. Returns the code with which the request must be refused instead, or null.
  */
 export function answerAgain(request: RequestName, parts: ReplySources): RefusalCode | null {
   const { clients, proofs, reply, time, epoch } = parts;
@@ -51,8 +51,8 @@ export function answerAgain(request: RequestName, parts: ReplySources): RefusalC
 }
 
 /**
- * The refusal code for an old request without a kept reply. `Superseded` is used only if the request certainly never executed, because
- * the client then submits the commands again as a new request.
+ * The refusal code for an old request without a kept reply. `Superseded` is used only if the request
+ * certainly never executed, because the client then submits the commands again as a new request.
  */
 function refusalCodeOf({ client, timestamp }: RequestName, clients: ClientTable): RefusalCode {
   if (clients.hasExpired(client, timestamp)) return RefusalCode.Expired;

@@ -11,7 +11,10 @@ import { type RequestParts, RequestPolicy } from "./request-policy.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { Responder } from "./responder.ts";
 
-/** In one status period, a peer may forward at most `intakeBytesMax` divided by this number, and one large request. */
+/**
+ * In one status period, a peer may forward at most `intakeBytesMax` divided by this number, and one large
+ * request.
+ */
 const FORWARDED_SHARE = 4;
 /**
  * Maximum bytes of requests forwarded to a new primary at once: 8 MiB. The remaining requests are forwarded
@@ -20,9 +23,10 @@ const FORWARDED_SHARE = 4;
 const FORWARD_AT_ONCE_BYTES_MAX = 8_388_608;
 
 /**
- * Admits clients' requests, and keeps each until it is ordered (DQBFT 3.2.6; dqbft.md 4.1). An accepted request
- * waits in the `RequestQueue` until the orderer takes it in a batch, or is forwarded to its coordinator.
- * `hosts` puts the replicas' own requests into the same queue, and `responder` sends replies and refusals.
+ * Admits clients' requests, and keeps each until it is ordered (DQBFT 3.2.6; dqbft.md 4.1). An accepted
+ * request waits in the `RequestQueue` until the orderer takes it in a batch, or is forwarded to its
+ * coordinator. `hosts` puts the replicas' own requests into the same queue, and `responder` sends replies and
+ * refusals.
  */
 export class RequestHandler {
   readonly hosts: HostRequests;
@@ -179,8 +183,9 @@ export class RequestHandler {
   }
 
   /**
-   * Handles a delivered batch of this replica. Requests that did not execute, because their client has moved, their
-   * predecessor has not executed or the limit on results was reached, are queued again or forwarded to their coordinator.
+   * Handles a delivered batch of this replica. Requests that did not execute, because their client has moved,
+   * their predecessor has not executed or the limit on results was reached, are queued again or forwarded to
+   * their coordinator.
    */
   onDelivered(requests: readonly Request[]): void {
     const { executor, orderer, self } = this.#options;

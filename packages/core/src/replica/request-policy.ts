@@ -72,7 +72,10 @@ export class RequestPolicy {
     return request.timestamp > lastOrdered(request.client, clients, time);
   }
 
-  /** The timestamp up to which held requests under this key are dropped. A host repeats a request that is dropped too early. */
+  /**
+   * The timestamp up to which held requests under this key are dropped. A host repeats a request that is
+   * dropped too early.
+   */
   lastSettled(client: Digest): number {
     const { clients, time } = this.#options;
     return Math.max(lastOrdered(client, clients, time), time?.lastReading(client) ?? 0);

@@ -4,7 +4,10 @@ import { LIMITS } from "../wire/limits.ts";
 import { BUNDLE_BYTES_MAX, REQUEST_BYTES_MAX, type Request } from "../wire/request.ts";
 import { inTurns, RequestSizes } from "./work/fair-batches.ts";
 
-/** An identity's further requests stay in the queue while 4 MiB of its requests are proposed, so that others need not wait behind more. */
+/**
+ * An identity's further requests stay in the queue while 4 MiB of its requests are proposed, so that others
+ * need not wait behind more.
+ */
 const PROPOSED_BYTES_MAX = 4_194_304;
 /** Shorter requests do not count against that limit. Verifying their signatures limits their rate. */
 const COUNTED_BYTES_MIN = 4_096;
@@ -34,7 +37,10 @@ export class RequestQueue {
   /** All queued, parked and proposed requests, by client and timestamp. */
   readonly #heldRequests = new Map<Digest, Map<number, Request>>();
   readonly #heldBytesOf = new Map<Digest, number>();
-  /** The long requests that were proposed in this status period and have not executed; null if there were none. */
+  /**
+   * The long requests that were proposed in this status period and have not executed; null if there were
+   * none.
+   */
   #proposed: RequestSizes | null = null;
   /** The queued requests that wait until their identities' proposed requests have executed. */
   #heldBack: { readonly count: number; readonly bytes: number } = NONE;
@@ -79,8 +85,8 @@ export class RequestQueue {
   }
 
   /**
-   * Removes and returns queued requests, up to a full batch. If more are queued, the identities take turns. Requests that `may`
-   * rejects are parked.
+   * Removes and returns queued requests, up to a full batch. If more are queued, the identities take turns.
+   * Requests that `may` rejects are parked.
    */
   take(may: (request: Request) => boolean, batchBytes: number = this.#limits.batchBytes): readonly Request[] {
     const batch: Request[] = [];
@@ -117,15 +123,18 @@ export class RequestQueue {
     return batch;
   }
 
-  /** Begins a status period. Earlier proposals count no longer, so that a lost proposal holds no identity back for long. */
+  /**
+   * Begins a status period. Earlier proposals count no longer, so that a lost proposal holds no identity back
+   * for long.
+   */
   renew(): void {
     this.#proposed = null;
     this.#heldBack = NONE;
   }
 
   /**
-   * Forgets a client's requests up to the timestamp, which have executed or never will. Returns whether the request with that
-   * timestamp was held.
+   * Forgets a client's requests up to the timestamp, which have executed or never will. Returns whether the
+   * request with that timestamp was held.
    */
   settle(client: Digest, timestamp: number): boolean {
     const ofClient = this.#heldRequests.get(client);
@@ -224,8 +233,9 @@ export class RequestQueue {
   }
 
   /**
-   * For each of these clients that names predecessors, puts all held requests at the front of the queue in timestamp
-   * order. That includes requests in later proposals, which are skipped because their predecessors have not executed.
+   * For each of these clients that names predecessors, puts all held requests at the front of the queue in
+   * timestamp order. That includes requests in later proposals, which are skipped because their predecessors
+   * have not executed.
    */
   #restoreOrder(clients: ReadonlySet<Digest>): void {
     const chains = [...clients].map((client) => this.of(client));
@@ -246,7 +256,10 @@ export class RequestQueue {
     this.#heldBack = areHeldBack ? { count: requests.length, bytes: this.#queuedBytes } : NONE;
   }
 
-  /** An identity's first request may take any free room. Further requests must keep the identity within its share. */
+  /**
+   * An identity's first request may take any free room. Further requests must keep the identity within its
+   * share.
+   */
   #hasRoomFor({ identity, bytes }: Request): boolean {
     // The configured limit may be below the size of one large request.
     const bytesMax = Math.max(

@@ -50,7 +50,10 @@ export class Responder {
     }
   }
 
-  /** Sends a proof that this replica has collected to the coordinators of deferred requests. Drivers may delay the proof's broadcast. */
+  /**
+   * Sends a proof that this replica has collected to the coordinators of deferred requests. Drivers may delay
+   * the proof's broadcast.
+   */
   sendProofToCoordinators(proof: ExecProof, answered: readonly Answered[]): void {
     const deferred = answered.filter(({ wasDeferred }) => wasDeferred === true);
     for (const coordinator of new Set(deferred.map(({ client }) => this.#policy.coordinatorOf(client))))

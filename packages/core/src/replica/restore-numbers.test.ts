@@ -25,7 +25,10 @@ const NOW = 1_800_000_000_000;
 const NONE = new Uint8Array(0);
 const nodes = new HotNodes(hash, new MemoryNodes());
 
-/** The replicated state of a key-value store. With `restoredAt` the cluster begins with the saved state, otherwise it restarts from it. */
+/**
+ * The replicated state of a key-value store. With `restoredAt` the cluster begins with the saved state,
+ * otherwise it restarts from it.
+ */
 class Cluster {
   readonly state: ExecutionState;
   now = NOW;

@@ -2,7 +2,10 @@ import type { Jobs } from "../effects/jobs.ts";
 import { Request } from "../wire/request.ts";
 import type { Hash } from "../wire/value.ts";
 
-/** Stands in for the signature while the request's digest is computed. The digest does not cover the signature. */
+/**
+ * Stands in for the signature while the request's digest is computed. The digest does not cover the
+ * signature.
+ */
 const NO_SIGNATURE: Uint8Array = new Uint8Array(64);
 
 /**

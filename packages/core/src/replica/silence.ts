@@ -8,7 +8,10 @@ export class Silence {
   readonly #peers: readonly ReplicaId[];
   /** Peers presumed down: the `unheard` peers, except that protocols also add and remove entries. */
   readonly silent: Set<ReplicaId> = new Set();
-  /** Peers that have sent no status for two periods, or none since their connection closed. Only this class changes the set. */
+  /**
+   * Peers that have sent no status for two periods, or none since their connection closed. Only this class
+   * changes the set.
+   */
   readonly unheard: Set<ReplicaId> = new Set();
   /** The entries of `silent` that this class added. A status removes only these entries. */
   readonly #addedToSilent = new Set<ReplicaId>();

@@ -40,7 +40,10 @@ export class StateForms {
     return this.#current;
   }
 
-  /** Whether changes are being written early, or the state is being copied into the tree. Both advance in slices. */
+  /**
+   * Whether changes are being written early, or the state is being copied into the tree. Both advance in
+   * slices.
+   */
   get isWriting(): boolean {
     return this.#nextForm !== null || (this.#current instanceof TreeForm && this.#current.isWritingEarly);
   }
@@ -71,7 +74,10 @@ export class StateForms {
     return this.isTree(seq) || pageCount === TREE_LEAVES;
   }
 
-  /** Throws `ConfigurationError` if the cluster has certified numbered pages at a slot where this replica's genesis demands a tree. */
+  /**
+   * Throws `ConfigurationError` if the cluster has certified numbered pages at a slot where this replica's
+   * genesis demands a tree.
+   */
   check(anchor: Anchor): void {
     if (!this.isTree(anchor.seq) || anchor.pageCount === TREE_LEAVES) return;
     throw new ConfigurationError(
@@ -80,7 +86,9 @@ export class StateForms {
     );
   }
 
-  /** Loads a saved tree. Throws `ConfigurationError` if the state after that slot should be numbered pages. */
+  /**
+   * Loads a saved tree. Throws `ConfigurationError` if the state after that slot should be numbered pages.
+   */
   restoreTree(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
     const restored = this.#switchToTreeForm().restore(pages);
     if (this.isTree(seq)) return restored;

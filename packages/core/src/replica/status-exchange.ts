@@ -111,7 +111,10 @@ export class StatusExchange {
     this.#orderer.pursue(from, status);
   }
 
-  /** Presumes a peer down whose connection has closed. A peer that has not reported in this epoch may still be starting. */
+  /**
+   * Presumes a peer down whose connection has closed. A peer that has not reported in this epoch may still be
+   * starting.
+   */
   onLinkDown(peer: ReplicaId): void {
     if (!this.#progress.has(peer)) return;
     this.#silence.presumeDown(peer);

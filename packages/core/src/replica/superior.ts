@@ -33,7 +33,10 @@ export interface SuperiorParts {
   readonly queries: StateQueries;
 }
 
-/** Connects an orderer with the rest of its replica. The parts are created after the orderer, and before its first call. */
+/**
+ * Connects an orderer with the rest of its replica. The parts are created after the orderer, and before its
+ * first call.
+ */
 export function createSuperior(partsOf: () => SuperiorParts): OrdererSuperior {
   return {
     execute: (delivery) => execute(delivery, partsOf()),

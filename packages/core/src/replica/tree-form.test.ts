@@ -89,7 +89,9 @@ class Stage {
     return again;
   }
 
-  /** Takes over another's state, as if it had been fetched. Returns how many bytes came, and went to the disk. */
+  /**
+   * Takes over another's state, as if it had been fetched. Returns how many bytes came, and went to the disk.
+   */
   fetch(from: TakenState): { readonly came: number; readonly written: number; readonly taken: TakenState } {
     const anchor = anchorOf(from);
     const { end } = this.nodes;

@@ -40,8 +40,8 @@ const TREE_MARK = 0;
  */
 const CHANGED_BYTES_MAX = 67_108_864;
 /**
- * Sealing proceeds at least this many times as fast as commands change pages. Otherwise large batches outrun the slices, unsealed pages
- * pile up in memory, and the next checkpoint has to seal them all at once.
+ * Sealing proceeds at least this many times as fast as commands change pages. Otherwise large batches outrun
+ * the slices, unsealed pages pile up in memory, and the next checkpoint has to seal them all at once.
  */
 const SEALED_PER_CHANGED = 2;
 
@@ -49,7 +49,10 @@ const SEALED_PER_CHANGED = 2;
 const ENTRIES_PER_SLICE = 256;
 
 const REUSED_KEY_BYTES_MAX = 64;
-/** The maximum size of a service's key and value below feature level 5. A larger entry fails its command, so the limit decides results. */
+/**
+ * The maximum size of a service's key and value below feature level 5. A larger entry fails its command, so
+ * the limit decides results.
+ */
 const EARLIER_ENTRY_BYTES_MAX = 524_278;
 
 /** The parts of the replicated state other than the orderer's part. */
@@ -188,7 +191,10 @@ export class TreeForm implements StateForm {
     return this.#takenState(part, root, keepOnly(collected, this.#nodes));
   }
 
-  /** The size of the next slice of sealing: `bytes`, or more if commands have changed many pages since the previous slice. */
+  /**
+   * The size of the next slice of sealing: `bytes`, or more if commands have changed many pages since the
+   * previous slice.
+   */
   #paced(bytes: number): number {
     const growth = this.#tree.changedBytes - this.#changedAtSlice;
     this.#changedAtSlice = this.#tree.changedBytes;
@@ -246,7 +252,10 @@ export function savedTransfer(
   return savedTree(part, collected.root.id, { end: nodes.end, ...gone });
 }
 
-/** The nodes of the tree `before`, and the nodes that the transfer has written, which the fetched tree does not contain. */
+/**
+ * The nodes of the tree `before`, and the nodes that the transfer has written, which the fetched tree does
+ * not contain.
+ */
 function unusedBy({ root, written }: TreeCollecting, before: Branch, nodes: HotNodes): number[] {
   const unused = new Set(written);
   const shared = new Set<number>();
@@ -337,7 +346,10 @@ export class PartEntries implements Entries {
     for (const { key, value } of this.#tree.part(this.#part)) yield { key: key.subarray(1), value };
   }
 
-  /** The key in the tree. The result is valid until the next call, which suffices because the tree copies what it keeps. */
+  /**
+   * The key in the tree. The result is valid until the next call, which suffices because the tree copies what
+   * it keeps.
+   */
   #keyOf(key: Uint8Array): Uint8Array {
     if (key.length > REUSED_KEY_BYTES_MAX) return partKey(this.#part, key);
     const full = this.#reusedKeys[key.length] ?? partKey(this.#part, key);

@@ -91,10 +91,16 @@ export interface CopiedPart {
   load(found: ValuesByName): void;
 }
 
-/** A part of the state that reads and writes its entries in the tree directly. A part without entries leaves the state's digest as it is. */
+/**
+ * A part of the state that reads and writes its entries in the tree directly. A part without entries leaves
+ * the state's digest as it is.
+ */
 export interface DirectPart {
   readonly part: Part;
-  /** Called when the tree becomes the state, and again whenever a restart or a state transfer has replaced the entries. */
+  /**
+   * Called when the tree becomes the state, and again whenever a restart or a state transfer has replaced the
+   * entries.
+   */
   open(entries: Entries): void;
   /** Called before each checkpoint, for a part that keeps some of its changes in memory until then. */
   flush?(): void;

@@ -10,10 +10,15 @@ const PERMITS_MIN = 2;
 const CLIENTS_MAX = 16_384;
 /** A client that has not asked again for this long has gone. */
 const SILENCE_MICROS: Micros = 10_000_000;
-/** A permit ends if its request has not arrived after the first time, or has not executed after the second. */
+/**
+ * A permit ends if its request has not arrived after the first time, or has not executed after the second.
+ */
 const ARRIVAL_MICROS: Micros = 5_000_000;
 const PERMIT_MICROS: Micros = 30_000_000;
-/** Each permit that was not used adds this many, so that names without requests cannot hold up the queue for long. */
+/**
+ * Each permit that was not used adds this many, so that names without requests cannot hold up the queue for
+ * long.
+ */
 const SPARES_PER_UNUSED = 8;
 /** Once a client has waited this long, all clients need permits. */
 const CONTENDED_MICROS: Micros = 3_000_000;
@@ -39,7 +44,10 @@ interface WaitingUpload extends Upload {
   bytesAhead: number;
 }
 
-/** Permits clients to send long requests, in the order in which they ask and as fast as these execute (docs/adr/waiting-clients.md). */
+/**
+ * Permits clients to send long requests, in the order in which they ask and as fast as these execute
+ * (docs/adr/waiting-clients.md).
+ */
 export class UploadQueue {
   /** Oldest first. Only this class changes the two maps. */
   readonly waiting: Map<ClientId, WaitingUpload> = new Map();

@@ -3,8 +3,9 @@ import type { Digest } from "../kernel/ids.ts";
 const STREAM_BYTES = 16;
 
 /**
- * A function like `Math.random` whose values depend only on an operation's seed (xoshiro128**). Each half of the seed gives a stream of its
- * own, so a library that calls `Math.random()` does not change the values of `context.random()`. Not for secrets.
+ * A function like `Math.random` whose values depend only on an operation's seed (xoshiro128**). Each half of
+ * the seed gives a stream of its own, so a library that calls `Math.random()` does not change the values of
+ * `context.random()`. Not for secrets.
  */
 export function agreedRandom(seed: Digest, stream: 0 | 1): () => number {
   const word = (index: number): number => {

@@ -25,7 +25,10 @@ export interface CollectionProgress {
   readonly dropping: readonly string[];
 }
 
-/** The work that a state does between commands: it converts entries, and builds and deletes indexes (docs/adr/background-steps.md). */
+/**
+ * The work that a state does between commands: it converts entries, and builds and deletes indexes
+ * (docs/adr/background-steps.md).
+ */
 export interface BackgroundWork {
   /** Whether {@link step} has work. The answer depends only on the replicated state. */
   isPending(): boolean;

@@ -19,7 +19,9 @@ import { withVersion } from "./versions/version-tag.ts";
 export interface Declarations {
   readonly commands: ReadonlyMap<string, FunctionParts>;
   readonly queries: ReadonlyMap<string, FunctionParts>;
-  /** The types of events with their schemas. Empty if the service declares none, and may therefore emit any. */
+  /**
+   * The types of events with their schemas. Empty if the service declares none, and may therefore emit any.
+   */
   readonly events: ReadonlyMap<string, StandardSchema | undefined>;
   /** The version with which events and scheduled commands are tagged; absent below feature level 4. */
   readonly taggedVersion?: string | undefined;
@@ -27,7 +29,10 @@ export interface Declarations {
 
 /** The latest time that a `Date` can hold. */
 const TIME_MAX = 8_640_000_000_000_000;
-/** The id of a scheduled command is this text and the command's number, so that no other text is taken for an id by mistake. */
+/**
+ * The id of a scheduled command is this text and the command's number, so that no other text is taken for an
+ * id by mistake.
+ */
 const ID_PREFIX = "scheduled-";
 const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
 const NO_KEY = new Uint8Array(0);
@@ -42,8 +47,8 @@ class ContextOutsideCommandError extends StateOutsideCommandError {
 }
 
 /**
- * The {@link CommandContext} of one command or query. Every member is a getter, so that only the members that a
- * function reads are computed, and so that the context can be destructured. The texts of errors become part
+ * The {@link CommandContext} of one command or query. Every member is a getter, so that only the members that
+ * a function reads are computed, and so that the context can be destructured. The texts of errors become part
  * of replies, so changing one needs a new feature level.
  */
 export class CallContext implements CommandContext {

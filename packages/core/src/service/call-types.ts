@@ -34,7 +34,10 @@ type ArgumentList<Value> = [Value] extends [never]
     ? [args?: Value]
     : [args: Value];
 
-/** The result type that a client sees: the function's return type, without refusals, and with null in place of undefined. */
+/**
+ * The result type that a client sees: the function's return type, without refusals, and with null in place of
+ * undefined.
+ */
 export type Answer<Function> = Function extends (...args: never) => infer Result
   ? UndefinedAsNull<Result>
   : never;

@@ -18,12 +18,16 @@ export interface FunctionParts {
  */
 const PARTS = Symbol.for("destiny.function-parts");
 
-/** A test may call a command with a `Context`. TypeScript infers a service's events only from the other member of this union. */
+/**
+ * A test may call a command with a `Context`. TypeScript infers a service's events only from the other member
+ * of this union.
+ */
 type PassedContext<Events> = CommandContext<Events> | Context<Events>;
 
 /**
- * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's input, and `run` gets the
- * schema's output. Arguments that do not fit give the error `BAD_ARGUMENT`, which names the member, and change nothing.
+ * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's
+ * input, and `run` gets the schema's output. Arguments that do not fit give the error `BAD_ARGUMENT`, which
+ * names the member, and change nothing.
  */
 export function command<Input, Output, State, Result, Events = AnyEvents>(
   schema: StandardSchema<Input, Output>,

@@ -78,7 +78,9 @@ export class CollectionChanges {
     return bytes === undefined ? undefined : decodeRecord(bytes);
   }
 
-  /** A record that stays decoded until the running command ends. Its value is `absent` if it is not stored. */
+  /**
+   * A record that stays decoded until the running command ends. Its value is `absent` if it is not stored.
+   */
   record<Value>(name: string, absent: Value): DecodedRecord<Value> {
     this.checkWritable();
     let record = this.#records.get(name);
@@ -127,7 +129,10 @@ export class CollectionChanges {
   }
 }
 
-/** Decodes a record without the checks of `decodeJson`, which slow down indexes. `encodeJson` has checked every stored record. */
+/**
+ * Decodes a record without the checks of `decodeJson`, which slow down indexes. `encodeJson` has checked
+ * every stored record.
+ */
 function decodeRecord(bytes: Uint8Array): Json {
   return JSON.parse(decodeUtf8(bytes));
 }

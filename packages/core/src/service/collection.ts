@@ -8,16 +8,19 @@ export interface Range {
   readonly to?: string;
   /** Whether to iterate in descending order. */
   readonly reverse?: boolean;
-  /** Only keys that follow this key in the direction of the iteration: the `next` of the previous page. From feature level 4. */
+  /**
+   * Only keys that follow this key in the direction of the iteration: the `next` of the previous page. From
+   * feature level 4.
+   */
   readonly after?: string | null | undefined;
   /** The most entries. A page has 100 unless given, and at most 1,000. From feature level 4. */
   readonly limit?: number | undefined;
 }
 
 /**
- * A map from text to plain data, which may be larger than memory. Keys are ordered as by `<`. A command may change a value in
- * place after `get` or `set`, as with a `Map`. Values are frozen in queries, after a command has read 16 MiB of values, and in clusters
- * below feature level 3.
+ * A map from text to plain data, which may be larger than memory. Keys are ordered as by `<`. A command may
+ * change a value in place after `get` or `set`, as with a `Map`. Values are frozen in queries, after a
+ * command has read 16 MiB of values, and in clusters below feature level 3.
  */
 export interface Collection<Value> {
   /** How many keys there are. */
@@ -39,7 +42,10 @@ export interface Collection<Value> {
   page(range?: Range): CollectionPage<Value>;
 }
 
-/** Some entries of a range. A page ends before its limit when its entries have 128 KiB, so that the page fits into a result. */
+/**
+ * Some entries of a range. A page ends before its limit when its entries have 128 KiB, so that the page fits
+ * into a result.
+ */
 export interface CollectionPage<Value> {
   readonly entries: [string, Value][];
   /** Whether the range has further entries. */
@@ -51,12 +57,15 @@ export interface CollectionPage<Value> {
 type KeyPart = string | number | boolean;
 
 /**
- * The key under which an index lists an entry. Booleans precede numbers, which precede texts. A list is one key of several parts, and is
- * ordered by its first part, then by its second, and so on.
+ * The key under which an index lists an entry. Booleans precede numbers, which precede texts. A list is one
+ * key of several parts, and is ordered by its first part, then by its second, and so on.
  */
 export type IndexKey = KeyPart | readonly [KeyPart, ...KeyPart[]];
 
-/** Computes an entry's key in an index from the entry alone. The index leaves the entry out if the result is null or undefined. */
+/**
+ * Computes an entry's key in an index from the entry alone. The index leaves the entry out if the result is
+ * null or undefined.
+ */
 export type KeyFunction<Value> = (value: Value, key: string) => IndexKey | null | undefined;
 
 /** A key, or the first parts of a key of several parts. */
@@ -77,8 +86,9 @@ export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "lim
 }
 
 /**
- * The entries of a collection, ordered by their keys in an index and then by their own keys. A lookup sees the changes that its command has
- * made before, and yields each entry once. It throws while the index is being built.
+ * The entries of a collection, ordered by their keys in an index and then by their own keys. A lookup sees
+ * the changes that its command has made before, and yields each entry once. It throws while the index is
+ * being built.
  */
 export interface CollectionIndex<Value, Key = IndexKey> {
   /** Iterates over the entries' own keys and their values. */
@@ -111,8 +121,9 @@ export interface IndexedCollectionOf<Value, Keys> extends CollectionOf<Value> {
 /** The result of {@link collection}. */
 export interface CollectionDeclaration<Value> extends CollectionOf<Value> {
   /**
-   * Declares indexes by their key functions: `withIndexes({ byOwner: (note) => note.owner })`. A later version keeps an index if it
-   * declares the same function object and does not convert the entries. Otherwise the index is built anew. From feature level 4.
+   * Declares indexes by their key functions: `withIndexes({ byOwner: (note) => note.owner })`. A later
+   * version keeps an index if it declares the same function object and does not convert the entries.
+   * Otherwise the index is built anew. From feature level 4.
    */
   withIndexes<Functions extends Readonly<Record<string, KeyFunction<Value>>>>(
     indexes: Functions,
@@ -148,7 +159,10 @@ export type ConvertEach<Old, State> = {
   ) => ValueIn<State[Name]>;
 };
 
-/** For collections: the function that returns the value of an entry whose conversion has failed. It gets what that conversion got. */
+/**
+ * For collections: the function that returns the value of an entry whose conversion has failed. It gets what
+ * that conversion got.
+ */
 export type RepairEach<State> = {
   readonly [Name in keyof State]?: (value: unknown, key: string) => ValueIn<State[Name]>;
 };

@@ -1,29 +1,50 @@
 import type { Json, JsonInput } from "./canonical-json.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 
-/** The third parameter of a query. Its values are equal at all replicas, and can be read only until the query returns. */
+/**
+ * The third parameter of a query. Its values are equal at all replicas, and can be read only until the query
+ * returns.
+ */
 export interface QueryContext {
   /** The verified public key that signed the call, in hexadecimal: the client's `db.id`. */
   readonly caller: string;
-  /** The agreed time in milliseconds since 1970, which never goes back. A call that reads the time waits until the replicas agree on one. */
+  /**
+   * The agreed time in milliseconds since 1970, which never goes back. A call that reads the time waits until
+   * the replicas agree on one.
+   */
   readonly now: number;
 }
 
-/** A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build objects of this type, so it gains no members. */
+/**
+ * A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build objects of this
+ * type, so it gains no members.
+ */
 export interface Context<Events = AnyEvents> extends QueryContext {
   /** 64 hexadecimal digits that no other call of this cluster has. */
   readonly id: string;
-  /** Whether `schedule` has caused this call. `caller` is then the caller of the command that called `schedule`. */
+  /**
+   * Whether `schedule` has caused this call. `caller` is then the caller of the command that called
+   * `schedule`.
+   */
   readonly scheduled: boolean;
-  /** A number from 0 up to, but not including, 1. Replicas can predict and influence the number, so it must not decide anything of value. */
+  /**
+   * A number from 0 up to, but not including, 1. Replicas can predict and influence the number, so it must
+   * not decide anything of value.
+   */
   random(): number;
   /** Adds an event with plain data to the service's events. */
   emit<K extends keyof Events>(type: K, data: Events[K]): void;
-  /** Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since 1970). */
+  /**
+   * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
+   * 1970).
+   */
   schedule(at: number, command: string, args?: Json): void;
 }
 
-/** The third parameter of a command. Events, scheduled commands and cancellations take effect only if the command returns. */
+/**
+ * The third parameter of a command. Events, scheduled commands and cancellations take effect only if the
+ * command returns.
+ */
 export type CommandContext<Events = AnyEvents> = Cancellation & Context<Events>;
 
 interface Cancellation {

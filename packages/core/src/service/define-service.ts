@@ -49,15 +49,26 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
    * upgrade` activates a later one.
    */
   readonly version?: string | number;
-  /** The version before this one, as `defineService` returned it. A replica runs that version until the cluster is upgraded. */
+  /**
+   * The version before this one, as `defineService` returned it. A replica runs that version until the
+   * cluster is upgraded.
+   */
   readonly previous?: Holding<Old, Before>;
   /** Checks the founding data (`destiny init --with FILE`). `initial` gets the schema's output. */
   readonly founding?: StandardSchema<unknown, Founding>;
-  /** The types of events, each declared by `event<Data>()` or by a schema. A service that declares none may emit any. */
+  /**
+   * The types of events, each declared by `event<Data>()` or by a schema. A service that declares none may
+   * emit any.
+   */
   readonly events?: Events;
-  /** The reasons for which the service refuses calls, each made by `refusal`. `/openapi.json` describes them. */
+  /**
+   * The reasons for which the service refuses calls, each made by `refusal`. `/openapi.json` describes them.
+   */
   readonly refusals?: readonly DeclaredRefusal[];
-  /** What this version may use of a replica's machine. Its author must ensure that all replicas get the same results. */
+  /**
+   * What this version may use of a replica's machine. Its author must ensure that all replicas get the same
+   * results.
+   */
   readonly allow?: readonly Resource[];
   readonly commands: Commands &
     CommandsOver<NoInfer<State>, EventsOf<NoInfer<Events>, "input">> &
@@ -84,7 +95,10 @@ export interface ServiceDefinition<
   Old = unknown,
   Before = unknown,
 > extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before> {
-  /** The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside `command(…)` and `query(…)`. */
+  /**
+   * The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside
+   * `command(…)` and `query(…)`.
+   */
   readonly initial: (founding: Founding) => State;
   /**
    * Serializes the state. Needed, with `restore`, only if the state is not plain data. It runs after every
@@ -92,7 +106,10 @@ export interface ServiceDefinition<
    */
   readonly snapshot?: Snapshots<State>["snapshot"];
   readonly restore?: Snapshots<State>["restore"];
-  /** Turns the state of `previous` into this version's, once, at the upgrade. Returns the new state, or changes the old one in place. */
+  /**
+   * Turns the state of `previous` into this version's, once, at the upgrade. Returns the new state, or
+   * changes the old one in place.
+   */
   readonly convert?: NoInfer<ConvertState<Old, State>>;
 }
 
@@ -120,16 +137,21 @@ export interface CollectionsDefinition<
   /** Fills the collections of a new cluster. */
   readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
   /**
-   * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of both versions, and one that
-   * this version lacks must be empty afterwards. `before` shows the data as it was before the conversion. For large data, use `convertEach`.
+   * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of
+   * both versions, and one that this version lacks must be empty afterwards. `before` shows the data as it
+   * was before the conversion. For large data, use `convertEach`.
    */
   readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds>>>;
   /**
-   * Converts collections of any size while the cluster serves: `{ prices: (euros) => ({ cents: euros * 100 }) }`. A function runs when an
-   * entry is read, and in the background. Its result must depend only on its arguments. From feature level 4.
+   * Converts collections of any size while the cluster serves:
+   * `{ prices: (euros) => ({ cents: euros * 100 }) }`. A function runs when an entry is read, and in the
+   * background. Its result must depend only on its arguments. From feature level 4.
    */
   readonly convertEach?: NoInfer<ConvertEach<Old, Collections<Kinds>>>;
-  /** Gives this version's value to each entry for which `convertEach` of this or an earlier version has failed. */
+  /**
+   * Gives this version's value to each entry for which `convertEach` of this or an earlier version has
+   * failed.
+   */
   readonly repairEach?: NoInfer<RepairEach<Collections<Kinds>>>;
 }
 
@@ -208,8 +230,8 @@ export function defineService(
 }
 
 /**
- * Makes a service from either form of definition, without inferring its types. `sameAs` is an earlier version with the same functions.
- * Throws a TypeError for a definition that contradicts itself.
+ * Makes a service from either form of definition, without inferring its types. `sameAs` is an earlier version
+ * with the same functions. Throws a TypeError for a definition that contradicts itself.
  */
 export function buildService(
   definition: AnyDefinition,

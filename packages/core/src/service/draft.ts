@@ -19,7 +19,10 @@ export interface DraftOwner {
   unwrap(value: unknown): unknown;
   /** Notes a change of a draft, the unwrapped values that the change assigned, and how to undo the change. */
   record(draft: Draft, values: readonly unknown[], undo: () => void): void;
-  /** The error to throw for a refused change of a draft. If the feature level allows, its message has the draft's path. */
+  /**
+   * The error to throw for a refused change of a draft. If the feature level allows, its message has the
+   * draft's path.
+   */
   located(error: unknown, draft: Draft): unknown;
 }
 
@@ -29,7 +32,10 @@ export interface Location {
   readonly key: string;
 }
 
-/** One stored object or list during one transaction. A draft is the handler of the proxy that the service gets. */
+/**
+ * One stored object or list during one transaction. A draft is the handler of the proxy that the service
+ * gets.
+ */
 export abstract class Draft<Target extends object = object> {
   readonly target: Target;
   readonly proxy: object;
@@ -52,14 +58,20 @@ export abstract class Draft<Target extends object = object> {
     return this.#location?.parent;
   }
 
-  /** Whether the object is still reached from the root through its original parents. Only for use after the command's last change. */
+  /**
+   * Whether the object is still reached from the root through its original parents. Only for use after the
+   * command's last change.
+   */
   isInPlace(): boolean {
     if (this.#location === null) return true;
     const { parent, key } = this.#location;
     return parent.contains(this.target, key) && parent.isInPlace();
   }
 
-  /** Where the object is, for errors. An object that has left its first parent is named by its place in that parent. */
+  /**
+   * Where the object is, for errors. An object that has left its first parent is named by its place in that
+   * parent.
+   */
   get path(): Path {
     if (this.#location === null) return ["state"];
     const { parent, key } = this.#location;

@@ -6,7 +6,10 @@ export interface EventKind<Data> {
   readonly eventData?: Data;
 }
 
-/** Declares a type of event in a service's definition: `events: { bid: event<{ id: string }>() }`. A schema can stand in its place. */
+/**
+ * Declares a type of event in a service's definition: `events: { bid: event<{ id: string }>() }`. A schema
+ * can stand in its place.
+ */
 export function event<Data>(): EventKind<Data>;
 export function event(options?: unknown): EventKind<unknown> {
   if (typeof options === "object" || typeof options === "function")

@@ -25,10 +25,16 @@ export interface FailureDetails {
   readonly versions?: VersionMismatch;
 }
 
-/** The property that holds an error's last line. The symbol is registered, because a program may load two copies of this package. */
+/**
+ * The property that holds an error's last line. The symbol is registered, because a program may load two
+ * copies of this package.
+ */
 const LAST_LINE = Symbol.for("destiny.failure-details");
 
-/** An error of a service whose details reach the client. Throws a `PlainDataError` if the details are not plain data. */
+/**
+ * An error of a service whose details reach the client. Throws a `PlainDataError` if the details are not
+ * plain data.
+ */
 export class DetailedError extends Error {
   constructor(message: string, details: FailureDetails) {
     super(message);
@@ -36,7 +42,10 @@ export class DetailedError extends Error {
   }
 }
 
-/** The text of a failed outcome, with the details of the error. The text of another error is changed if it would pass for details. */
+/**
+ * The text of a failed outcome, with the details of the error. The text of another error is changed if it
+ * would pass for details.
+ */
 export function withDetails(text: string, error: unknown): string {
   const line: unknown = error instanceof Error ? Reflect.get(error, LAST_LINE) : undefined;
   if (typeof line === "string") return `${text}\n${line}`;

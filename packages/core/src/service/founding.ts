@@ -12,7 +12,10 @@ export interface Beginning<State> {
   readonly hold: (rules: StateRules, founding: unknown) => HeldState<State>;
   /** A state without content, into which the first state can be loaded. */
   readonly empty: () => HeldState<State>;
-  /** Whether `initial` has a parameter for founding data: one without a default value, one with a default value, or none. */
+  /**
+   * Whether `initial` has a parameter for founding data: one without a default value, one with a default
+   * value, or none.
+   */
   readonly parameter: "required" | "optional" | "none";
   readonly schema: StandardSchema | undefined;
 }

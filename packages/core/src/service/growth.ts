@@ -26,8 +26,8 @@ class Content {
 }
 
 /**
- * Computes by how many bytes a command changes the JSON of a state of plain data, at a cost that depends only on the values that the
- * command adds and removes. An empty object or list counts as one byte.
+ * Computes by how many bytes a command changes the JSON of a state of plain data, at a cost that depends only
+ * on the values that the command adds and removes. An empty object or list counts as one byte.
  */
 export class Growth {
   readonly #changes = new Map<object, Content>();
@@ -47,7 +47,9 @@ export class Growth {
     for (const value of added) change.add(value, key, 1);
   }
 
-  /** The growth after the command's last change. The state must have been checked, so that it has no cycle. */
+  /**
+   * The growth after the command's last change. The state must have been checked, so that it has no cycle.
+   */
   total(changed: Iterable<Nested>): number {
     let bytes = 0;
     for (const each of changed) {
@@ -64,7 +66,10 @@ export class Growth {
     return sum;
   }
 
-  /** Whether an object still has its former ancestors. Any other object counts as a whole, where it was removed and where it was added. */
+  /**
+   * Whether an object still has its former ancestors. Any other object counts as a whole, where it was
+   * removed and where it was added.
+   */
   #isKept({ target, parent }: Nested): boolean {
     if (parent === undefined) return true;
     return (this.#changes.get(parent.target)?.children.get(target) ?? 0) >= 0 && this.#isKept(parent);

@@ -4,9 +4,15 @@ import type { WorkMeter } from "./work.ts";
 /** An event that a command emits. */
 export interface ServiceEvent {
   readonly type: string;
-  /** The key that the event is about, by which readers of the key-value store filter. Empty for other services. */
+  /**
+   * The key that the event is about, by which readers of the key-value store filter. Empty for other
+   * services.
+   */
   readonly key: Uint8Array;
-  /** Canonical JSON for a service that `defineService` made, from feature level 4 with a version tag; otherwise any bytes. */
+  /**
+   * Canonical JSON for a service that `defineService` made, from feature level 4 with a version tag;
+   * otherwise any bytes.
+   */
   readonly data: Uint8Array;
 }
 
@@ -23,7 +29,9 @@ export interface StateSize {
   /** The size that counts against the quota. */
   readonly countedBytes: number;
   readonly quotaBytes: number | null;
-  /** By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room. */
+  /**
+   * By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room.
+   */
   readonly diskRoomBytes: number | null;
 }
 
@@ -33,7 +41,10 @@ export interface StateSize {
  * during the operation.
  */
 export interface Invocation {
-  /** The public key that signed the request. For a scheduled command, the caller of the command that scheduled it. */
+  /**
+   * The public key that signed the request. For a scheduled command, the caller of the command that scheduled
+   * it.
+   */
   readonly caller: Digest;
   /**
    * A name that a service from `defineService` sees as its caller, in place of the key. Only
@@ -51,14 +62,21 @@ export interface Invocation {
   readonly featureLevel?: number | undefined;
   /** Whether the operation shares its request, and so the room in the reply, with other operations. */
   readonly isBundled?: boolean | undefined;
-  /** Counts work, by which replicas serve identities in turn. The store and collections add to the count, and a service with a state of its own may do so. */
+  /**
+   * Counts work, by which replicas serve identities in turn. The store and collections add to the count, and
+   * a service with a state of its own may do so.
+   */
   readonly work?: WorkMeter | undefined;
   /**
-   * Present while a quota limits a state that has no `moveInto`. A command calls it before it commits, with the bytes by which its pages
-   * grow or, if negative, shrink. It throws if there is no room, and the service must then leave its state unchanged.
+   * Present while a quota limits a state that has no `moveInto`. A command calls it before it commits, with
+   * the bytes by which its pages grow or, if negative, shrink. It throws if there is no room, and the service
+   * must then leave its state unchanged.
    */
   readonly reserve?: ((bytes: number) => void) | undefined;
-  /** Present for the key-value store from feature level 5. Has the next round run a step of its pending deletion, if the command returns. */
+  /**
+   * Present for the key-value store from feature level 5. Has the next round run a step of its pending
+   * deletion, if the command returns.
+   */
   readonly requestStep?: (() => void) | undefined;
   /** Measures the state. Returns undefined below feature level 5, and in a query outside the order. */
   stateSize?(): StateSize | undefined;
@@ -70,8 +88,10 @@ export interface Invocation {
    */
   seed(): Digest;
   /**
-   * The agreed time, in milliseconds since 1970; for the key-value store the elapsed time (docs/adr/agreed-time.md). Throws {@link TimeNeeded} if the replicas must first agree on a time. The service must
-   * then leave its state unchanged and let the error pass, and the replica runs the operation again later.
+   * The agreed time, in milliseconds since 1970; for the key-value store the elapsed time
+   * (docs/adr/agreed-time.md). Throws {@link TimeNeeded} if the replicas must first agree on a time. The
+   * service must then leave its state unchanged and let the error pass, and the replica runs the operation
+   * again later.
    */
   now(): number;
   /** Emits an event. Throws in a query, and if a limit on events is exceeded. */
@@ -84,20 +104,27 @@ export interface Invocation {
   // biome-ignore lint/suspicious/noConfusingVoidType: invocations that were written for version 0.3.0 return nothing.
   schedule(at: number, command: Uint8Array): number | void;
   /**
-   * Cancels the scheduled command with this number, and returns whether that command was still waiting. Throws in a query, and below
-   * feature level 4.
+   * Cancels the scheduled command with this number, and returns whether that command was still waiting.
+   * Throws in a query, and below feature level 4.
    */
   cancel?(number: number): boolean;
-  /** Throws {@link TimeNeeded} again if `now` has thrown it. Call this before committing changes, as a user's code may have caught the error. */
+  /**
+   * Throws {@link TimeNeeded} again if `now` has thrown it. Call this before committing changes, as a user's
+   * code may have caught the error.
+   */
   check(): void;
   /**
-   * Runs a function in which `Date.now()` and `Math.random()` throw. It is for code whose result must not depend on the operation
-   * that happens to run it, such as the conversion of an entry. Absent where these built-ins are not guarded.
+   * Runs a function in which `Date.now()` and `Math.random()` throw. It is for code whose result must not
+   * depend on the operation that happens to run it, such as the conversion of an entry. Absent where these
+   * built-ins are not guarded.
    */
   withoutAgreedValues?<Result>(run: () => Result): Result;
 }
 
-/** Calls `cancel`. Throws if a service that wraps another has passed on an invocation of its own without that method. */
+/**
+ * Calls `cancel`. Throws if a service that wraps another has passed on an invocation of its own without that
+ * method.
+ */
 export function cancelThrough(invocation: Invocation, number: number): boolean {
   if (invocation.cancel !== undefined) return invocation.cancel(number);
   throw new Error("cancel: a service that wraps another must pass on the method cancel of its invocation");

@@ -46,9 +46,9 @@ interface LeafPath {
 }
 
 /**
- * The keys of one collection or the rows of one index, sorted by UTF-16 code units. The index is a B+ tree whose nodes are stored in
- * the same map as the collection's values. A new key usually changes one node of about a kilobyte. The tree's
- * shape depends on the order of the changes, which is the same at all replicas.
+ * The keys of one collection or the rows of one index, sorted by UTF-16 code units. The index is a B+ tree
+ * whose nodes are stored in the same map as the collection's values. A new key usually changes one node of
+ * about a kilobyte. The tree's shape depends on the order of the changes, which is the same at all replicas.
  */
 export class KeyIndex {
   readonly #values: CollectionChanges;

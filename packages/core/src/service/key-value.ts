@@ -37,14 +37,18 @@ const DECODED_BYTES_MAX = 16_384;
 /** Name and version of the built-in service. */
 export const KEY_VALUE: ServiceId = { name: "key-value", version: "1" };
 
-/** Whether a service is the store. The id decides, because it is equal at all replicas, whatever a program has wrapped around the service. */
+/**
+ * Whether a service is the store. The id decides, because it is equal at all replicas, whatever a program has
+ * wrapped around the service.
+ */
 export function isKeyValue({ id }: Service): boolean {
   return id?.name === KEY_VALUE.name && id.version === KEY_VALUE.version;
 }
 
 /**
- * The built-in service: values under keys. A key is any well-formed text, a value any bytes. Ranges, transactions and leases need an
- * invocation and a state tree. A store in which nobody has used them holds nothing but its keys and values.
+ * The built-in service: values under keys. A key is any well-formed text, a value any bytes. Ranges,
+ * transactions and leases need an invocation and a state tree. A store in which nobody has used them holds
+ * nothing but its keys and values.
  *
  * While the store keeps no revisions, a plain put or delete changes the map directly. Every other write runs
  * on a `StoreDraft`, which updates the ordered index and the leases and buffers all changes in
@@ -173,8 +177,9 @@ export class KeyValue implements Service {
 }
 
 /**
- * Has a gateway repeat a request that would wait long, and throws any other error again. A request that waits in the replicas holds up the
- * gateway's reads and renewals. Near the end it waits there, so that it has a turn before the next deletion.
+ * Has a gateway repeat a request that would wait long, and throws any other error again. A request that waits
+ * in the replicas holds up the gateway's reads and renewals. Near the end it waits there, so that it has a
+ * turn before the next deletion.
  */
 function repeatLater(error: unknown, entries: Entries, invocation: Invocation): Uint8Array {
   if (!(error instanceof DeletionPending) || error.remaining <= DELETION_LIMITS.queueFromKeys) throw error;

@@ -8,7 +8,10 @@ type Members = Record<string, unknown>;
  * that a client chooses, such as `constructor`, is a key like any other.
  */
 export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members> {
-  /** The existing keys that the command assigned, and whether each is new. New keys are in the order of their creation. */
+  /**
+   * The existing keys that the command assigned, and whether each is new. New keys are in the order of their
+   * creation.
+   */
   #written: Map<string, boolean> | undefined;
 
   changedKeys(): Iterable<string> {

@@ -1,6 +1,9 @@
 import type { Json } from "./canonical-json.ts";
 
-/** How many bytes of JSON a command may read from collections and still change in place: 16 MiB. Later values are frozen. */
+/**
+ * How many bytes of JSON a command may read from collections and still change in place: 16 MiB. Later values
+ * are frozen.
+ */
 export const OPEN_BYTES_MAX: number = 16 * 1024 * 1024;
 
 /** An object that the running command got from a collection or set in a collection. */
@@ -11,8 +14,9 @@ interface OpenValue {
 }
 
 /**
- * The objects that the running command may change in place, by the name of their entry. They stay in memory until the command ends, so
- * a collection behaves like a `Map`: `get` gives the same object each time, and a change after `get` or `set` counts.
+ * The objects that the running command may change in place, by the name of their entry. They stay in memory
+ * until the command ends, so a collection behaves like a `Map`: `get` gives the same object each time, and a
+ * change after `get` or `set` counts.
  */
 export class OpenValues {
   readonly #values = new Map<string, OpenValue>();
@@ -37,7 +41,10 @@ export class OpenValues {
     this.#values.delete(name);
   }
 
-  /** Writes the changed objects whose entries' names begin with `prefix`. Throws if an object is no longer a valid value. */
+  /**
+   * Writes the changed objects whose entries' names begin with `prefix`. Throws if an object is no longer a
+   * valid value.
+   */
   save(prefix = ""): void {
     for (const [name, { save }] of this.#values) if (name.startsWith(prefix)) save();
   }

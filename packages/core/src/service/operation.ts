@@ -4,13 +4,25 @@ export const OperationKind = {
   Command: 0,
   /** `Service.query`, ordered like any command, so that what it reads is linearizable. */
   Query: 1,
-  /** A command or a query with its own kind, whose outcome gets a `Stamp` for a receipt. From feature level 3 on. */
+  /**
+   * A command or a query with its own kind, whose outcome gets a `Stamp` for a receipt. From feature level 3
+   * on.
+   */
   Receipt: 4,
-  /** A command with an idempotency key (`KeyedCommand`), which may also follow `Receipt`. From feature level 5 on. */
+  /**
+   * A command with an idempotency key (`KeyedCommand`), which may also follow `Receipt`. From feature level 5
+   * on.
+   */
   Keyed: 7,
-  /** A query whose result is sent once and not kept, if its request has no other kind. From feature level 5 on. */
+  /**
+   * A query whose result is sent once and not kept, if its request has no other kind. From feature level 5
+   * on.
+   */
   Read: 8,
-  /** Takes a position in the order for reads. Every version answers it as malformed, without calling the service. */
+  /**
+   * Takes a position in the order for reads. Every version answers it as malformed, without calling the
+   * service.
+   */
   Barrier: 255,
 } as const;
 export type OperationKind = (typeof OperationKind)[keyof typeof OperationKind];

@@ -57,7 +57,9 @@ export class PagedMap implements PagedState {
     return this.#entries;
   }
 
-  /** A number that changes whenever the content is replaced as a whole, as by a restart or a state transfer. */
+  /**
+   * A number that changes whenever the content is replaced as a whole, as by a restart or a state transfer.
+   */
   get generation(): number {
     return this.#replacements + (this.#entries?.tree?.generation() ?? 0);
   }

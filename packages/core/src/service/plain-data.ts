@@ -6,10 +6,15 @@
 
 import { encodeJson, type Json, ownedCopy, PlainDataError, type Step } from "./canonical-json.ts";
 
-/** The name of a value in errors, and the steps below that name: `["state", "items", 3]` is `state.items[3]`. */
+/**
+ * The name of a value in errors, and the steps below that name: `["state", "items", 3]` is `state.items[3]`.
+ */
 export type Path = readonly [name: string, ...steps: Step[]];
 
-/** A client may choose keys and nesting, so a message shows only the beginning of a long key, and both ends of a long path. */
+/**
+ * A client may choose keys and nesting, so a message shows only the beginning of a long key, and both ends of
+ * a long path.
+ */
 const KEY_SHOWN_MAX = 60;
 const STEPS_SHOWN_AT_EACH_END = 6;
 
@@ -22,7 +27,10 @@ export function encodeData(value: unknown, path: Path, rulesOf = true): Uint8Arr
   }
 }
 
-/** Like {@link encodeData}, for a list that wraps a user's value, as a call wraps its argument. Errors leave the list's index out. */
+/**
+ * Like {@link encodeData}, for a list that wraps a user's value, as a call wraps its argument. Errors leave
+ * the list's index out.
+ */
 export function encodeWrapped(list: readonly unknown[], path: Path, rulesOf = true): Uint8Array {
   try {
     return encodeJson(list, rulesOf);
@@ -40,7 +48,10 @@ export function copyData(value: unknown, path: Path, rulesOf = true): Json {
   }
 }
 
-/** For a {@link PlainDataError} about the value at `path`, an error whose message begins with the whole path. Any other error stays. */
+/**
+ * For a {@link PlainDataError} about the value at `path`, an error whose message begins with the whole path.
+ * Any other error stays.
+ */
 export function withPath(error: unknown, [name, ...steps]: Path, skippedSteps = 0): unknown {
   if (!(error instanceof PlainDataError)) return error;
   const texts = [...steps, ...PlainDataError.pathOf(error).slice(skippedSteps)].map(textOfStep);

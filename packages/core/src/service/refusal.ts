@@ -12,7 +12,10 @@ const REFUSAL_LIMITS = {
   dataBytesMax: 4096,
 } as const;
 
-/** What a command or query throws or returns in order to refuse a call with a code and data. The call changes nothing. */
+/**
+ * What a command or query throws or returns in order to refuse a call with a code and data. The call changes
+ * nothing.
+ */
 export class Refusal extends DetailedError {
   override readonly name = "Refusal";
   readonly refusal: RefusalDetails;
@@ -32,15 +35,24 @@ export interface DeclaredRefusal {
   readonly schema: StandardSchema | undefined;
 }
 
-/** One reason for which a service refuses calls. Services call it to make a refusal, and clients test errors with `is`. */
+/**
+ * One reason for which a service refuses calls. Services call it to make a refusal, and clients test errors
+ * with `is`.
+ */
 export interface RefusalKind<Input, Output = Input> extends DeclaredRefusal {
-  /** Makes a refusal. The message is the code unless one is given. Throws if the data is not plain, too large, or does not fit the schema. */
+  /**
+   * Makes a refusal. The message is the code unless one is given. Throws if the data is not plain, too large,
+   * or does not fit the schema.
+   */
   (data: Input, message?: string): Refusal;
   /** Whether an error is a refusal with this code. */
   is(error: unknown): error is Error & { readonly refusal: RefusalDetails<Output> };
 }
 
-/** Declares a reason for refusing calls: `const soldOut = refusal<{ left: number }>("SOLD_OUT")`, then `throw soldOut({ left })`. */
+/**
+ * Declares a reason for refusing calls: `const soldOut = refusal<{ left: number }>("SOLD_OUT")`, then
+ * `throw soldOut({ left })`.
+ */
 export function refusal<Data = void>(
   code: string,
 ): RefusalKind<Data, undefined extends Data ? Exclude<Data, void> | null : Data>;
@@ -73,7 +85,10 @@ function checkedData(subject: string, schema: StandardSchema | undefined, data: 
   throw new Error(`${subject}: the data has ${bytes.length} bytes, and may have ${dataBytesMax}`);
 }
 
-/** Returns the member `refusals` of a definition. Throws a TypeError unless it lists results of {@link refusal}. */
+/**
+ * Returns the member `refusals` of a definition. Throws a TypeError unless it lists results of
+ * {@link refusal}.
+ */
 export function checkRefusals(refusals: unknown = []): readonly DeclaredRefusal[] {
   if (Array.isArray(refusals) && refusals.every((each) => typeof each?.is === "function")) return refusals;
   throw new TypeError("refusals must be a list of what refusal() returns, such as [soldOut]");

@@ -10,7 +10,9 @@ export interface FunctionDescription {
    * Schema.
    */
   readonly arguments?: JsonSchema;
-  /** Present if the function's schema refuses a call without an argument, which a JSON Schema cannot express. */
+  /**
+   * Present if the function's schema refuses a call without an argument, which a JSON Schema cannot express.
+   */
   readonly needsArgument?: true;
 }
 
@@ -27,7 +29,10 @@ export interface EventDescription {
 /** A reason for refusing calls in a {@link ServiceDescription}. */
 interface RefusalDescription {
   readonly code: string;
-  /** The JSON Schema of the refusal's data. Absent if the refusal has no schema, or its library cannot give a JSON Schema. */
+  /**
+   * The JSON Schema of the refusal's data. Absent if the refusal has no schema, or its library cannot give a
+   * JSON Schema.
+   */
   readonly data?: JsonSchema;
 }
 

@@ -13,8 +13,9 @@ export interface ServiceId {
 }
 
 /**
- * The replicated service: a deterministic state machine. The same operations in the same order must give the same results
- * and the same pages at every replica: no clock, no randomness, no IO, no dependence on platform or locale.
+ * The replicated service: a deterministic state machine. The same operations in the same order must give the
+ * same results and the same pages at every replica: no clock, no randomness, no IO, no dependence on platform
+ * or locale.
  */
 export interface Service {
   /** Optional. A service without an id runs only in a cluster whose genesis names no service. */
@@ -37,7 +38,10 @@ export interface Service {
    */
   mayReadEvents?(client: Digest, filter: EventFilter): boolean;
   readonly state: PagedState;
-  /** Lists the commands, queries and events of a service whose calls are JSON. A service that wraps another should forward this method. */
+  /**
+   * Lists the commands, queries and events of a service whose calls are JSON. A service that wraps another
+   * should forward this method.
+   */
   describe?(): ServiceDescription;
 }
 
@@ -63,10 +67,11 @@ export interface PagedState {
    */
   copyInto?(entries: Entries, count: number): boolean;
   /**
-   * Tells the service the feature level and the founding data of its cluster, before the first command. Throws a `ConfigurationError` if the
-   * service cannot run with these. The method is part of the state so that it also reaches a service that a program has wrapped.
-   * With `continues`, the replica loads the state of an earlier epoch next, so the service need not make a first state. A replica that
-   * cannot make its service anew calls the method again when the level is raised.
+   * Tells the service the feature level and the founding data of its cluster, before the first command.
+   * Throws a `ConfigurationError` if the service cannot run with these. The method is part of the state so
+   * that it also reaches a service that a program has wrapped. With `continues`, the replica loads the state
+   * of an earlier epoch next, so the service need not make a first state. A replica that cannot make its
+   * service anew calls the method again when the level is raised.
    */
   setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean): void;
   /** Present for a state of collections. A state that wraps another must forward this member. */
@@ -78,7 +83,10 @@ export class MalformedOperation extends Error {
   override readonly name = "MalformedOperation";
 }
 
-/** The arguments do not fit the schema of the command or query. The client is at fault and gets the message, and the state is unchanged. */
+/**
+ * The arguments do not fit the schema of the command or query. The client is at fault and gets the message,
+ * and the state is unchanged.
+ */
 export class InvalidArguments extends Error {
   override readonly name = "InvalidArguments";
 }

@@ -1,6 +1,9 @@
 import type { JsonSchema } from "./service-description.ts";
 
-/** The part of Standard Schema (https://standardschema.dev) that Destiny uses. Zod, Valibot and ArkType implement this interface. */
+/**
+ * The part of Standard Schema (https://standardschema.dev) that Destiny uses. Zod, Valibot and ArkType
+ * implement this interface.
+ */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly "~standard": {
     readonly version: 1;
@@ -56,8 +59,8 @@ export function checkSchema(value: unknown, what: string): void {
 }
 
 /**
- * Returns the schema's output for a value. Otherwise throws a `Failure` whose message has the subject, the member and the first
- * complaint of the schema, as in `bid: escrow: expected a number`.
+ * Returns the schema's output for a value. Otherwise throws a `Failure` whose message has the subject, the
+ * member and the first complaint of the schema, as in `bid: escrow: expected a number`.
  */
 export function applySchema(
   schema: StandardSchema,
@@ -88,7 +91,10 @@ function memberAt(path: NonNullable<Issue["path"]>): string {
   return member;
 }
 
-/** The JSON Schema of what a schema takes or gives, as plain data. Undefined if the schema's library cannot make one. */
+/**
+ * The JSON Schema of what a schema takes or gives, as plain data. Undefined if the schema's library cannot
+ * make one.
+ */
 export function jsonSchemaOf(schema: StandardSchema, side: "input" | "output"): JsonSchema | undefined {
   const standard = schema["~standard"];
   try {

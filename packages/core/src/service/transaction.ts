@@ -18,10 +18,11 @@ export class StateOutsideCommandError extends Error {
 }
 
 /**
- * One command or query on a tree of plain data. The function sees the stored objects through proxies that keep an undo log, and sees
- * the objects that it creates as they are, so references behave as they do on plain objects. When a command returns, the values that it
- * assigned are checked and copied. The stored state is therefore always a tree that shares nothing with the service's variables.
- * A transaction is used once. The cost depends on what the function touches, not on the size of the state.
+ * One command or query on a tree of plain data. The function sees the stored objects through proxies that
+ * keep an undo log, and sees the objects that it creates as they are, so references behave as they do on
+ * plain objects. When a command returns, the values that it assigned are checked and copied. The stored state
+ * is therefore always a tree that shares nothing with the service's variables. A transaction is used once.
+ * The cost depends on what the function touches, not on the size of the state.
  */
 export class Transaction implements DraftOwner {
   readonly growth: Growth | undefined;
@@ -29,20 +30,29 @@ export class Transaction implements DraftOwner {
   /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
   readonly #drafts = new Map<object, Draft>();
   readonly #changed = new Set<Draft>();
-  /** The objects that the command assigned: new objects, and stored objects that it moved or put in a second place. */
+  /**
+   * The objects that the command assigned: new objects, and stored objects that it moved or put in a second
+   * place.
+   */
   readonly #assignedObjects = new Set<unknown>();
   readonly #undoSteps: (() => void)[] = [];
   readonly #dropsUndefined: boolean;
   #mode: "write" | "read" | "ended" = "read";
 
-  /** `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. `reserve` is that of the invocation. */
+  /**
+   * `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. `reserve` is that of the
+   * invocation.
+   */
   constructor(dropsUndefined = true, reserve?: (bytes: number) => void) {
     this.#reserve = reserve;
     this.growth = reserve && new Growth((value) => this.unwrap(value));
     this.#dropsUndefined = dropsUndefined;
   }
 
-  /** Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes are undone. */
+  /**
+   * Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes
+   * are undone.
+   */
   change<Result>(root: object, run: (state: object) => Result): Result {
     try {
       this.#mode = "write";

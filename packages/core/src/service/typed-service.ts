@@ -89,7 +89,10 @@ export class TypedService<State> implements Service {
     return describeService(this.id, this.#parts);
   }
 
-  /** Parses a call, and looks up the function that takes it. Throws if this version does not take calls of the caller's version. */
+  /**
+   * Parses a call, and looks up the function that takes it. Throws if this version does not take calls of the
+   * caller's version.
+   */
   #parse(bytes: Uint8Array, functions: Declarations["commands"], invocation?: Invocation): ParsedCall {
     const work = invocation?.work;
     if (work !== undefined) work.units += WORK.typedCall + bytes.length / WORK.decodedBytesPerUnit;
@@ -141,8 +144,8 @@ export class TypedService<State> implements Service {
 
   /**
    * Makes the state that holds until the feature level is known. It is made by the rules of the older levels,
-   * because an older cluster must start from the same initial state as before. Undefined members are dropped, as
-   * the level may turn out to allow them.
+   * because an older cluster must start from the same initial state as before. Undefined members are dropped,
+   * as the level may turn out to allow them.
    */
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;

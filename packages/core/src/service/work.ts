@@ -1,11 +1,15 @@
-/** Counts the work of operations. A unit is about a microsecond. The count must be equal at all replicas, so it must not depend on caches. */
+/**
+ * Counts the work of operations. A unit is about a microsecond. The count must be equal at all replicas, so
+ * it must not depend on caches.
+ */
 export interface WorkMeter {
   units: number;
 }
 
 /**
- * The costs in units of work (docs/adr/work-limits.md). The counts decide when an operation runs, so a change of a cost, or
- * of the accesses that an operation makes, needs a feature level. The divisors are powers of two, so all sums are exact.
+ * The costs in units of work (docs/adr/work-limits.md). The counts decide when an operation runs, so a change
+ * of a cost, or of the accesses that an operation makes, needs a feature level. The divisors are powers of
+ * two, so all sums are exact.
  */
 export const WORK = {
   operation: 2,

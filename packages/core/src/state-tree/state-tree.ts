@@ -44,8 +44,8 @@ export interface Entries {
 export interface TreeView {
   readonly hash: Hash;
   /**
-   * A number that changes when a restart or a state transfer replaces the entries, or the quota undoes a command. It may differ between
-   * replicas.
+   * A number that changes when a restart or a state transfer replaces the entries, or the quota undoes a
+   * command. It may differ between replicas.
    */
   generation(): number;
   /**
@@ -105,7 +105,10 @@ export class StateTree implements Entries {
     return this.#changedBytes;
   }
 
-  /** The size of the entries whose keys begin with this byte, which must be below 16. It depends only on those entries. */
+  /**
+   * The size of the entries whose keys begin with this byte, which must be below 16. It depends only on those
+   * entries.
+   */
   bytesOf(first: number): number {
     return this.#partBytes[first] as number;
   }

@@ -7,8 +7,8 @@ import { Writer } from "./writer.ts";
 
 /**
  * Kinds of frames between a client and a replica in addition to those of `client-protocol.ts`. They have the
- * same format, and are sent only if TLS has negotiated `destiny-client/2` or later. Clients and replicas that know
- * only `destiny-client/1` never receive them.
+ * same format, and are sent only if TLS has negotiated `destiny-client/2` or later. Clients and replicas that
+ * know only `destiny-client/1` never receive them.
  */
 const Kind = { Heartbeat: 8, Notice: 9 } as const;
 
@@ -21,7 +21,10 @@ export interface QueueReport {
   readonly wait: Micros;
   /** The size of a full batch while batches wait in the links' queues; otherwise 0. */
   readonly batchBytes: number;
-  /** From the client's coordinator: whether its batches execute or its links are full. From another replica: whether it is receiving that coordinator's backlog. */
+  /**
+   * From the client's coordinator: whether its batches execute or its links are full. From another replica:
+   * whether it is receiving that coordinator's backlog.
+   */
   readonly isProgressing: boolean;
   /** Present while clients wait long for permits, so that every long request needs one. */
   readonly isContended?: true;
@@ -31,12 +34,16 @@ const NO_REPLICA = 0xffff;
 const U32_MAX = 0xffff_ffff;
 
 /**
- * A replica sends a notice before its welcome, and whenever the client uses an outdated timestamp. From `destiny-client/5`, a notice has
- * the optional members too, and also answers an inquiry or reports a long queue.
+ * A replica sends a notice before its welcome, and whenever the client uses an outdated timestamp. From
+ * `destiny-client/5`, a notice has the optional members too, and also answers an inquiry or reports a long
+ * queue.
  */
 export interface Notice {
   readonly client: ClientId;
-  /** The latest timestamp of the client that has executed, nonces of its assignments included; 0 if there is none. */
+  /**
+   * The latest timestamp of the client that has executed, nonces of its assignments included; 0 if there is
+   * none.
+   */
   readonly latest: number;
   /**
    * Whether the client may choose its coordinator by an assignment. False if one replica proposes all
@@ -53,9 +60,15 @@ export interface Notice {
   readonly moveTo?: ReplicaId;
   /** The requests of an inquiry that the replica does not hold, and that can still be ordered. */
   readonly lacks?: readonly Digest[];
-  /** The requests of an inquiry whose timestamps have passed, and which the replica answers or refuses only if it gets them whole. */
+  /**
+   * The requests of an inquiry whose timestamps have passed, and which the replica answers or refuses only if
+   * it gets them whole.
+   */
   readonly passed?: readonly Digest[];
-  /** The answer to `uploadBytes`: 0 permits the request. Otherwise the expected wait, which is 1 if it is unknown. */
+  /**
+   * The answer to `uploadBytes`: 0 permits the request. Otherwise the expected wait, which is 1 if it is
+   * unknown.
+   */
   readonly uploadWait?: Micros;
 }
 

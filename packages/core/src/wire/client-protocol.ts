@@ -32,10 +32,16 @@ export const REPLY_BYTES_MAX = 4_194_304;
 /** The maximum number of requests in one inquiry. */
 export const INQUIRED_MAX = 64;
 
-/** Asks about requests without sending them again, from `destiny-client/5`. The replica answers with the replies that it has, and a notice. */
+/**
+ * Asks about requests without sending them again, from `destiny-client/5`. The replica answers with the
+ * replies that it has, and a notice.
+ */
 export interface Inquiry {
   readonly client: ClientId;
-  /** Whether the client has given up waiting for its coordinator alone. A replica then treats the requests that it holds as repeated. */
+  /**
+   * Whether the client has given up waiting for its coordinator alone. A replica then treats the requests
+   * that it holds as repeated.
+   */
   readonly isOverdue: boolean;
   /** In ascending order of their timestamps. */
   readonly requests: readonly Pick<Request, "timestamp" | "digest">[];
@@ -154,8 +160,9 @@ function readReplicaMessage(input: Reader): ReplicaMessage {
 }
 
 /**
- * `Expired` is encoded as `Busy` with this bit set in the coordinator. Clients before 0.3.0 report a refusal with an unknown code as
- * "not executed". After `Busy` they ignore the coordinator, wait for their deadline and report that the command may have executed.
+ * `Expired` is encoded as `Busy` with this bit set in the coordinator. Clients before 0.3.0 report a refusal
+ * with an unknown code as "not executed". After `Busy` they ignore the coordinator, wait for their deadline
+ * and report that the command may have executed.
  */
 const EXPIRED_BIT = 0x8000;
 

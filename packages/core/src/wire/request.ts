@@ -27,7 +27,10 @@ export const REQUEST_OVERHEAD_BYTES: number = SESSION_HEADER_BYTES + SIGNATURE_B
 
 /** The maximum size of a request of several commands. The session takes no room from the operations. */
 export const BUNDLE_BYTES_MAX: number = LIMITS.requestBytesMax + SESSION_HEADER_BYTES - HEADER_BYTES;
-/** The maximum size of any request. Only a request with a session, which needs feature level 5, can have one large operation. */
+/**
+ * The maximum size of any request. Only a request with a session, which needs feature level 5, can have one
+ * large operation.
+ */
 export const REQUEST_BYTES_MAX: number = REQUEST_OVERHEAD_BYTES + 4 + LIMITS.largeBytesMax;
 /**
  * The largest difference between the timestamps of a request and of its predecessor: 8 seconds of a client's
@@ -65,7 +68,10 @@ export class Request implements Authenticity {
    * False if the request is certainly for the service, so that no check for a control operation is needed.
    */
   readonly mayBeControl: boolean;
-  /** The first byte of the first operation, which is known without decoding a bundle. Any byte if that operation is empty. */
+  /**
+   * The first byte of the first operation, which is known without decoding a bundle. Any byte if that
+   * operation is empty.
+   */
   readonly firstKind: number | undefined;
   signature: Uint8Array;
   /** The digest that the client signs: the SHA-256 of all bytes before the signature. */
@@ -214,7 +220,10 @@ export class Request implements Authenticity {
   }
 }
 
-/** Replicas of every version must agree on whether a request without a session is well-formed, so its limits never change. */
+/**
+ * Replicas of every version must agree on whether a request without a session is well-formed, so its limits
+ * never change.
+ */
 function checkSize(bytes: number, client: ClientId, count: number): void {
   const [sole, bundle] =
     client.length === DIGEST_BYTES

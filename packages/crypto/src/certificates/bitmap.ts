@@ -10,7 +10,10 @@ export function encodeBitmap(signers: readonly number[], n: number): Uint8Array 
   return bitmap;
 }
 
-/** The signers in ascending order, or undefined unless the bytes are the one encoding of a subset of n signers. */
+/**
+ * The signers in ascending order, or undefined unless the bytes are the one encoding of a subset of n
+ * signers.
+ */
 export function decodeBitmap(bitmap: Uint8Array, n: number): number[] | undefined {
   if (bitmap.length !== bitmapBytes(n)) return undefined;
   const signers: number[] = [];

@@ -19,7 +19,10 @@ export interface ThresholdKeys {
   readonly shareKeys: readonly string[];
 }
 
-/** One signer's public key of a multi-signature scheme, 96 bytes, and its proof of possession, 96 bytes, in hex. */
+/**
+ * One signer's public key of a multi-signature scheme, 96 bytes, and its proof of possession, 96 bytes, in
+ * hex.
+ */
 export interface MultisigMember {
   readonly publicKey: string;
   readonly proof: string;

@@ -5,7 +5,10 @@ import { SignatureVerifier } from "../signatures/verifier.ts";
 import { bitmapBytes, decodeBitmap, encodeBitmap } from "./bitmap.ts";
 import type { CertificateScheme, CertifiedStatement, Combined, Share } from "./scheme.ts";
 
-/** Maximum group size for list certificates, which grow by 64 bytes with each required signer. A set of signers fits in 32 bits. */
+/**
+ * Maximum group size for list certificates, which grow by 64 bytes with each required signer. A set of
+ * signers fits in 32 bits.
+ */
 export const LIST_SIGNERS_MAX = 32;
 const NO_KEY: Uint8Array = new Uint8Array(0);
 

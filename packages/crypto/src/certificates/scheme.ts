@@ -47,5 +47,7 @@ export interface CertificateScheme {
   verifyShare(statement: Uint8Array, signer: number, share: Uint8Array): MaybePromise<boolean>;
 }
 
-/** Length of a BLS share on the wire: an uncompressed point of G1, whose decoding costs 1 us instead of 60. */
+/**
+ * Length of a BLS share on the wire: an uncompressed point of G1, whose decoding costs 1 us instead of 60.
+ */
 export const SHARE_BYTES = 96;

@@ -26,8 +26,8 @@ interface Sodium {
 }
 
 /**
- * The frequent functions of sodium-native, without its wrappers, which check the types and lengths of the same
- * buffers at every call. Signing returns 0 for success, and hashing cannot fail.
+ * The frequent functions of sodium-native, without its wrappers, which check the types and lengths of the
+ * same buffers at every call. Signing returns 0 for success, and hashing cannot fail.
  */
 interface SodiumBinding {
   crypto_sign_detached(signature: Uint8Array, message: Uint8Array, secretKey: Uint8Array): number;

@@ -5,8 +5,8 @@ import { Thread } from "../threads/thread.ts";
 import { type Ed25519, openEd25519, PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Signed } from "./ed25519.ts";
 
 /**
- * Signatures that are verified at once in one turn of the event loop, without and with a worker thread. The first
- * number takes about as long as a slice. Further signatures are queued.
+ * Signatures that are verified at once in one turn of the event loop, without and with a worker thread. The
+ * first number takes about as long as a slice. Further signatures are queued.
  */
 const AT_ONCE_MAX = 64;
 const AT_ONCE_WITH_THREAD_MAX = 16;
@@ -32,9 +32,9 @@ interface QueuedSignature {
 }
 
 /**
- * Verifies signatures without blocking the event loop for long. The first signatures of a turn are verified at once.
- * Further ones are taken from a FIFO queue and verified inline in time slices, or in a worker thread if one is
- * enabled and more than a few wait. Callers must bound the length of the queue.
+ * Verifies signatures without blocking the event loop for long. The first signatures of a turn are verified
+ * at once. Further ones are taken from a FIFO queue and verified inline in time slices, or in a worker thread
+ * if one is enabled and more than a few wait. Callers must bound the length of the queue.
  */
 export class SignatureVerifier {
   readonly #ed25519: Ed25519;
@@ -83,8 +83,8 @@ export class SignatureVerifier {
   }
 
   /**
-   * Whether so many signatures may be verified at once. The allowance is renewed in the turn in which half of it is
-   * spent, so light traffic needs no callback in most turns.
+   * Whether so many signatures may be verified at once. The allowance is renewed in the turn in which half of
+   * it is spent, so light traffic needs no callback in most turns.
    */
   #takeAllowance(count: number): boolean {
     const before = this.#atOnceCount;

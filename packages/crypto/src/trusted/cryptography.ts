@@ -7,7 +7,10 @@ import { drawShareSecret, openShareSigner, possessionProofOf, shareKeyOf } from 
 import { digestOf } from "../hash/sha256.ts";
 import { openEd25519 } from "../signatures/ed25519.ts";
 
-/** A signer's algorithms for all schemes, from the fastest libraries that are installed. `close` closes the back end. */
+/**
+ * A signer's algorithms for all schemes, from the fastest libraries that are installed. `close` closes the
+ * back end.
+ */
 export function signerCryptographyOf(backend: BlsBackend): SignerCryptography {
   return {
     hash: digestOf,

@@ -45,8 +45,9 @@ export interface ExternalSignerConnection extends TrustedSubsystem, MarkKeeper {
 }
 
 /**
- * Makes one attempt to connect to an external signer, which then drops its earlier connection. Sends no frame unless the signer has the
- * pinned certificate. Rejects with {@link SignerUnavailable}, whose message tells an operator the cause. The caller compares the keys.
+ * Makes one attempt to connect to an external signer, which then drops its earlier connection. Sends no frame
+ * unless the signer has the pinned certificate. Rejects with {@link SignerUnavailable}, whose message tells
+ * an operator the cause. The caller compares the keys.
  */
 export async function connectExternalSigner(
   options: ExternalSignerOptions,

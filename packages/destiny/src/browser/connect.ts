@@ -11,26 +11,31 @@ import { fetchCluster, parseCluster } from "../parse-cluster.ts";
 import { openReceipt, type ReceiptOptions } from "../receipt.ts";
 import { GatewayLinks } from "./gateway-links.ts";
 
-/** Which cluster: what its `client.json` holds, or the address of that file. The page trusts it, and nothing else. */
+/**
+ * Which cluster: what its `client.json` holds, or the address of that file. The page trusts it, and nothing
+ * else.
+ */
 export type ClusterSource = string | URL | object;
 
 /** What `connect` must be told in a browser. */
 export interface ConnectOptions extends CommonOptions {
   /**
-   * Addresses of HTTP gateways of the cluster, one or several. None is trusted: it can delay calls and do nothing else. With
-   * several, the connection outlives the loss of some.
+   * Addresses of HTTP gateways of the cluster, one or several. None is trusted: it can delay calls and do
+   * nothing else. With several, the connection outlives the loss of some.
    */
   readonly gateways: string | readonly string[];
   /**
-   * The client's key: the 32 bytes of an Ed25519 seed. One page at a time may use a key. It never leaves the browser. Without it, the
-   * client makes one of its own, for clusters that admit anyone.
+   * The client's key: the 32 bytes of an Ed25519 seed. One page at a time may use a key. It never leaves the
+   * browser. Without it, the client makes one of its own, for clusters that admit anyone.
    */
   readonly key?: Uint8Array;
   /** The bearer token, for gateways that demand one. */
   readonly token?: string;
 }
 
-/** Connects to a cluster through its gateways. Rejects with a `DestinyError` if it cannot be reached in time. */
+/**
+ * Connects to a cluster through its gateways. Rejects with a `DestinyError` if it cannot be reached in time.
+ */
 export async function connect(source: ClusterSource, options: ConnectOptions): Promise<Connection> {
   checkConnectOptions(options, CONNECT_OPTIONS);
   const { gateways, key, token: given, ...common } = options;
@@ -48,16 +53,18 @@ export async function connect(source: ClusterSource, options: ConnectOptions): P
 }
 
 /**
- * Whether a proof holds, offline: nobody need be trusted, and no replica is asked. Accepts the proof of `withProof()`, the output of
- * `destiny get --proof`, the result of `replyToJson`, and `{ key, value, entryProof }` with the body of `GET /proof/KEY`.
+ * Whether a proof holds, offline: nobody need be trusted, and no replica is asked. Accepts the proof of
+ * `withProof()`, the output of `destiny get --proof`, the result of `replyToJson`, and
+ * `{ key, value, entryProof }` with the body of `GET /proof/KEY`.
  */
 export async function verifyProof(proof: AnyProof, source: ClusterSource): Promise<boolean> {
   return proofHolds(proof, await describeCluster(source));
 }
 
 /**
- * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with a `DestinyError` of the
- * code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of another cluster.
+ * What a receipt of `withReceipt()` proves, offline: who asked what, when, and what came of it. Rejects with
+ * a `DestinyError` of the code `BAD_RECEIPT` if anything in the receipt was changed, or if the receipt is of
+ * another cluster.
  */
 export async function verifyReceipt(
   receipt: unknown,
@@ -67,7 +74,9 @@ export async function verifyReceipt(
   return openReceipt(receipt, await describeCluster(source), options);
 }
 
-/** Whether replies have certificates. A cluster with plain replies may have got certificates in a later epoch. */
+/**
+ * Whether replies have certificates. A cluster with plain replies may have got certificates in a later epoch.
+ */
 async function provesReplies(
   epochs: EpochFollower,
   gateways: ConnectOptions["gateways"],

@@ -34,9 +34,9 @@ interface Gateway {
 }
 
 /**
- * The links of one client to the replicas, through gateways. They are spread over all gateways that are given. A link moves to
- * the next gateway if its own fails, goes silent or cannot reach the replica. A gateway that lies is to the client as if some of the
- * replicas did so.
+ * The links of one client to the replicas, through gateways. They are spread over all gateways that are
+ * given. A link moves to the next gateway if its own fails, goes silent or cannot reach the replica. A
+ * gateway that lies is to the client as if some of the replicas did so.
  */
 export class GatewayLinks {
   readonly epochs: EpochFollower | undefined;
@@ -134,7 +134,10 @@ export class GatewayLinks {
     this.#up(replica, path, reply.coordinator);
   }
 
-  /** The link goes through another gateway. This gateway will not repeat its welcome if the link returns to it. */
+  /**
+   * The link goes through another gateway. This gateway will not repeat its welcome if the link returns to
+   * it.
+   */
   #noteWelcome(gateway: Gateway, replica: ReplicaId, message: Uint8Array): void {
     if (decodeNotice(message) !== null || decodeReadReply(message) !== null) return;
     const reply = decodeReplicaMessage(message);
@@ -182,8 +185,9 @@ function forgetRelay(gateway: Gateway): void {
 }
 
 /**
- * Whether a client may get this from a gateway, which can speak for all replicas. Replies without a certificate count by how many
- * replicas sent them, and so do the two refusals after which a client signs its command anew: it could execute twice.
+ * Whether a client may get this from a gateway, which can speak for all replicas. Replies without a
+ * certificate count by how many replicas sent them, and so do the two refusals after which a client signs its
+ * command anew: it could execute twice.
  */
 function isSafe(reply: Reply): boolean {
   if (reply.type === "refusal") return !RESIGNED.has(reply.code);

@@ -15,7 +15,10 @@ import { SilenceWatch } from "./silence-watch.ts";
 
 /** One request to the gateway carries at most this much, or a single message. */
 const POST_BYTES_MAX = 4_194_304;
-/** A gateway waits 30 s for the body of a request. One that has no answer after this time is on a dead connection. */
+/**
+ * A gateway waits 30 s for the body of a request. One that has no answer after this time is on a dead
+ * connection.
+ */
 const POST_MILLIS_MAX = 35_000;
 /** One heartbeat in so many is acknowledged. A gateway ends the relay after 60 without an acknowledgement. */
 const ACKNOWLEDGE_EVERY = 15;
@@ -30,8 +33,8 @@ export interface RelayEvents {
 }
 
 /**
- * A client's way to the replicas through one gateway (`POST /relay`): one response that stays open brings what they send, and one
- * request after the other takes what is for them, in order.
+ * A client's way to the replicas through one gateway (`POST /relay`): one response that stays open brings
+ * what they send, and one request after the other takes what is for them, in order.
  */
 export class GatewayRelay {
   readonly #url: string;

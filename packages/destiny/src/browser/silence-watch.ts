@@ -4,8 +4,8 @@ const PROBE_MILLIS = 2_000;
 const GIVE_UP_MILLIS = 3_000;
 
 /**
- * Notices that a gateway has gone silent. It takes two timers in a row, so a page that was suspended has time to read what arrived
- * meanwhile.
+ * Notices that a gateway has gone silent. It takes two timers in a row, so a page that was suspended has time
+ * to read what arrived meanwhile.
  */
 export class SilenceWatch {
   readonly #probe: () => void;

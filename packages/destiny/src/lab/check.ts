@@ -19,7 +19,10 @@ export interface Checked {
   readonly counts: Readonly<Record<string, number>>;
 }
 
-/** Runs random simulations with faults and Byzantine replicas under every oracle, as `destiny check` does, in this process. */
+/**
+ * Runs random simulations with faults and Byzantine replicas under every oracle, as `destiny check` does, in
+ * this process.
+ */
 export function check(chosen: ProtocolDefinition | string, options: CheckOptions = {}): Checked {
   const seeds = seedsOf(options);
   const subject = subjectOf(chosen, options);

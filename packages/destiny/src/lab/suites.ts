@@ -16,7 +16,9 @@ import { fewestOf, subjectOf } from "./subject.ts";
 
 export type { AgreementWords, SuiteTest, ViewChangeWords };
 
-/** The sizes of the clusters in which each test runs; the smallest of which one replica may fail, if absent. */
+/**
+ * The sizes of the clusters in which each test runs; the smallest of which one replica may fail, if absent.
+ */
 export interface Sizes {
   readonly sizes?: readonly number[];
 }
@@ -37,8 +39,9 @@ const WORD_NAMES: OptionNames<AgreementWords | ViewChangeWords | Sizes> = {
 };
 
 /**
- * The tests of the first view that every built-in agreement passes: decisions, the window, forged messages, losses and restarts.
- * Give them to any runner: `for (const { name, run } of agreementSuite(protocol, words)) test(name, run)`.
+ * The tests of the first view that every built-in agreement passes: decisions, the window, forged messages,
+ * losses and restarts. Give them to any runner:
+ * `for (const { name, run } of agreementSuite(protocol, words)) test(name, run)`.
  */
 export function agreementSuite(
   definition: AgreementDefinition,
@@ -60,7 +63,10 @@ export function viewChangeSuite(
   return viewChangeTests(protocol, words, faults, sizes);
 }
 
-/** Tests of whole clusters, for any protocol: progress, determinism, the crash of replica 0, and one test for each seed of the checker. */
+/**
+ * Tests of whole clusters, for any protocol: progress, determinism, the crash of replica 0, and one test for
+ * each seed of the checker.
+ */
 export function protocolSuite(
   definition: ProtocolDefinition | string,
   options: CheckOptions = {},

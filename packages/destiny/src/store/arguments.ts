@@ -8,7 +8,10 @@ export function badArgument(message: string): DestinyError {
   return new DestinyError("BAD_ARGUMENT", `${message}. Nothing was sent`);
 }
 
-/** Refuses an object with other members than these: a condition that is ignored would let a write happen that its caller did not want. */
+/**
+ * Refuses an object with other members than these: a condition that is ignored would let a write happen that
+ * its caller did not want.
+ */
 export function checkNames(what: string, given: unknown, names: Readonly<Record<string, true>>): void {
   checkOptionNames(given, names, (message) => badArgument(`${what}: ${message}`));
   const { as = "text" } = (given ?? {}) as ReadOptions;

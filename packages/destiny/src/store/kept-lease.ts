@@ -1,14 +1,16 @@
 import { DestinyError, hasCode } from "../errors.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
-/** The agreed time at a renewal may be this far behind the clocks, and the lease then ends so much earlier. */
+/**
+ * The agreed time at a renewal may be this far behind the clocks, and the lease then ends so much earlier.
+ */
 const TOLERANCE_MILLIS = 1000;
 const RENEWALS_PER_TTL = 4;
 const RETRY_MILLIS = 100;
 
 /**
- * Renews the lease of a lock. While its client waits for the lock, the signal aborts only if the lease has ended. After
- * {@link KeptLease.guard}, the signal aborts as soon as the lease may have ended.
+ * Renews the lease of a lock. While its client waits for the lock, the signal aborts only if the lease has
+ * ended. After {@link KeptLease.guard}, the signal aborts as soon as the lease may have ended.
  */
 export class KeptLease {
   readonly id: number;
@@ -39,7 +41,10 @@ export class KeptLease {
     return this.signal.aborted ? 0 : Math.max(0, this.#safeUntil - performance.now());
   }
 
-  /** Called when the client has its turn. Waits until the lease has a recent renewal, and from then on guards its end. */
+  /**
+   * Called when the client has its turn. Waits until the lease has a recent renewal, and from then on guards
+   * its end.
+   */
   async guard(signal: AbortSignal): Promise<void> {
     while (this.remainingMillis < this.#ttlMillis / RENEWALS_PER_TTL) {
       signal.throwIfAborted();

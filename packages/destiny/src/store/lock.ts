@@ -25,9 +25,9 @@ const PASSING: readonly ErrorCode[] = ["TIMEOUT", "OVERLOADED"];
 const RETRY_MILLIS = 100;
 
 /**
- * Takes a lock as etcd does. Each client puts the key `name/LEASE` under a lease of its own, and the key that was created first holds the
- * lock. A waiting client watches only the key before its own. If a waiting client loses its place, as in an outage, it joins the
- * queue again.
+ * Takes a lock as etcd does. Each client puts the key `name/LEASE` under a lease of its own, and the key that
+ * was created first holds the lock. A waiting client watches only the key before its own. If a waiting client
+ * loses its place, as in an outage, it joins the queue again.
  */
 export async function acquireLock(
   store: StoreCalls,
@@ -52,7 +52,9 @@ export async function acquireLock(
   }
 }
 
-/** Takes a lease, and waits for the lock under that lease. Null if the client has lost its place in the queue. */
+/**
+ * Takes a lease, and waits for the lock under that lease. Null if the client has lost its place in the queue.
+ */
 async function tryLock(
   store: StoreCalls,
   name: string,
@@ -137,7 +139,10 @@ async function hold(store: StoreCalls, name: string, lease: KeptLease, signal: A
   };
 }
 
-/** The keys that hold or wait for a lock, and the revision of the first page. Other keys under the name do not count. */
+/**
+ * The keys that hold or wait for a lock, and the revision of the first page. Other keys under the name do not
+ * count.
+ */
 async function queueOf(store: StoreCalls, name: string, signal: AbortSignal): Promise<Listing> {
   const entries: LockEntry[] = [];
   let revision = 0;
@@ -148,7 +153,9 @@ async function queueOf(store: StoreCalls, name: string, signal: AbortSignal): Pr
   return { entries: contendersOf(name, entries), revision };
 }
 
-/** Resolves with true at the next change of a key, and with false if the signal or the connection ends first. */
+/**
+ * Resolves with true at the next change of a key, and with false if the signal or the connection ends first.
+ */
 async function nextChange(
   store: StoreCalls,
   key: string,

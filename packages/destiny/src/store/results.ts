@@ -15,7 +15,9 @@ export function expected<Result extends { readonly type: string }, Type extends 
   return result as Result & { readonly type: Type };
 }
 
-/** A value as the options ask for it. Bytes are copied, because a view would keep the whole reply in memory. */
+/**
+ * A value as the options ask for it. Bytes are copied, because a view would keep the whole reply in memory.
+ */
 export function entryOf<V>(
   key: string,
   { value, revisions }: Stored,

@@ -55,12 +55,21 @@ interface Asked<Request, T> {
   read(result: StoreResult, request: Request): T;
 }
 
-/** The calls of the key-value store beyond the plain put, get and delete. They need a cluster of feature level 3. */
+/**
+ * The calls of the key-value store beyond the plain put, get and delete. They need a cluster of feature level
+ * 3.
+ */
 export abstract class Store {
-  /** What the store is known to keep. Until then reads are sent as commands, because a query cannot make the store keep anything. */
+  /**
+   * What the store is known to keep. Until then reads are sent as commands, because a query cannot make the
+   * store keep anything.
+   */
   readonly #keeps = { revisions: false, index: false };
 
-  /** The leases whose revocation this connection has asked for and not yet seen end. A renewal must not overtake that call. */
+  /**
+   * The leases whose revocation this connection has asked for and not yet seen end. A renewal must not
+   * overtake that call.
+   */
   readonly #revoking = new Set<number>();
 
   abstract execute<T>(prepare: () => Operation, reading: Reading<T>, options?: CallOptions): Call<T>;
@@ -82,7 +91,9 @@ export abstract class Store {
     });
   }
 
-  /** One page of a range. The first range on a store with many keys waits until the store has built its index. */
+  /**
+   * One page of a range. The first range on a store with many keys waits until the store has built its index.
+   */
   range<const O extends RangeOptions = RangeOptions>(options?: O): Call<Page<ValueOf<O>>> {
     return this.#ask("range", options, {
       names: RANGE_NAMES,
@@ -128,8 +139,9 @@ export abstract class Store {
   }
 
   /**
-   * Sets a key's value, or with null deletes the key, if the key is as expected. Gives whether it was. `expect` is the former value,
-   * null or undefined for an absent key, or conditions such as `{ modRevision: 7 }`.
+   * Sets a key's value, or with null deletes the key, if the key is as expected. Gives whether it was.
+   * `expect` is the former value, null or undefined for an absent key, or conditions such as
+   * `{ modRevision: 7 }`.
    */
   compareAndSwap(
     key: string,
@@ -147,7 +159,10 @@ export abstract class Store {
     });
   }
 
-  /** Compares, and executes one of two lists of steps, all at once. A transaction that is refused changes nothing. */
+  /**
+   * Compares, and executes one of two lists of steps, all at once. A transaction that is refused changes
+   * nothing.
+   */
   transaction<const O extends TransactionOptions = TransactionOptions>(
     transaction: Transaction,
     options?: O,
@@ -159,13 +174,19 @@ export abstract class Store {
     });
   }
 
-  /** Takes a lease, which ends `ttlMillis` after its last renewal. Only this client may renew it, revoke it and attach keys. */
+  /**
+   * Takes a lease, which ends `ttlMillis` after its last renewal. Only this client may renew it, revoke it
+   * and attach keys.
+   */
   grantLease(ttlMillis: number, options?: CallOptions): Call<Lease> {
     const request = (): StoreRequest => ({ type: "grant", ttlMillis });
     return this.#ask("grantLease", options, { names: CALL_NAMES, request, read: leaseOf });
   }
 
-  /** Renews a lease once, ahead of this connection's calls that wait to be sent. Rejects with the code `LEASE_NOT_FOUND` if the lease has ended. */
+  /**
+   * Renews a lease once, ahead of this connection's calls that wait to be sent. Rejects with the code
+   * `LEASE_NOT_FOUND` if the lease has ended.
+   */
   keepAlive(lease: number, options?: CallOptions): Call<Lease> {
     const request = (): StoreRequest => ({ type: "keepAlive", lease });
     return this.#ask("keepAlive", options, { names: CALL_NAMES, request, read: leaseOf });
@@ -196,14 +217,17 @@ export abstract class Store {
   }
 
   /**
-   * The changes of a key or a prefix in order: verified, with no gap and none twice. The watch ends without an error by its signal and
-   * when the connection closes.
+   * The changes of a key or a prefix in order: verified, with no gap and none twice. The watch ends without
+   * an error by its signal and when the connection closes.
    */
   watch<const O extends WatchOptions = WatchOptions>(options?: O): Changes<ValueOf<O>> {
     return new Watch(this, this.openEvents, options);
   }
 
-  /** Waits for a lock. Clients get the lock in the order in which they asked. The lock's keys begin with `name` and a slash. */
+  /**
+   * Waits for a lock. Clients get the lock in the order in which they asked. The lock's keys begin with
+   * `name` and a slash.
+   */
   lock(name: string, options?: LockOptions): Promise<Lock> {
     return acquireLock(this, name, options);
   }
@@ -270,7 +294,10 @@ export abstract class Store {
     return this.execute(prepare, { encoding: "store", decode, around }, callOptionsOf(options));
   }
 
-  /** Renewals go first. A call that needs the index is repeated until the index is built, so later calls wait for that call. */
+  /**
+   * Renewals go first. A call that needs the index is repeated until the index is built, so later calls wait
+   * for that call.
+   */
   #sequencingOf(request: StoreRequest, ended: () => Promise<void>): Sequencing | undefined {
     if (request.type === "keepAlive") return { isUrgent: !this.#revoking.has(request.lease) };
     if (request.type === "revoke") {

@@ -17,7 +17,10 @@ export type ValueOf<Options> = Options extends { readonly keysOnly: true }
     ? Uint8Array
     : string;
 
-/** A key with its value and revisions. A key that was last written before the store kept revisions has the revisions 1 and the version 1. */
+/**
+ * A key with its value and revisions. A key that was last written before the store kept revisions has the
+ * revisions 1 and the version 1.
+ */
 export interface Entry<V = string> {
   readonly key: string;
   readonly value: V;
@@ -29,7 +32,9 @@ export interface Entry<V = string> {
   readonly lease: number;
 }
 
-/** The keys that begin with `prefix`, from `from` on and before `to`, in the order of their bytes in UTF-8. */
+/**
+ * The keys that begin with `prefix`, from `from` on and before `to`, in the order of their bytes in UTF-8.
+ */
 export interface KeyRange {
   readonly prefix?: string | undefined;
   readonly from?: string | undefined;
@@ -38,7 +43,9 @@ export interface KeyRange {
 
 /** Which page of a range to read. */
 export interface RangeQuery extends KeyRange {
-  /** Most keys of a page: 100 unless given, and at most 1,000. A page ends earlier when its result is full. */
+  /**
+   * Most keys of a page: 100 unless given, and at most 1,000. A page ends earlier when its result is full.
+   */
   readonly limit?: number | undefined;
   /** The `next` of the previous page. */
   readonly after?: string | undefined;
@@ -69,7 +76,10 @@ export interface Page<V = string> {
 /** A value that must be equal, or comparisons that must all hold, such as `{ ">": 3 }`. */
 export type Condition<T> = T | { readonly [Operator in "=" | "!=" | "<" | ">"]?: T };
 
-/** Conditions on one key, which must all hold. The numbers of an absent key are 0, and every condition on its value or digest fails. */
+/**
+ * Conditions on one key, which must all hold. The numbers of an absent key are 0, and every condition on its
+ * value or digest fails.
+ */
 export interface Conditions {
   readonly value?: Condition<Value>;
   /** SHA-256 of the value, in hexadecimal. */
@@ -99,8 +109,8 @@ export interface Transaction {
 /** The options of `transaction`. */
 export interface TransactionOptions extends ReadOptions {
   /**
-   * With false, a transaction that has no range and compares only values, digests and existence does not make the store keep revisions.
-   * While the store keeps none, all revisions and versions in the result are 0.
+   * With false, a transaction that has no range and compares only values, digests and existence does not make
+   * the store keep revisions. While the store keeps none, all revisions and versions in the result are 0.
    */
   readonly revisions?: boolean | undefined;
 }
@@ -116,7 +126,10 @@ export type StepResult<V = string> =
 export interface TransactionResult<V = string> {
   /** Whether all comparisons held. */
   readonly succeeded: boolean;
-  /** The store's revision after the transaction, which is the `modRevision` of all keys that the transaction wrote. */
+  /**
+   * The store's revision after the transaction, which is the `modRevision` of all keys that the transaction
+   * wrote.
+   */
   readonly revision: number;
   /** One for each step of the branch that executed. */
   readonly results: readonly StepResult<V>[];
@@ -131,7 +144,10 @@ export interface Lease {
 
 /** The options of `put`. */
 export interface PutOptions extends CallOptions {
-  /** The id of a lease of this client. The key is deleted when the lease ends. A put without a lease detaches the key from its lease. */
+  /**
+   * The id of a lease of this client. The key is deleted when the lease ends. A put without a lease detaches
+   * the key from its lease.
+   */
   readonly lease?: number | undefined;
 }
 
@@ -139,15 +155,23 @@ export interface PutOptions extends CallOptions {
 export interface WatchOptions extends ReadOptions {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
-  /** The `revision` of a read, or the `cursor` of the last event that was handled. Without it, the watch begins at this call. */
+  /**
+   * The `revision` of a read, or the `cursor` of the last event that was handled. Without it, the watch
+   * begins at this call.
+   */
   readonly after?: number | undefined;
-  /** Called with a newer cursor when only other keys have changed. Store it like a change's cursor, so that the stored cursor does not expire. */
+  /**
+   * Called with a newer cursor when only other keys have changed. Store it like a change's cursor, so that
+   * the stored cursor does not expire.
+   */
   readonly onProgress?: ((cursor: number) => void) | undefined;
 }
 
 /** An open watch. */
 export type Changes<V = string> = AsyncIterableIterator<WatchEvent<V>> & {
-  /** The newest cursor up to which the watch has yielded every change; undefined until the watch has begun. */
+  /**
+   * The newest cursor up to which the watch has yielded every change; undefined until the watch has begun.
+   */
   readonly cursor: number | undefined;
 };
 
@@ -169,7 +193,10 @@ export interface LockOptions {
 
 /** A lock that this client holds. The library renews its lease until the lock is released. */
 export interface Lock {
-  /** The key that holds the lock. A transaction that compares `{ key, createRevision: token }` succeeds only while the lock is held. */
+  /**
+   * The key that holds the lock. A transaction that compares `{ key, createRevision: token }` succeeds only
+   * while the lock is held.
+   */
   readonly key: string;
   /** The fencing token, which is higher than that of every earlier holder. */
   readonly token: number;

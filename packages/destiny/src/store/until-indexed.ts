@@ -10,7 +10,10 @@ export class StillIndexing extends Error {
   override readonly name = "StillIndexing";
 }
 
-/** Tries a call of the store until the index is complete. A call's own `timeoutMillis` bounds all tries together; the connection's bounds each. */
+/**
+ * Tries a call of the store until the index is complete. A call's own `timeoutMillis` bounds all tries
+ * together; the connection's bounds each.
+ */
 export async function untilIndexed<T>(
   attempt: (options: CallOptions) => Promise<T>,
   options: CallOptions,

@@ -17,11 +17,17 @@ type Stream<T> = AsyncIterableIterator<T> & { readonly position?: number };
 
 /** The number of the event that says that the store keeps revisions. The changes follow that event. */
 const START = 1;
-/** The time limit of the first read of a watch without `timeoutMillis`: twelve days, after which the read is repeated. */
+/**
+ * The time limit of the first read of a watch without `timeoutMillis`: twelve days, after which the read is
+ * repeated.
+ */
 const PATIENT_MILLIS = 2 ** 30;
 const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined };
 
-/** The changes of a key or a prefix. This is no generator, so that the watch begins when it is made and not at the first `next`. */
+/**
+ * The changes of a key or a prefix. This is no generator, so that the watch begins when it is made and not at
+ * the first `next`.
+ */
 export class Watch<V> implements Changes<V> {
   /** Null if the signal has ended the watch before it began. */
   readonly #stream: Promise<Stream<WatchEvent<V>> | null>;
@@ -96,7 +102,10 @@ function checked(options: WatchOptions | undefined): WatchOptions {
   return options ?? {};
 }
 
-/** Reads the store's revision, however long an outage lasts unless `timeoutMillis` is given. Null if the watch has ended first. */
+/**
+ * Reads the store's revision, however long an outage lasts unless `timeoutMillis` is given. Null if the watch
+ * has ended first.
+ */
 async function presentRevision(
   store: StoreCalls,
   key: string,

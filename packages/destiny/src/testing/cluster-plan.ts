@@ -20,7 +20,10 @@ const NAMES: OptionNames<ClusterOptions> = {
   clients: true,
 };
 
-/** Checks the options of `startCluster`, and runs the service's `initial` on the founding data in a process of its own. */
+/**
+ * Checks the options of `startCluster`, and runs the service's `initial` on the founding data in a process of
+ * its own.
+ */
 export async function planOf(options: ClusterOptions): Promise<Omit<ClusterPlan, "directory">> {
   if (typeof options === "function" || typeof options === "string" || options instanceof URL)
     throw mistake('startCluster takes options, such as { program: "ledger.ts" }');

@@ -10,7 +10,10 @@ export interface ClusterOptions {
   readonly protocol?: string | URL | undefined;
   /** The number of replicas. If absent, the fewest of which one may fail. */
   readonly replicas?: number | undefined;
-  /** The names of the clients that the cluster admits beside `db` and the gateways. If absent, it admits anyone. */
+  /**
+   * The names of the clients that the cluster admits beside `db` and the gateways. If absent, it admits
+   * anyone.
+   */
   readonly clients?: readonly string[] | undefined;
 }
 
@@ -18,7 +21,10 @@ export interface ClusterOptions {
 export interface TestCluster {
   /** A connected client, with the key in the folder's `client.key`. */
   readonly db: Connection;
-  /** The temporary folder, for `connect` and for `--dir` of the command line. It has `client.json` and `admin.key`. */
+  /**
+   * The temporary folder, for `connect` and for `--dir` of the command line. It has `client.json` and
+   * `admin.key`.
+   */
   readonly directory: string;
   /** The URL of each replica's HTTP gateway. */
   readonly gateways: readonly string[];
@@ -30,7 +36,10 @@ export interface TestCluster {
   kill(replica: number): Promise<void>;
   /** Starts a replica again with its data. A replica that still runs is killed first. */
   restart(replica: number): Promise<void>;
-  /** Closes the connections, ends the replicas and deletes the folder. Then rejects if a replica had ended by itself. */
+  /**
+   * Closes the connections, ends the replicas and deletes the folder. Then rejects if a replica had ended by
+   * itself.
+   */
   stop(): Promise<void>;
   /** For `await using`. */
   [Symbol.asyncDispose](): Promise<void>;

@@ -16,7 +16,9 @@ import type { ClusterOptions, TestCluster } from "./cluster-types.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
 import { testId, testSeed } from "./test-keys.ts";
 
-/** Another process can take a free port before the replica listens on it, as when test files run in parallel. */
+/**
+ * Another process can take a free port before the replica listens on it, as when test files run in parallel.
+ */
 const ATTEMPTS_MAX = 3;
 /** Test runners load all cores. */
 const CONNECT_TIMEOUT_MILLIS = 60_000;

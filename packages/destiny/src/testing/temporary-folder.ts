@@ -12,7 +12,10 @@ const CLEANUP = new URL(
   import.meta.url,
 );
 
-/** The folder of a test cluster. If this process dies, a process of its own kills the replicas and deletes the folder. */
+/**
+ * The folder of a test cluster. If this process dies, a process of its own kills the replicas and deletes the
+ * folder.
+ */
 export class TemporaryFolder {
   readonly path: string = mkdtempSync(join(tmpdir(), "destiny-test-"));
   readonly #cleanup: ChildProcess;

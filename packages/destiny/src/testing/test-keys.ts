@@ -10,8 +10,8 @@ export function testSeed(name: string): Uint8Array {
 }
 
 /**
- * The id of the client that `as(name)` of a test cluster connects, for founding data and assertions. The key follows from the name
- * and is no secret: never give this id a right outside tests.
+ * The id of the client that `as(name)` of a test cluster connects, for founding data and assertions. The key
+ * follows from the name and is no secret: never give this id a right outside tests.
  */
 export function testId(name: string): string {
   return publicKeyOf(testSeed(name));

@@ -47,7 +47,10 @@ export interface Ran extends Ended {
   readonly scheduled: ScheduledCommand;
 }
 
-/** Executes a service with a replica's own operation runner and guard, and with a clock that only `advance` moves. */
+/**
+ * Executes a service with a replica's own operation runner and guard, and with a clock that only `advance`
+ * moves.
+ */
 export class TestReplica {
   readonly events: ServiceEvent[] = [];
   readonly #runner: OperationRunner;
@@ -94,8 +97,8 @@ export class TestReplica {
   }
 
   /**
-   * Converts the data as the replicas of a cluster do, and goes on with a later version. Throws a `ConfigurationError`, and changes
-   * nothing, if a replica would not be ready for that version.
+   * Converts the data as the replicas of a cluster do, and goes on with a later version. Throws a
+   * `ConfigurationError`, and changes nothing, if a replica would not be ready for that version.
    */
   upgrade(next: ServiceVersion): void {
     const { id = null } = this.#service;

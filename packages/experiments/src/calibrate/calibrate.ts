@@ -28,7 +28,10 @@ export interface Calibration {
 
 const COSTS = "the costs of the pieces";
 
-/** Measures what things cost here, makes the `modern` profile of the medians, and says how far the model is from real clusters. */
+/**
+ * Measures what things cost here, makes the `modern` profile of the medians, and says how far the model is
+ * from real clusters.
+ */
 export async function calibrate(plan: TurnPlan, probes: Probes): Promise<Calibration> {
   const { measurements, stage } = plan;
   const real = await measureInTurns(plan, (turn) =>

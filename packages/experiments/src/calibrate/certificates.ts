@@ -4,7 +4,10 @@ import type { Charge, Charges, CostProfile } from "@destiny/simulator/machine/co
 const SOURCE = "lists of Ed25519 signatures, at the profile's prices of one signature";
 const SIGNATURE_BYTES = 64;
 
-/** The profile `modern` for a cluster whose certificates are lists of signatures: a share is a signature, and a certificate one for each signer. */
+/**
+ * The profile `modern` for a cluster whose certificates are lists of signatures: a share is a signature, and
+ * a certificate one for each signer.
+ */
 export function withListCertificates(profile: CostProfile, faults: FaultModel): CostProfile {
   const { contents, certify, sizes } = profile;
   const { quorum, oneCorrect } = faults;
@@ -34,8 +37,8 @@ export function withListCertificates(profile: CostProfile, faults: FaultModel): 
 }
 
 /**
- * The profile `modern` for BLS certificates at low load. Its price is that of certificates that are verified together. A lone one takes
- * a pairing of its own, which is the fixed part of the price of combining.
+ * The profile `modern` for BLS certificates at low load. Its price is that of certificates that are verified
+ * together. A lone one takes a pairing of its own, which is the fixed part of the price of combining.
  */
 export function withLoneCertificates(profile: CostProfile): CostProfile {
   const micros = profile.combine["default"]?.before?.micros ?? 0;
@@ -56,7 +59,9 @@ function withProofFor(profile: CostProfile, micros: number): Charges {
   };
 }
 
-/** Takes the prices of Ed25519 and of a BLS certificate out of the sums in which `modern-profile.ts` has them. */
+/**
+ * Takes the prices of Ed25519 and of a BLS certificate out of the sums in which `modern-profile.ts` has them.
+ */
 function cryptographyOf({
   contents,
   send,

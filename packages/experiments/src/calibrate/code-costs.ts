@@ -77,7 +77,10 @@ function proposalOf(requests: readonly Request[]): Proposal {
   return new Proposal({ ...place, certificate: new Uint8Array(64), share: NOTHING, value, evidence: [] });
 }
 
-/** Simulations in which nothing takes virtual time take real time for the protocol's work, and for little else. */
+/**
+ * Simulations in which nothing takes virtual time take real time for the protocol's work, and for little
+ * else.
+ */
 async function protocolCost(): Promise<number> {
   let micros = 0;
   let delivered = 0;

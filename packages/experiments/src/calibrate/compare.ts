@@ -85,8 +85,9 @@ const TRIALS = 7;
 const FIRST_OVERHEAD = 1.3;
 
 /**
- * How much more processor time real clusters take than their pieces do, each measured alone: collection of garbage, cold caches and
- * code, switching between processes. One number for all of them: with it, the model is too fast for half of them and too slow for the others.
+ * How much more processor time real clusters take than their pieces do, each measured alone: collection of
+ * garbage, cold caches and code, switching between processes. One number for all of them: with it, the model
+ * is too fast for half of them and too slow for the others.
  */
 export function overheadOf(profile: CostProfile, measured: readonly Measured[]): number {
   let factor = FIRST_OVERHEAD;
@@ -101,8 +102,9 @@ export function overheadOf(profile: CostProfile, measured: readonly Measured[]):
 }
 
 /**
- * The overhead at low load, where V8 has not compiled the code and caches are cold. One number for all clusters: with it, the model's
- * processor time is too high for half of the clusters and too low for the others. No latency enters this number.
+ * The overhead at low load, where V8 has not compiled the code and caches are cold. One number for all
+ * clusters: with it, the model's processor time is too high for half of the clusters and too low for the
+ * others. No latency enters this number.
  */
 export function coldOverheadOf(profile: CostProfile, compared: readonly Comparison[]): number {
   const ratios = compared.flatMap(({ errors }) => (errors.cpu === null ? [] : [1 / (1 + errors.cpu)]));

@@ -7,7 +7,10 @@ export interface Configuration {
   readonly bundle: number;
   /** The network that delays the links; none if absent. */
   readonly wan?: string;
-  /** Seconds of a higher load before the warm-up: at low load V8 takes many minutes to compile what a replica runs. */
+  /**
+   * Seconds of a higher load before the warm-up: at low load V8 takes many minutes to compile what a replica
+   * runs.
+   */
   readonly compiling?: number;
   /** Seconds of load before the measurement of the real cluster, and of the measurement. */
   readonly warmUp: number;
@@ -15,7 +18,10 @@ export interface Configuration {
 }
 
 export const PAYLOAD_BYTES = 512;
-/** The keys that the load writes. The model's price of a command includes the checkpoints of a state of this size. */
+/**
+ * The keys that the load writes. The model's price of a command includes the checkpoints of a state of this
+ * size.
+ */
 export const KEYS = 10;
 
 /** Every replica compiles for itself, and with more replicas each runs fewer slots a second. */

@@ -2,8 +2,9 @@
 const SPAN = 300_000;
 
 /**
- * Micros of the processor that one of `count` things takes, all threads together; not of the clock, so that others who use the
- * machine disturb less. `run` does them all; it is called often enough for the result to mean something.
+ * Micros of the processor that one of `count` things takes, all threads together; not of the clock, so that
+ * others who use the machine disturb less. `run` does them all; it is called often enough for the result to
+ * mean something.
  */
 export async function cpuMicros(count: number, run: () => unknown): Promise<number> {
   await run();

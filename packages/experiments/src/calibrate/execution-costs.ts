@@ -35,7 +35,10 @@ export function requestsIn(requests: number, timestamp = 1): Request[] {
   });
 }
 
-/** Micros of the processor that a batch of so many requests takes to execute on the state tree, with its part of the checkpoints. */
+/**
+ * Micros of the processor that a batch of so many requests takes to execute on the state tree, with its part
+ * of the checkpoints.
+ */
 export function executionMicros(requests: number): number {
   const parameters = defaultParameters(REPLICAS);
   const state = createExecutionState({

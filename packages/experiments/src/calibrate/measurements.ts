@@ -44,7 +44,9 @@ export function presentOrigin(): Origin {
   };
 }
 
-/** What was measured on real processes, in a file of JSON lines that grows by one line for each measurement. */
+/**
+ * What was measured on real processes, in a file of JSON lines that grows by one line for each measurement.
+ */
 export class Measurements {
   readonly path: string;
   readonly #origin: Origin | null;
@@ -52,7 +54,10 @@ export class Measurements {
   readonly #turns: Turn<unknown>[];
   #isLineOpen: boolean;
 
-  /** Only measurements of this origin count. With null nothing is measured, and for each subject those of the newest origin count. */
+  /**
+   * Only measurements of this origin count. With null nothing is measured, and for each subject those of the
+   * newest origin count.
+   */
   constructor(path: string, origin: Origin | null) {
     this.path = path;
     this.#origin = origin;

@@ -2,7 +2,10 @@ import type { Charge, Cost, CostProfile } from "@destiny/simulator/machine/cost-
 import type { CodeCosts } from "./code-costs.ts";
 import type { CryptoCosts } from "./crypto-costs.ts";
 
-/** What sending and receiving cost on this machine, of one processor: measured by whoever has the real transport at hand. */
+/**
+ * What sending and receiving cost on this machine, of one processor: measured by whoever has the real
+ * transport at hand.
+ */
 export interface TransportCosts {
   /** For one frame, to write it and to read it. */
   readonly sendMicros: number;
@@ -10,7 +13,10 @@ export interface TransportCosts {
   /** The same per byte of a large one. */
   readonly sendNanosPerByte: number;
   readonly receiveNanosPerByte: number;
-  /** What a loop pays for being woken; and, beside the frames, for a read from a connection, for a write to one. */
+  /**
+   * What a loop pays for being woken; and, beside the frames, for a read from a connection, for a write to
+   * one.
+   */
   readonly wakeMicros: number;
   readonly readMicros: number;
   readonly flushMicros: number;
@@ -79,7 +85,10 @@ const MACHINE: Pick<CostProfile, "name" | "processors" | "overhead" | "network" 
   },
 };
 
-/** No kind of message is named: a message pays for what it carries, and for the checks that its protocol lists (`bills.ts`). */
+/**
+ * No kind of message is named: a message pays for what it carries, and for the checks that its protocol lists
+ * (`bills.ts`).
+ */
 function messageCharges({
   transport,
   crypto,

@@ -4,7 +4,10 @@ import { present } from "@destiny/core/kernel/invariant";
 import { openWan, type Wan } from "@destiny/simulator/network/wan";
 import { clientsIn } from "../run/crowd.ts";
 
-/** Where real replicas and clients are in a WAN: in the regions in which the simulator has them. Regions are indices of its table. */
+/**
+ * Where real replicas and clients are in a WAN: in the regions in which the simulator has them. Regions are
+ * indices of its table.
+ */
 export class Placement {
   /** What the user has named: a WAN that comes with the package, `uniform:<ms>`, or a file. */
   readonly name: string;
@@ -43,7 +46,10 @@ export class Placement {
     );
   }
 
-  /** The replica that a real client in this region chooses, if the round trips that it measures are those of the table. */
+  /**
+   * The replica that a real client in this region chooses, if the round trips that it measures are those of
+   * the table.
+   */
   coordinatorOf(region: number, n: number): ReplicaId {
     const trips = Array.from({ length: n }, (_, replica) => {
       const there = this.regionOf(replica);

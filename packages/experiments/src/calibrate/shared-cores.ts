@@ -18,7 +18,10 @@ interface SharedCluster {
   readonly hasListCertificates: boolean;
 }
 
-/** Creates the machines of replicas that share the cores of one computer, at the prices of the profile `modern`. */
+/**
+ * Creates the machines of replicas that share the cores of one computer, at the prices of the profile
+ * `modern`.
+ */
 export function sharedCores(cluster: SharedCluster): (self: ReplicaId, checksOf: ChecksOf) => Machine {
   const { protocol, replicas: n, cores, bytes: requestBytes, hasListCertificates } = cluster;
   const faults = protocol.faults(n);

@@ -86,7 +86,9 @@ function wholeOrDash(value: number | null): number | string {
   return value === null ? "-" : Math.round(value);
 }
 
-/** The page with the table between `<!-- NAME -->` and `<!-- /NAME -->`; null if the page lacks these marks. */
+/**
+ * The page with the table between `<!-- NAME -->` and `<!-- /NAME -->`; null if the page lacks these marks.
+ */
 export function withTable(
   page: string,
   name: string,

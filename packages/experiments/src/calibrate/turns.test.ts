@@ -12,7 +12,10 @@ afterAll(() => rmSync(FOLDER, { recursive: true }));
 
 const ORIGIN: Origin = { commit: "abc", sources: "1", processor: "P", processors: 2, node: "20" };
 
-/** Two clusters in three turns. The runs give these throughputs one after the other, and fail when none is left. */
+/**
+ * Two clusters in three turns. The runs give these throughputs one after the other, and fail when none is
+ * left.
+ */
 function measure(file: string, origin: Origin | null, throughputs: number[]): Promise<RealRow[]> {
   return measureInTurns({
     ...{ configurations: CONFIGURATIONS.slice(0, 2), turns: 3, stage: () => undefined },

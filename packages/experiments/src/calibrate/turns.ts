@@ -27,8 +27,8 @@ export interface RealRow extends Measured {
 export type Row = RealRow & Comparison;
 
 /**
- * Measures what the file lacks. Each turn has one run of every configuration, so that a disturbance of the machine meets at most one run
- * of each. `beforeTurn` may measure something else in the same way.
+ * Measures what the file lacks. Each turn has one run of every configuration, so that a disturbance of the
+ * machine meets at most one run of each. `beforeTurn` may measure something else in the same way.
  */
 export async function measureInTurns(
   plan: TurnPlan,
@@ -74,7 +74,10 @@ export interface ColdRows {
   readonly rows: readonly Row[];
 }
 
-/** Simulates the clusters again, with the overhead that their processor times show. `rows` were simulated with `profile`. */
+/**
+ * Simulates the clusters again, with the overhead that their processor times show. `rows` were simulated with
+ * `profile`.
+ */
 export function compareCold(profile: CostProfile, rows: readonly Row[]): ColdRows {
   const overhead = Number(coldOverheadOf(profile, rows).toPrecision(2));
   const cold = { ...profile, overhead: { ...profile.overhead, factor: overhead } };

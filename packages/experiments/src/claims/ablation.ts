@@ -6,7 +6,10 @@ import { type Evidence, MissingEvidence, type RunName } from "./evidence.ts";
 /** The folder of the records of ablations, beside those of the figures. */
 export const ABLATIONS = "ablations";
 
-/** An experiment that tests why a claim fails: runs of the figures are repeated with one cause switched, at the same load, and the claim is measured again. */
+/**
+ * An experiment that tests why a claim fails: runs of the figures are repeated with one cause switched, at
+ * the same load, and the claim is measured again.
+ */
 export interface Ablation {
   /** What is changed, for people. */
   readonly change: string;
@@ -20,7 +23,10 @@ interface ChangedRun extends RunName {
   readonly set?: Partial<Scenario>;
 }
 
-/** The evidence with the changed runs in place of the figures' own. Throws {@link MissingEvidence} if one was not made. */
+/**
+ * The evidence with the changed runs in place of the figures' own. Throws {@link MissingEvidence} if one was
+ * not made.
+ */
 export function ablated(evidence: Evidence, { runs }: Ablation): Evidence {
   return evidence.replacing(runs.map((run) => [run, scenarioOf(run, evidence)]));
 }

@@ -40,7 +40,10 @@ export type Records = Readonly<
 const USUAL_BATCH = 200;
 const USUAL_PAYLOAD_BYTES = 512;
 
-/** The records of all experiments, as claims ask for them. Everything throws {@link MissingEvidence} for what it does not have. */
+/**
+ * The records of all experiments, as claims ask for them. Everything throws {@link MissingEvidence} for what
+ * it does not have.
+ */
 export class Evidence {
   readonly #records: Records;
   readonly #lines: Readonly<Record<LineName["figure"], readonly Line[]>>;

@@ -18,7 +18,10 @@ export interface Findings {
   readonly claims: readonly ClaimResult[];
 }
 
-/** Opens the records of every figure; a figure that has none has none. Throws `ConfigurationError` if a file is no such file. */
+/**
+ * Opens the records of every figure; a figure that has none has none. Throws `ConfigurationError` if a file
+ * is no such file.
+ */
 export function recordsIn(folder: string): Records {
   return Object.fromEntries(
     [...SHOWN, ABLATIONS, SHIPPED_TIMERS].map((name) => [name, readRecords(join(folder, name))]),

@@ -46,7 +46,10 @@ export function variantName(scale: Factors | undefined): string {
   return variants.find((each) => isDeepStrictEqual(each.scale, scale))?.name ?? "an earlier variant";
 }
 
-/** Every headline against the records. What the runs `headlines` lack on the profile itself is taken from the figures. */
+/**
+ * Every headline against the records. What the runs `headlines` lack on the profile itself is taken from the
+ * figures.
+ */
 export function judgeHeadlines(records: Records): HeadlineResult[] {
   const machines = machinesIn(records);
   return headlines().map((headline) => judge(headline, machines));

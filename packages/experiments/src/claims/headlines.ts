@@ -186,7 +186,10 @@ function best({ lines }: HeadlineRuns, protocols: readonly string[], replicas: n
   return { line, among: run.map(({ protocol }) => protocol) };
 }
 
-/** Protocols with one primary are far slower at these sizes, and a ratio against them alone would flatter DQBFT. */
+/**
+ * Protocols with one primary are far slower at these sizes, and a ratio against them alone would flatter
+ * DQBFT.
+ */
 function priorArt(runs: HeadlineRuns, replicas: number): Best {
   return best(runs, PRIOR_MULTI, replicas);
 }

@@ -31,7 +31,10 @@ export function latencyAgainst(one: LineName, other: LineName): Quantity {
   };
 }
 
-/** Throws {@link MissingEvidence} if the loads of a sweep do not reach down to the throughput at which the two are compared. */
+/**
+ * Throws {@link MissingEvidence} if the loads of a sweep do not reach down to the throughput at which the two
+ * are compared.
+ */
 export function latencyRatioOf(one: Line, other: Line): number {
   const value = latencyRatio(one, other);
   if (value === undefined) throw new MissingEvidence([`lower loads at N = ${one.replicas}`]);
@@ -62,7 +65,10 @@ export function reaction(protocol: string, replicas: number, of: (reaction: Reac
   return (evidence) => of(evidence.reaction(protocol, replicas));
 }
 
-/** One of several that are compared. If it was not run, the others are compared without it, and the claim's result names it. */
+/**
+ * One of several that are compared. If it was not run, the others are compared without it, and the claim's
+ * result names it.
+ */
 export function ifRun(quantity: Quantity): Quantity {
   return (evidence) => {
     const value = attempt(quantity, evidence);

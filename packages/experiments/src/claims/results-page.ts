@@ -114,7 +114,10 @@ export function summaryOf(results: readonly HeadlineResult[]): string {
   return `${first} It ${others.filter(Boolean).join("; it ")}.`;
 }
 
-/** A statement with the simulated ratio, because a result can meet its bound and still be short of the paper's number. */
+/**
+ * A statement with the simulated ratio, because a result can meet its bound and still be short of the paper's
+ * number.
+ */
 function clauseOf({ statement, ratio, sizes, range }: HeadlineResult): string {
   const values = [...sizes.flatMap(({ value }) => value ?? []), ...(range ?? [])];
   const [low, high] = [Math.min(...values).toFixed(2), Math.max(...values).toFixed(2)];

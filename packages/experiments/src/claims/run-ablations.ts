@@ -12,7 +12,10 @@ import { recordsIn } from "./from-folder.ts";
 import { ablationsReport } from "./page.ts";
 import { judgeClaims } from "./verdict.ts";
 
-/** Runs the ablations of the figures that are recorded beside `folder`, and writes their records and table into it. */
+/**
+ * Runs the ablations of the figures that are recorded beside `folder`, and writes their records and table
+ * into it.
+ */
 export async function runAblations(options: Omit<FigureOptions, "figure">): Promise<FigureResult> {
   const { folder, version, anyVersion, drawOnly, run, jobs, signal, observe, selection } = options;
   const store = new RecordStore({ experiment: ABLATIONS, folder, version, anyVersion });

@@ -10,7 +10,10 @@ import { judgeHeadlines, recordedRatios } from "./headline-verdict.ts";
 import { shippedReport } from "./results-page.ts";
 import { SHIPPED_TIMERS, shippedCourse } from "./shipped-timers.ts";
 
-/** Computes the headline ratios that are recorded beside `folder` again with the timers of a new cluster, the cheapest first. */
+/**
+ * Computes the headline ratios that are recorded beside `folder` again with the timers of a new cluster, the
+ * cheapest first.
+ */
 export async function runShippedTimers(options: Omit<FigureOptions, "figure">): Promise<FigureResult> {
   const { folder, drawOnly, observe, selection } = options;
   if (selection?.protocols !== undefined)

@@ -14,10 +14,15 @@ import type { Reading } from "./headlines.ts";
 /** The folder of the runs that are repeated with the timers of a new cluster, beside those of the figures. */
 export const SHIPPED_TIMERS = "shipped-timers";
 
-/** A load is not repeated if another repeated load has already given this share of its recorded throughput. */
+/**
+ * A load is not repeated if another repeated load has already given this share of its recorded throughput.
+ */
 const ENOUGH_SHARE = 0.95;
 
-/** Repeats the runs on which a ratio rests, with the timers of a new cluster. The weight is the recorded time of a run. */
+/**
+ * Repeats the runs on which a ratio rests, with the timers of a new cluster. The weight is the recorded time
+ * of a run.
+ */
 export function shippedCourse(label: string, reading: Reading): Course {
   const { lines, runs = [] } = reading;
   const first = [...runs, ...lines.map(({ peak }) => peak.outcome)];
@@ -42,7 +47,10 @@ function* repeatReading({ lines, runs = [], comparesLatency }: Reading): Plan {
   for (const line of lines) yield* repeatAround(line, COMPARED_SHARE * Math.min(...peaks));
 }
 
-/** Shorter timers may move a peak to another load, so the next best loads are tried if the recorded peak is not reached. */
+/**
+ * Shorter timers may move a peak to another load, so the next best loads are tried if the recorded peak is
+ * not reached.
+ */
 function* repeatPeak({ points }: Line): Plan<number> {
   let peak = 0;
   for (const point of points.filter(({ settled }) => settled).sort((a, b) => b.throughput - a.throughput)) {

@@ -111,7 +111,10 @@ export function sizesOf(specification: Specification): readonly number[] {
   }
 }
 
-/** The same on another network. Where load rises in some regions only, it does in all but the last. Throws `ConfigurationError`. */
+/**
+ * The same on another network. Where load rises in some regions only, it does in all but the last. Throws
+ * `ConfigurationError`.
+ */
 export function onNetwork(specification: Specification, wan: string): Specification {
   const { regions } = openWan(wan);
   if (specification.kind !== "timeline") return { ...specification, wan };

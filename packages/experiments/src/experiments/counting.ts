@@ -6,8 +6,9 @@ import { paperScenario } from "./scenarios.ts";
 import type { CountSpecification } from "./specification.ts";
 
 /**
- * For each protocol that exists and each size one run with one request at a time, in which nothing takes time but the way; two
- * where there are two ways to order, the optimistic and the pessimistic one (DQBFT section 3.2.1).
+ * For each protocol that exists and each size one run with one request at a time, in which nothing takes time
+ * but the way; two where there are two ways to order, the optimistic and the pessimistic one (DQBFT section
+ * 3.2.1).
  */
 export function countCourses(specification: CountSpecification): Course[] {
   return specification.protocols.filter(exists).flatMap((protocol) => {

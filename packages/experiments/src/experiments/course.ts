@@ -14,8 +14,8 @@ export interface Course {
   /** About how many runs it takes. */
   readonly expectedRuns: number;
   /**
-   * What is to be run, given what was: none once it is complete. The same answer for the same outcomes, so a course can be
-   * broken off and gone on with.
+   * What is to be run, given what was: none once it is complete. The same answer for the same outcomes, so a
+   * course can be broken off and gone on with.
    */
   next(outcomeOf: Lookup): readonly Scenario[];
 }

@@ -48,8 +48,9 @@ export class SafetyViolation extends Error {
 }
 
 /**
- * Runs what the courses want and nobody has run before, the costliest course first. Rejects with the signal's reason when it
- * aborts, with {@link SafetyViolation}, or with whatever a run rejects with; what was finished before is kept.
+ * Runs what the courses want and nobody has run before, the costliest course first. Rejects with the signal's
+ * reason when it aborts, with {@link SafetyViolation}, or with whatever a run rejects with; what was finished
+ * before is kept.
  */
 export async function execute({ courses, ...execution }: Execution): Promise<void> {
   const { outcomes, run, jobs, signal, observer, isTimeUp } = execution;

@@ -9,8 +9,9 @@ const MACHINE_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number
 export const MEMORY_BYTES: number = 0.8 * MACHINE_BYTES;
 
 /**
- * The heap limit of a process that runs scenarios. V8 collects when half the room between the live objects and this limit is used, so a
- * limit just above the 5 GB that RCC keeps with 301 replicas would spend most of the time on collections.
+ * The heap limit of a process that runs scenarios. V8 collects when half the room between the live objects
+ * and this limit is used, so a limit just above the 5 GB that RCC keeps with 301 replicas would spend most of
+ * the time on collections.
  */
 export const HEAP_MEBIBYTES_MAX: number = Math.round(
   Math.min(16_000, Math.max(8_000, (0.7 * MACHINE_BYTES) / MEBIBYTE)),

@@ -16,7 +16,10 @@ const ROOMY = 0.85;
 const PROPORTIONAL = 0.75;
 /** A curve flattens where throughput grows with less than this power of the load. */
 const FLATTENING = 0.5;
-/** Shares of the peak between two neighbouring points: at most, and at most where latency rises by more than `STEEP`. */
+/**
+ * Shares of the peak between two neighbouring points: at most, and at most where latency rises by more than
+ * `STEEP`.
+ */
 const GAP = { flat: 0.45, steep: 0.25 } as const;
 const STEEP = 1.3;
 /** A rough search tries no higher load once latency is so many times that of the lowest load. */
@@ -24,7 +27,10 @@ const ROUGH_LATENCY_FACTOR = 3;
 /** Higher loads are given up after so many that have not settled. */
 const UNSETTLED_MAX = 2;
 
-/** A higher load while the peak is not shown, then loads in the gaps of the curve. Undefined when the search has ended. */
+/**
+ * A higher load while the peak is not shown, then loads in the gaps of the curve. Undefined when the search
+ * has ended.
+ */
 export function nextTrial(points: readonly LoadPoint[], regions: number, isRough = false): Trial | undefined {
   const settled = byLoad(points.filter((point) => point.settled));
   const [lowest, below, top] = [settled[0], settled.at(-2), settled.at(-1)];
@@ -48,7 +54,10 @@ export function wholeClients(load: number, regions: number): number {
   return load >= 1 ? Math.round(load) : Math.max(1, Math.round(load * regions)) / regions;
 }
 
-/** Long steps while throughput grows with the load and resources have room. The latency follows from Little's law. */
+/**
+ * Long steps while throughput grows with the load and resources have room. The latency follows from Little's
+ * law.
+ */
 function higher(top: LoadPoint, below: LoadPoint | undefined, failed: LoadPoint | undefined): Trial {
   const growth = below ? Math.min(1, Math.max(0, exponentOf("throughput", below, top))) : 1;
   const step = Math.max(leastStep(top, growth), Math.min(STEP.most ** (growth * growth), roomOf(top, below)));
@@ -57,8 +66,8 @@ function higher(top: LoadPoint, below: LoadPoint | undefined, failed: LoadPoint 
 }
 
 /**
- * The latency above which no higher load is tried, because requests would queue for longer than the suspicion delay. A protocol that is
- * that slow at the lowest load has no limit.
+ * The latency above which no higher load is tried, because requests would queue for longer than the suspicion
+ * delay. A protocol that is that slow at the lowest load has no limit.
  */
 function latencyLimitOf(lowest: LoadPoint, isRough: boolean): number {
   if (isRough) return ROUGH_LATENCY_FACTOR * lowest.latencyMs;
@@ -66,7 +75,10 @@ function latencyLimitOf(lowest: LoadPoint, isRough: boolean): number {
   return lowest.latencyMs > LATENCY_MS_MAX ? Number.POSITIVE_INFINITY : limit;
 }
 
-/** Where a long step has ended near the time-outs, a load just below the top can show the plateau as well as a higher load. */
+/**
+ * Where a long step has ended near the time-outs, a load just below the top can show the plateau as well as a
+ * higher load.
+ */
 function belowTimeOuts(top: LoadPoint, below: LoadPoint): Trial | undefined {
   const load = Math.floor(top.load / STEP.least);
   const hasNearedTimeOuts = below.latencyMs <= LATENCY_MS_MAX && top.latencyMs > LATENCY_MS_MAX;
@@ -81,8 +93,8 @@ function leastStep(top: LoadPoint, growth: number): number {
 }
 
 /**
- * The factor of load for which the busiest resource has room. A busy share that does not follow the load tells nothing: protocols that
- * vote on empty batches are busy far below their peaks.
+ * The factor of load for which the busiest resource has room. A busy share that does not follow the load
+ * tells nothing: protocols that vote on empty batches are busy far below their peaks.
  */
 function roomOf(top: LoadPoint, below: LoadPoint | undefined): number {
   const busy = top.busy ?? 0;
@@ -95,7 +107,10 @@ function exponentOf(quantity: "throughput" | "busy", below: LoadPoint, top: Load
   return Math.log((top[quantity] ?? 0) / (below[quantity] ?? 0)) / Math.log(top.load / below.load);
 }
 
-/** Loads beside a peak whose higher neighbour is far and worse, and between points whose throughputs are far apart. */
+/**
+ * Loads beside a peak whose higher neighbour is far and worse, and between points whose throughputs are far
+ * apart.
+ */
 function inGaps(settled: readonly LoadPoint[]): Trial[] {
   const peak = peakOf(settled);
   return settled.flatMap((above, index): Trial[] => {

@@ -20,8 +20,8 @@ export type RunScenario = (scenario: Scenario, onProgress: (share: number) => vo
 /** A process whose memory has grown beyond this size is not used again. */
 const KEPT_BYTES_MAX = 2 * 1_073_741_824;
 /**
- * A run with more replicas gets a process that has run only its protocol. V8 compiles slower code once it has seen several protocols,
- * which costs a long run more than the few seconds of a new process.
+ * A run with more replicas gets a process that has run only its protocol. V8 compiles slower code once it has
+ * seen several protocols, which costs a long run more than the few seconds of a new process.
  */
 const SHARED_REPLICAS_MAX = 32;
 

@@ -24,7 +24,10 @@ function shown(
   return { name, label, family, colour, symbol };
 }
 
-/** The paper's protocols, in the order of its section 5.1. Those that the catalogue lacks are passed over until it has them. */
+/**
+ * The paper's protocols, in the order of its section 5.1. Those that the catalogue lacks are passed over
+ * until it has them.
+ */
 export const PAPER_PROTOCOLS: readonly ShownProtocol[] = [
   shown("single-pbft", "PBFT", "single-primary", ["#1f77b4", "circle"]),
   shown("single-hybster", "Hybster", "single-primary", ["#8c564b", "square"]),

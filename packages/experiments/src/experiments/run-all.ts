@@ -22,7 +22,10 @@ export interface Remainder {
   readonly processorSeconds: number | null;
 }
 
-/** Runs what all figures lack, then the ablations. Throws ConfigurationError if it would mix behaviours of the code. */
+/**
+ * Runs what all figures lack, then the ablations. Throws ConfigurationError if it would mix behaviours of the
+ * code.
+ */
 export async function runAll(options: AllOptions): Promise<Remainder> {
   if (!options.anyVersion && !options.drawOnly) checkVersions(options);
   const of = (name: string) => ({

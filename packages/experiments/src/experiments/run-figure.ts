@@ -62,8 +62,8 @@ export function specificationOf(
 }
 
 /**
- * Runs what a figure lacks, and writes its records, page and drawings into its folder. Rejects as {@link execute} does; records
- * made until then stay, and are not made again.
+ * Runs what a figure lacks, and writes its records, page and drawings into its folder. Rejects as
+ * {@link execute} does; records made until then stay, and are not made again.
  */
 export async function runFigure(options: FigureOptions): Promise<FigureResult> {
   const { figure, quick, folder } = options;
@@ -104,7 +104,10 @@ async function runSpecification(specification: Specification, options: FigureOpt
   return { report, records: records.length, complete };
 }
 
-/** Copies the runs that a course still lacks and that other figures have recorded. Copying starts no run, so no time limit applies. */
+/**
+ * Copies the runs that a course still lacks and that other figures have recorded. Copying starts no run, so
+ * no time limit applies.
+ */
 function copyRecorded(course: Course, beside: Lookup, store: RecordStore): void {
   for (;;) {
     const [outcome] = course.next(store.lookup).flatMap((scenario) => beside(scenario) ?? []);

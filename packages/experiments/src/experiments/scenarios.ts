@@ -22,7 +22,9 @@ export interface Choice {
   readonly events?: readonly ScenarioEvent[];
 }
 
-/** A run as the paper makes them: closed loop, a client's request is a batch, nothing left out of the model. */
+/**
+ * A run as the paper makes them: closed loop, a client's request is a batch, nothing left out of the model.
+ */
 export function paperScenario({ wan, profile, scale }: Surroundings, choice: Choice): Scenario {
   const { protocol, replicas, seed, batch, payloadBytes, load, warmUp, duration, events = [] } = choice;
   return {
@@ -48,8 +50,8 @@ export function paperScenario({ wan, profile, scale }: Surroundings, choice: Cho
 const BLOCK = 10;
 
 /**
- * The replicas that stop when f are to: every second or third block of ten, from the last. Every region loses its share, no replica is the
- * substitute for all of them, and the first primary is not among them.
+ * The replicas that stop when f are to: every second or third block of ten, from the last. Every region loses
+ * its share, no replica is the substitute for all of them, and the first primary is not among them.
  */
 export function crashedReplicas(protocol: string, replicas: number): number[] {
   const { f } = present(findSimulated(protocol), `a protocol called ${protocol}`).faults(replicas);
@@ -79,8 +81,9 @@ export function loadPointOf(outcome: RunResult): LoadPoint {
 }
 
 /**
- * Commands per second that clients can be given for long, if each waits for its answer before it asks again: those under way, divided
- * by the mean latency (Little's law). A short run that ends with a wave of answers shows more than that.
+ * Commands per second that clients can be given for long, if each waits for its answer before it asks again:
+ * those under way, divided by the mean latency (Little's law). A short run that ends with a wave of answers
+ * shows more than that.
  */
 function sustained({ scenario, regions, latencyMs }: RunResult): number {
   const underWay = loadOf(scenario) * Object.keys(regions).length * scenario.bundle;

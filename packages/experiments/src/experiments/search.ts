@@ -22,12 +22,17 @@ const LOADS_MAX = 14;
 const RUNS_OF_LOAD_MAX = 5;
 /** The measured span is doubled until it is so many times the first. */
 const STRETCH_MAX = 4;
-/** A run is steady if its throughput is within this share of what Little's law gives, or of a shorter run's throughput. */
+/**
+ * A run is steady if its throughput is within this share of what Little's law gives, or of a shorter run's
+ * throughput.
+ */
 const AGREEMENT = { full: 0.1, rough: 0.25 } as const;
 /** Lengths are multiples of this. */
 const GRAIN_MS = 20;
 const MILLI = SECOND / 1_000;
-/** Latency at the lowest load, for each replica, in clusters that are large enough to have timer exceptions. */
+/**
+ * Latency at the lowest load, for each replica, in clusters that are large enough to have timer exceptions.
+ */
 const FIRST_LATENCY_MS_PER_REPLICA: Readonly<Record<string, number>> = { rcc: 5, "chained-hotstuff": 150 };
 
 /** Finds the peak of one protocol in one setting, and the curve below the peak. */
@@ -83,7 +88,10 @@ function agree({ rough }: Searching, one: number, other: number): boolean {
   return Math.abs(one / other - 1) <= (rough ? AGREEMENT.rough : AGREEMENT.full);
 }
 
-/** The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in waves of that period. */
+/**
+ * The warm-up lasts two expected latencies. A whole number of them is measured, since answers may come in
+ * waves of that period.
+ */
 function scenarioOf(searching: Searching, subject: Subject, trial: Trial, stretch: number): Scenario {
   const { loadFrom: common = 0, ...choice } = subject;
   // The scenario names the exceptions, so that its record shows them.

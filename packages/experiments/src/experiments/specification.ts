@@ -20,7 +20,10 @@ export interface Surroundings {
 export interface Searching extends Surroundings {
   /** The shortest span that a run of the search measures. */
   readonly measuredMin: Micros;
-  /** Whether the search ends once latency has tripled, and repeats fewer runs. Its peaks are often lower bounds. */
+  /**
+   * Whether the search ends once latency has tripled, and repeats fewer runs. Its peaks are often lower
+   * bounds.
+   */
   readonly rough?: boolean;
 }
 
@@ -49,7 +52,10 @@ export interface SweepSpecification extends Searching {
   readonly repeats: { readonly replicasMax: number; readonly seeds: readonly number[] };
   /** See `Scenario.loadFrom`. */
   readonly loadFrom?: Micros;
-  /** Replicas stopped from the start: none, or as many as the protocol tolerates, spread evenly over the regions. */
+  /**
+   * Replicas stopped from the start: none, or as many as the protocol tolerates, spread evenly over the
+   * regions.
+   */
   readonly crashed: "none" | "f";
 }
 
@@ -88,7 +94,9 @@ export interface KillSeries {
 /** One of the sizes of Figure 10. */
 export interface TimelineCluster {
   readonly replicas: number;
-  /** Who is killed, unless there is one primary: then that one is, since nothing else calls for a view change. */
+  /**
+   * Who is killed, unless there is one primary: then that one is, since nothing else calls for a view change.
+   */
   readonly victim: number;
 }
 

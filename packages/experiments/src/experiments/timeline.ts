@@ -7,13 +7,19 @@ import { paperScenario } from "./scenarios.ts";
 import { loadForShare, TYPICAL_SEARCH } from "./search.ts";
 import { SECOND, type TimelineCluster, type TimelineSpecification } from "./specification.ts";
 
-/** How long nobody is suspected of being slow, and how long a view change may take. Not compressed: round trips are not either. */
+/**
+ * How long nobody is suspected of being slow, and how long a view change may take. Not compressed: round
+ * trips are not either.
+ */
 const TIME_OUTS = { suspicionDelay: 2 * SECOND, viewChangeDelay: 2 * SECOND } as const;
 
 /** The replica that presides over a protocol with one primary when a run begins. */
 const FIRST_PRIMARY = 0;
 
-/** One run for each protocol that exists, and each size; then those in which a replica is killed at one of many moments. */
+/**
+ * One run for each protocol that exists, and each size; then those in which a replica is killed at one of
+ * many moments.
+ */
 export function timelineCourses(specification: TimelineSpecification): Course[] {
   const protocols = specification.protocols.filter(exists);
   const runs = protocols.flatMap((protocol) =>

@@ -35,7 +35,9 @@ export type Series = Pick<ShownProtocol, "label" | "colour" | "symbol"> & {
   readonly filled?: boolean;
 };
 
-/** The words around the panels. They are part of the picture, because pictures are copied without their pages. */
+/**
+ * The words around the panels. They are part of the picture, because pictures are copied without their pages.
+ */
 export interface Words {
   /** Above the panels: where the numbers come from. */
   readonly stamp: string;
@@ -43,7 +45,10 @@ export interface Words {
   readonly notes?: readonly string[];
 }
 
-/** A figure as a file of its own: panels side by side, the legend below. Nothing in it depends on when it was drawn. */
+/**
+ * A figure as a file of its own: panels side by side, the legend below. Nothing in it depends on when it was
+ * drawn.
+ */
 export function drawing(panels: readonly Panel[], legend: readonly Series[], words: Words): string {
   const panelWidth = PANEL_WIDTH * (panels.length === 1 ? 2 : 1);
   const columns = panels.length === 4 ? 2 : Math.min(panels.length, COLUMNS_MAX);

@@ -8,13 +8,19 @@ import { type Axis, axisOf, byProtocol, legendOf, seriesOf } from "./sweep-figur
 
 const KILO = 1_000;
 
-/** Commands per second at which all protocols are compared. One primary reaches the first, and the second in small clusters. */
+/**
+ * Commands per second at which all protocols are compared. One primary reaches the first, and the second in
+ * small clusters.
+ */
 export const LEVELS: readonly number[] = [10_000, 50_000, 150_000];
 
 const NOTE =
   "A protocol has no point where it does not reach the throughput, or where no load was low enough.";
 
-/** Latency against what the figure varies, a panel for each throughput. No drawing if no sweep shows any of them. */
+/**
+ * Latency against what the figure varies, a panel for each throughput. No drawing if no sweep shows any of
+ * them.
+ */
 export function equalThroughputDrawings(lines: readonly Line[], axis: Axis, stamp: string): Drawing[] {
   const ordered = [...lines].sort((a, b) => a[axis.of] - b[axis.of]);
   const rows = LEVELS.flatMap((level) =>

@@ -28,7 +28,10 @@ const BY_SIZE = { of: "replicas", label: "number of replicas" } as const;
 
 type Body = (outcomes: readonly RunResult[], stamp: string) => Omit<Report, "notes">;
 
-/** A figure's tables and drawings follow from its records alone, so records of an earlier specification are drawn too. */
+/**
+ * A figure's tables and drawings follow from its records alone, so records of an earlier specification are
+ * drawn too.
+ */
 const BODIES: Readonly<Record<FigureName | "slow" | "headlines", Body>> = {
   fig2: (outcomes) => countReport(outcomes.map(countOf)),
   fig3: theoryReport,

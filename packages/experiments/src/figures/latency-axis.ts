@@ -2,15 +2,23 @@ import { shownAs } from "../experiments/protocols.ts";
 import type { Panel } from "./canvas.ts";
 import { significant } from "./report.ts";
 
-/** A protocol whose usual latency is this many times that of the usual protocol would squeeze all other lines together. */
+/**
+ * A protocol whose usual latency is this many times that of the usual protocol would squeeze all other lines
+ * together.
+ */
 const OUTLIER = 5;
-/** A protocol stays on the axis if its lowest latency is at most this many times that of the usual protocol. */
+/**
+ * A protocol stays on the axis if its lowest latency is at most this many times that of the usual protocol.
+ */
 const COMPARABLE = 2;
 const MILLIS_PER_SECOND = 1_000;
 /** Room above and below the points, as a ratio. */
 const MARGIN = 1.12;
 
-/** Logarithmic for values well above 1. Plot's own "log" drops the labels of some of the ticks that it is given. */
+/**
+ * Logarithmic for values well above 1. Plot's own "log" drops the labels of some of the ticks that it is
+ * given.
+ */
 export const LOG = "symlog";
 
 /** An axis for latencies, and what is drawn on it. */

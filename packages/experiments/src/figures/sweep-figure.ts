@@ -87,7 +87,10 @@ export function loadsDrawing(lines: readonly Line[], axis: Axis, stamp: string):
   return { file: "loads.svg", caption, svg: drawing(panels, legendOf(shown), words) };
 }
 
-/** A run that has not settled shows how it began, so only the tables have it. A line without a settled run keeps its best. */
+/**
+ * A run that has not settled shows how it began, so only the tables have it. A line without a settled run
+ * keeps its best.
+ */
 function drawn({ points, peak }: Line): Point[] {
   return points.filter((point) => point.settled || point === peak);
 }
@@ -146,7 +149,10 @@ export function byProtocol<L extends { readonly protocol: string }>(
     .filter(([, own]) => own.length > 0);
 }
 
-/** A protocol and its DQBFT composition share colour and symbol. The first is dashed, the second has filled symbols. */
+/**
+ * A protocol and its DQBFT composition share colour and symbol. The first is dashed, the second has filled
+ * symbols.
+ */
 export function seriesOf({ label, colour, symbol, family }: ShownProtocol): Series {
   return {
     label,

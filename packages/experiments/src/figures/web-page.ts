@@ -34,7 +34,10 @@ const STYLE = `
   .undecided td:last-child { color: #8a5300; }
 `;
 
-/** Writes `index.html` beside the folders of the figures: the headline results, all figures that there are, and the claims. Returns its path. */
+/**
+ * Writes `index.html` beside the folders of the figures: the headline results, all figures that there are,
+ * and the claims. Returns its path.
+ */
 export function writeWebPage(folder: string, findings: Findings = findingsFrom(folder)): string {
   const figures = SHOWN.filter((name) => existsSync(join(folder, name, "README.md"))).map((name) => {
     const text = readFileSync(join(folder, name, "README.md"), "utf8");

@@ -6,7 +6,10 @@ import { priceList } from "@destiny/simulator/machine/tariff";
 
 const ONE_REQUEST = { bytes: 0, requests: 1, commands: 0, shares: 0, receivers: 0 };
 
-/** The work of clients that share one computer with the cluster. All clients run in one thread, as those of `destiny bench` do. */
+/**
+ * The work of clients that share one computer with the cluster. All clients run in one thread, as those of
+ * `destiny bench` do.
+ */
 export class ClientProcessor {
   /** Micros. */
   readonly #signing: number;

@@ -57,8 +57,9 @@ const LOOKS = 5;
 const BUSY_PAUSE: Micros = 20_000;
 
 /**
- * A client of the evaluation: many requests under way at once, no signatures, and one timer for all of them that runs only
- * while something may be late. It believes one proof or enough replies, as the protocol answers.
+ * A client of the evaluation: many requests under way at once, no signatures, and one timer for all of them
+ * that runs only while something may be late. It believes one proof or enough replies, as the protocol
+ * answers.
  */
 export class LoadClient implements Party {
   readonly key: Digest;
@@ -195,7 +196,10 @@ export class LoadClient implements Party {
     this.#options.listener.failed(this);
   }
 
-  /** A replica has no room yet: others have answered the request before this one, and it has not executed that. */
+  /**
+   * A replica has no room yet: others have answered the request before this one, and it has not executed
+   * that.
+   */
   #onBusy(from: ReplicaId, request: Request): void {
     if (from !== this.#target) return;
     this.#options.world.engine.after(BUSY_PAUSE, () => {

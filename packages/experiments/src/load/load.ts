@@ -87,6 +87,9 @@ export class RegionLoad {
 export interface LoadContext {
   readonly engine: Engine;
   readonly random: Random;
-  /** Clients' first requests are spread over this time: where all ask at once they are answered at once, and stay in step. */
+  /**
+   * Clients' first requests are spread over this time: where all ask at once they are answered at once, and
+   * stay in step.
+   */
   readonly spread: Micros;
 }

@@ -14,8 +14,8 @@ export function operation(number: number): Uint8Array {
 }
 
 /**
- * A service that does nothing but count what it is told and chain it: replicas that executed other commands, or the same in
- * another order, have other states. One operation stands for a bundle of commands.
+ * A service that does nothing but count what it is told and chain it: replicas that executed other commands,
+ * or the same in another order, have other states. One operation stands for a bundle of commands.
  */
 export class NullService implements Service {
   readonly state: PagedState;

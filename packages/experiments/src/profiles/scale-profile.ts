@@ -2,10 +2,15 @@ import { MESSAGES } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 
-/** Factors by the path of a part of a profile, such as `combine`, or of a kind of message, such as `receive.Commit.before`. */
+/**
+ * Factors by the path of a part of a profile, such as `combine`, or of a kind of message, such as
+ * `receive.Commit.before`.
+ */
 export type Factors = Readonly<Record<string, number>>;
 
-/** The profile with all numbers under each path multiplied. Throws ConfigurationError if it has no such path. */
+/**
+ * The profile with all numbers under each path multiplied. Throws ConfigurationError if it has no such path.
+ */
 export function scaleProfile(profile: CostProfile, factors: Factors): CostProfile {
   let result = profile;
   for (const [path, factor] of Object.entries(factors)) {
@@ -24,7 +29,10 @@ export function scaleProfile(profile: CostProfile, factors: Factors): CostProfil
   return result;
 }
 
-/** The key in `CostProfile.factors` for a path that names a kind of message without an entry in the profile; else null. */
+/**
+ * The key in `CostProfile.factors` for a path that names a kind of message without an entry in the profile;
+ * else null.
+ */
 function kindPath(profile: CostProfile, path: string): string | null {
   const [, group, kind, payer = ""] =
     /^(receive|prepare|send)\.(\w+)(\.(?:loop|before|beside))?$/.exec(path.toLowerCase()) ?? [];

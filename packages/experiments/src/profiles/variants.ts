@@ -18,8 +18,9 @@ interface Corner {
 }
 
 /**
- * The first two move processors against the network. A ratio of two systems that both wait for processors hardly changes with these,
- * so the other four move prices in opposite directions. Every two resources meet in all four combinations of low and high.
+ * The first two move processors against the network. A ratio of two systems that both wait for processors
+ * hardly changes with these, so the other four move prices in opposite directions. Every two resources meet
+ * in all four combinations of low and high.
  */
 const CORNERS: readonly Corner[] = [
   { name: "all-cheap", about: "every price at its lowest", dear: [] },
@@ -38,7 +39,10 @@ const CORNERS: readonly Corner[] = [
   },
 ];
 
-/** The variants over which a result gets its range, without the profile itself. None if the profile states no uncertainty. */
+/**
+ * The variants over which a result gets its range, without the profile itself. None if the profile states no
+ * uncertainty.
+ */
 export function profileVariants({ uncertainty = {} }: CostProfile): ProfileVariant[] {
   const groups = Object.values(uncertainty);
   if (groups.length === 0) return [];

@@ -11,8 +11,9 @@ interface Spent {
 const NOTHING: Spent = { runs: 0, seconds: 0, weight: 0 };
 
 /**
- * Estimates how long an experiment will take. A further run of a course is expected to take as long as the course's earlier runs. A
- * course without runs is estimated by its weight, from the runs of its protocol or else from all runs.
+ * Estimates how long an experiment will take. A further run of a course is expected to take as long as the
+ * course's earlier runs. A course without runs is estimated by its weight, from the runs of its protocol or
+ * else from all runs.
  */
 export class Estimate {
   readonly #courses: readonly Course[];

@@ -14,8 +14,9 @@ const SHORT_HASH = 16;
 const known = new Map<string, string>();
 
 /**
- * Hash of all events and results of two short runs on the paper's machine. Comments and names do not change the digest. A change
- * of the protocol, the model or the profile does, if these runs reach it. The first call for a protocol takes under a second.
+ * Hash of all events and results of two short runs on the paper's machine. Comments and names do not change
+ * the digest. A change of the protocol, the model or the profile does, if these runs reach it. The first call
+ * for a protocol takes under a second.
  */
 export const behaviourOf: Behaviour = (protocol) => {
   const digest = known.get(protocol) ?? digestOf(probesOf(protocol));
@@ -35,7 +36,9 @@ function digestOf(scenarios: readonly Scenario[]): string {
   return hash.digest("hex").slice(0, SHORT_HASH);
 }
 
-/** One run that is large enough for time slices, and one with a slow replica and a crash of the first primary. */
+/**
+ * One run that is large enough for time slices, and one with a slow replica and a crash of the first primary.
+ */
 function probesOf(protocol: string): Scenario[] {
   const common = { protocol, seed: 1, batch: 200, payloadBytes: PAYLOAD_BYTES, warmUp: SECOND / 10 };
   const loaded = paperScenario(PAPER, { ...common, replicas: 19, load: 3, duration: 0.6 * SECOND });
@@ -53,8 +56,9 @@ function probesOf(protocol: string): Scenario[] {
 }
 
 /**
- * The protocols of which some of these records are older than the code: their behaviour has changed since, or the records have no
- * digest. Records of the present `sources` need no probe run. Protocols that cannot be simulated here are passed over.
+ * The protocols of which some of these records are older than the code: their behaviour has changed since, or
+ * the records have no digest. Records of the present `sources` need no probe run. Protocols that cannot be
+ * simulated here are passed over.
  */
 export function outdatedProtocols(
   records: readonly PointRecord[],

@@ -51,8 +51,8 @@ function filesUnder(folder: string): string[] {
 }
 
 /**
- * The last commit that changed these files or folders of the packages, tests aside. All pieces of one experiment thus name one commit,
- * even if records are committed between the pieces.
+ * The last commit that changed these files or folders of the packages, tests aside. All pieces of one
+ * experiment thus name one commit, even if records are committed between the pieces.
  */
 export function lastCommitOf(folders: readonly string[]): string {
   const paths = ["--", ...folders, ":!*.test.ts", ":!*.bench.ts"];

@@ -12,8 +12,9 @@ const RECORDED = fileURLToPath(new URL("../../../../experiments", import.meta.ur
 const DIGESTS_FILE = "own-protocols.txt";
 
 /**
- * Prepares a figure's folder for the users' protocols that this process has loaded. Records that another version of such a file
- * has made are deleted, in the folders of all figures. With `withRecorded`, a new folder starts with the published records.
+ * Prepares a figure's folder for the users' protocols that this process has loaded. Records that another
+ * version of such a file has made are deleted, in the folders of all figures. With `withRecorded`, a new
+ * folder starts with the published records.
  */
 export function prepareOwnFolder(folder: string, withRecorded: boolean): void {
   const all = dirname(folder);

@@ -19,8 +19,8 @@ export class RecordStore implements RunResults {
   readonly #records = new Map<string, PointRecord>();
 
   /**
-   * Records of `version` are reused; those of other sources stay until the same scenario is run again, and are reused only if
-   * `anyVersion`.
+   * Records of `version` are reused; those of other sources stay until the same scenario is run again, and
+   * are reused only if `anyVersion`.
    */
   constructor(options: {
     readonly experiment: string;
@@ -58,7 +58,10 @@ export class RecordStore implements RunResults {
     appendFileSync(this.#file, `${JSON.stringify(record)}\n`);
   }
 
-  /** Those of the given scenarios, whatever code made them, in an order that does not depend on when they were made. */
+  /**
+   * Those of the given scenarios, whatever code made them, in an order that does not depend on when they were
+   * made.
+   */
   recordsOf(scenarios: readonly Scenario[]): PointRecord[] {
     const found = scenarios.flatMap((scenario) => this.#records.get(keyOf(scenario)) ?? []);
     return [...new Set(found)].sort(inOrder);
@@ -92,7 +95,10 @@ export class RecordStore implements RunResults {
   }
 }
 
-/** The records of a folder, oldest first; none if there is no file. A last line that was cut off does not count. */
+/**
+ * The records of a folder, oldest first; none if there is no file. A last line that was cut off does not
+ * count.
+ */
 export function readRecords(folder: string): PointRecord[] {
   const file = join(folder, RECORDS_FILE);
   if (!existsSync(file)) return [];

@@ -3,7 +3,10 @@ import type { Scenario } from "../run/scenario.ts";
 
 /** What code made a record. */
 export interface CodeVersion {
-  /** The last commit that changed the files that a run depends on; "+changes" follows if these files differ from it; "unknown" without Git. */
+  /**
+   * The last commit that changed the files that a run depends on; "+changes" follows if these files differ
+   * from it; "unknown" without Git.
+   */
   readonly commit: string;
   /** Hash of the sources that a run depends on: the same for all commits that do not touch them. */
   readonly sources: string;
@@ -21,7 +24,10 @@ export function isCurrent(record: PointRecord, { sources, behaviour }: RunningVe
   return record.behaviour === behaviour(record.outcome.scenario.protocol);
 }
 
-/** One line of a file of records: a point of an experiment. The outcome has the scenario, with seed and configuration. */
+/**
+ * One line of a file of records: a point of an experiment. The outcome has the scenario, with seed and
+ * configuration.
+ */
 export interface PointRecord extends CodeVersion {
   readonly experiment: string;
   /** Digest of how the protocol behaved in short probe runs, see `behaviour.ts`. Older records have none. */

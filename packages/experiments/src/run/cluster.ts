@@ -190,7 +190,10 @@ export class EvaluationCluster {
   }
 }
 
-/** The replicas whose links will differ from those of their regions: those that lag, and all in a run with a partition. */
+/**
+ * The replicas whose links will differ from those of their regions: those that lag, and all in a run with a
+ * partition.
+ */
 function replicasWithOwnLinks({ events, replicas }: Scenario): Set<ReplicaId> {
   if (events.some(({ type }) => type === "partition")) return new Set(Array(replicas).keys());
   return new Set(events.flatMap((event) => (event.type === "lag" ? event.replicas : [])));

@@ -117,7 +117,10 @@ export function clientsIn(perRegion: number, region: number): number {
   return Math.round(perRegion * (region + 1)) - Math.round(perRegion * region);
 }
 
-/** Everybody that is up at the start; without a primary that orders for the others, and the primary alone where nobody else proposes. */
+/**
+ * Everybody that is up at the start; without a primary that orders for the others, and the primary alone
+ * where nobody else proposes.
+ */
 function candidatesOf({ scenario, cluster, together }: CrowdScene): readonly ReplicaId[] {
   if (!cluster.multiPrimary) return [FIRST_PRIMARY];
   const { replicas, events } = scenario;
@@ -142,8 +145,8 @@ function regionOf(replica: ReplicaId, wan: Wan): number {
 }
 
 /**
- * Whom clients of a region talk to: the replicas of their region that are up, the O-primary left out as the authors' clients do
- * (evaluation.md 1.2); where there is none, those of the nearest region that has some.
+ * Whom clients of a region talk to: the replicas of their region that are up, the O-primary left out as the
+ * authors' clients do (evaluation.md 1.2); where there is none, those of the nearest region that has some.
  */
 function targetsOf(region: number, wan: Wan, candidates: readonly ReplicaId[]): readonly ReplicaId[] {
   const delays = wan.delays[region] ?? [];

@@ -5,7 +5,9 @@ import { COMMON_TIMERS, timerExceptionsOf } from "./timer-exceptions.ts";
 
 const SECOND: Micros = 1_000_000;
 
-/** Requests that one client of an open loop has under way at most; further ones wait, and their wait counts. */
+/**
+ * Requests that one client of an open loop has under way at most; further ones wait, and their wait counts.
+ */
 export const OPEN_IN_FLIGHT = 16;
 
 /** How long a client waits before it asks everybody, in delays of suspicion. */
@@ -15,9 +17,9 @@ export const PATIENCE = 1.5;
 const ORDER_BATCH = { entries: 24, delay: 50_000 } as const;
 
 /**
- * Timers and windows of the evaluation. A replica asks again only after a round trip around the world and a full queue, and suspects
- * another only after several such delays. All protocols have the same values, except for {@link timerExceptionsOf}. `requestBytes` is
- * the size of a request without its payload.
+ * Timers and windows of the evaluation. A replica asks again only after a round trip around the world and a
+ * full queue, and suspects another only after several such delays. All protocols have the same values, except
+ * for {@link timerExceptionsOf}. `requestBytes` is the size of a request without its payload.
  */
 export function evaluationParameters(scenario: Scenario, requestBytes: number): Parameters {
   const { replicas, batch, bundle, load, events } = scenario;
@@ -53,7 +55,10 @@ export function shippedTimers(replicas: number): Partial<Parameters> {
   return { pullDelay, suspicionDelay, statusPeriod, viewChangeDelay, graceDelay };
 }
 
-/** Slots of one coordinator. Where few share the load, a window of 64 would be the limit before any machine is. */
+/**
+ * Slots of one coordinator. Where few share the load, a window of 64 would be the limit before any machine
+ * is.
+ */
 function windowOf(replicas: number): number {
   if (replicas <= 32) return 256;
   return replicas <= 64 ? 128 : 64;

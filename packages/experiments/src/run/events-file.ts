@@ -12,8 +12,9 @@ type Fields = Readonly<Record<string, unknown>>;
 /**
  * Reads what happens during a run from a JSON file, a list of objects with `type` and `at` in seconds:
  * `{ "type": "crash", "at": 5, "replicas": [1] }`, `{ "type": "lag", …, "replicas": [1], "delayMs": 50 }`,
- * `{ "type": "scale-load", …, "factor": 2, "regions": ["eastus"] }`, `{ "type": "partition", …, "groups": [[0], [1, 2]], "until": 9 }`.
- * Throws ConfigurationError that says which is wrong.
+ * `{ "type": "scale-load", …, "factor": 2, "regions": ["eastus"] }`,
+ * `{ "type": "partition", …, "groups": [[0], [1, 2]], "until": 9 }`. Throws ConfigurationError that says
+ * which is wrong.
  */
 export function readEvents(path: string, replicas: number): readonly ScenarioEvent[] {
   const list = parse(path);

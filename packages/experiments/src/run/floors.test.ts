@@ -7,8 +7,8 @@ import { simulate } from "./simulate.ts";
 const SECOND = 1_000_000;
 
 /**
- * Evaluation.md 3.3: the least latency at N = 97 with replicas spread evenly over Azure's regions, if nothing takes time but the
- * way. Milliseconds.
+ * Evaluation.md 3.3: the least latency at N = 97 with replicas spread evenly over Azure's regions, if nothing
+ * takes time but the way. Milliseconds.
  */
 const FLOORS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   destiny: {

@@ -9,8 +9,9 @@ const FOUND_MAX = 20;
 const FORGET_EVERY = 8_192;
 
 /**
- * The safety oracle of the evaluation: what replicas execute, batches and moves of clients, are prefixes of one sequence. The
- * window over which it remembers what has been executed starts where the slowest live replica is.
+ * The safety oracle of the evaluation: what replicas execute, batches and moves of clients, are prefixes of
+ * one sequence. The window over which it remembers what has been executed starts where the slowest live
+ * replica is.
  */
 export class OneOrder {
   readonly violations: string[] = [];
@@ -88,7 +89,10 @@ export class OneOrder {
     }
   }
 
-  /** A replica has fetched the state after a slot, and so never executes the entries that it lacked up to that slot. */
+  /**
+   * A replica has fetched the state after a slot, and so never executes the entries that it lacked up to that
+   * slot.
+   */
   #skipTo(replica: ReplicaId, seq: SequenceNumber): void {
     this.#cursors[replica] = present(this.#checkpoints.get(seq), "a checkpoint that some replica has taken");
   }

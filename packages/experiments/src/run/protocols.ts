@@ -5,8 +5,9 @@ import { dqbft } from "@destiny/core/ordering/dqbft/dqbft";
 import { mirbft } from "@destiny/core/ordering/mirbft/mirbft";
 
 /**
- * MirBFT as in the paper's evaluation: a client stays with the leader that it asks first, and a leader has as many slots under way as
- * in an instance of its own (evaluation.md 1.2). Simulated only: view changes of so large a window would not fit into a message.
+ * MirBFT as in the paper's evaluation: a client stays with the leader that it asks first, and a leader has as
+ * many slots under way as in an instance of its own (evaluation.md 1.2). Simulated only: view changes of so
+ * large a window would not fit into a message.
  */
 const STATIC_MIRBFT: Protocol = {
   ...present(findProtocol("mirbft"), "MirBFT"),

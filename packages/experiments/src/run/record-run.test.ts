@@ -72,7 +72,9 @@ test("without costs, a command waits for whole hops of the network and for the o
   }
 });
 
-/** The share of the latency, of commands of other coordinators, that is spent on replica 3 or waiting for it. */
+/**
+ * The share of the latency, of commands of other coordinators, that is spent on replica 3 or waiting for it.
+ */
 function shareOfSlowReplica(protocol: string): number {
   const events = [{ type: "lag", at: 0, replicas: [3], delay: 200 * MILLI }] as const;
   const { recording } = recordRun(

@@ -12,14 +12,20 @@ import { type RunProgress, simulateWith } from "./simulate.ts";
 
 /** What to record of a run. */
 export interface RunRecording extends Omit<Window, "from"> {
-  /** If absent, the window begins shortly before the first event after the start, or else with the end of the warm-up. */
+  /**
+   * If absent, the window begins shortly before the first event after the start, or else with the end of the
+   * warm-up.
+   */
   readonly from: Micros | undefined;
   readonly command: string;
 }
 
 const BEFORE_FAULT: Micros = 500_000;
 
-/** Runs a scenario with `exact`, as counted votes and time slices have no single messages, and records a window of it. */
+/**
+ * Runs a scenario with `exact`, as counted votes and time slices have no single messages, and records a
+ * window of it.
+ */
 export function recordRun(
   scenario: Scenario,
   { command, from, to, limit }: RunRecording,

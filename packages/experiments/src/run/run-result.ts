@@ -23,7 +23,10 @@ export interface RoleUse {
   readonly sentMessages: Readonly<Record<string, number>>;
   /** Processor seconds, by what for. */
   readonly cpuSeconds: Readonly<Record<string, number>>;
-  /** Busy shares, 0 to 1: of all processors, of the serial loop, of the workers, of the busiest in-order lane, of both directions. */
+  /**
+   * Busy shares, 0 to 1: of all processors, of the serial loop, of the workers, of the busiest in-order lane,
+   * of both directions.
+   */
   readonly busy: Readonly<
     Record<"processors" | "loop" | "workers" | "lane" | "egress" | "ingress" | "link", number>
   >;

@@ -40,8 +40,8 @@ export type ScenarioEvent =
 /** How clients ask. One request is one bundle of commands that one client signs. */
 export type Load =
   /**
-   * Every client has so many requests under way, and sends one more for every answer. Where there are fewer clients than regions,
-   * `clientsPerRegion` is a fraction.
+   * Every client has so many requests under way, and sends one more for every answer. Where there are fewer
+   * clients than regions, `clientsPerRegion` is a fraction.
    */
   | { readonly type: "closed"; readonly clientsPerRegion: number; readonly inFlight: number }
   /** Requests come whatever the answers do (Poisson); latency counts from when a request was due. */
@@ -57,8 +57,9 @@ export interface Scenario {
   readonly duration: Micros;
   readonly warmUp: Micros;
   /**
-   * When clients begin, within the warm-up; at once if absent. Until then there are two requests in all, by which replicas find out who is
-   * down. Clients that had all waited for that would be answered together, and stay in step.
+   * When clients begin, within the warm-up; at once if absent. Until then there are two requests in all, by
+   * which replicas find out who is down. Clients that had all waited for that would be answered together, and
+   * stay in step.
    */
   readonly loadFrom?: Micros;
   /** `azure`, `aws`, `lan`, or the path of a matrix (CSV or JSON). Replicas go round its regions. */
@@ -75,13 +76,19 @@ export interface Scenario {
   readonly payloadBytes: number;
   readonly load: Load;
   readonly events: readonly ScenarioEvent[];
-  /** What is other than in `evaluationParameters`, for all protocols the same: no batching delay, shorter time-outs. */
+  /**
+   * What is other than in `evaluationParameters`, for all protocols the same: no batching delay, shorter
+   * time-outs.
+   */
   readonly parameters?: Partial<Parameters>;
   /** Whether the simulator takes no short cuts: neither counted votes nor time slices (see its README). */
   readonly exact: boolean;
 }
 
-/** So many clients in all, spread over the regions of a WAN. Throws ConfigurationError if there is no such WAN. */
+/**
+ * So many clients in all, spread over the regions of a WAN. Throws ConfigurationError if there is no such
+ * WAN.
+ */
 export function closedLoad(clients: number, inFlight: number, wan: string): Load {
   return { type: "closed", clientsPerRegion: clients / openWan(wan).regions.length, inFlight };
 }

@@ -27,7 +27,10 @@ const STEP: Micros = 100_000;
 /** What a run takes from elsewhere than the names in its scenario. */
 export interface Setting {
   readonly profile: CostProfile;
-  /** Whether all clients have one coordinator, as real clients in one place do. The authors' clients are spread. */
+  /**
+   * Whether all clients have one coordinator, as real clients in one place do. The authors' clients are
+   * spread.
+   */
   readonly together: boolean;
   /** Records the run, whose scenario must be exact. */
   readonly recorder?: Recorder;
@@ -36,8 +39,8 @@ export interface Setting {
 }
 
 /**
- * Runs a scenario: the same scenario, the same outcome but for `wall`. `onProgress` is told every tenth of a virtual second.
- * Throws ConfigurationError if the scenario names what there is not.
+ * Runs a scenario: the same scenario, the same outcome but for `wall`. `onProgress` is told every tenth of a
+ * virtual second. Throws ConfigurationError if the scenario names what there is not.
  */
 export function simulate(scenario: Scenario, onProgress?: (progress: RunProgress) => void): RunResult {
   const profile = scaleProfile(openProfile(scenario.profile), scenario.scale ?? {});

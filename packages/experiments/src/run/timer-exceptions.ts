@@ -10,7 +10,10 @@ export const COMMON_TIMERS: Pick<Parameters, "pullDelay" | "suspicionDelay"> = {
   suspicionDelay: 10_000 * MILLI,
 };
 
-/** Twice the time that an epoch of Dispel takes for each replica. RCC uses the same delay, which was not measured for RCC. */
+/**
+ * Twice the time that an epoch of Dispel takes for each replica. RCC uses the same delay, which was not
+ * measured for RCC.
+ */
 const PULL_DELAY_PER_REPLICA = 20 * MILLI;
 /** Twice the time that Chained HotStuff takes to pass from one leader to the next. */
 const SUSPICION_DELAY_PER_REPLICA = 300 * MILLI;
@@ -18,8 +21,8 @@ const SUSPICION_DELAY_PER_REPLICA = 300 * MILLI;
 const RCC_COMMON_REPLICAS_MAX = 100;
 
 /**
- * The timers that a protocol needs in a large cluster, where one of its steps outlasts the common timer although nothing has failed.
- * Undefined if the common timers apply.
+ * The timers that a protocol needs in a large cluster, where one of its steps outlasts the common timer
+ * although nothing has failed. Undefined if the common timers apply.
  *
  * - A replica of Dispel repeats all its votes of an epoch that outlasts the pull delay, and would mostly count repeated votes.
  * - Votes of RCC wait for the processor longer than the pull delay. Replicas would pull decisions that are already queued, and the

@@ -1,6 +1,8 @@
 import type { RunResult } from "../run/run-result.ts";
 
-/** Messages that are not agreement on a command: checkpoints, what replicas tell in between, and the reply. */
+/**
+ * Messages that are not agreement on a command: checkpoints, what replicas tell in between, and the reply.
+ */
 const NOT_COUNTED: ReadonlySet<string> = new Set([
   "ExecProof",
   "CheckpointSig",

@@ -1,15 +1,18 @@
 import { latencyAt } from "./interpolation.ts";
 import type { Line } from "./line.ts";
 
-/** Two systems are compared at this share of the lower of their peaks: under load, and before queues decide the latency. */
+/**
+ * Two systems are compared at this share of the lower of their peaks: under load, and before queues decide
+ * the latency.
+ */
 export const COMPARED_SHARE = 0.8;
 
 /** Up to this share of the peak, queues add little to the latency. */
 const LIGHT_SHARE = 0.6;
 
 /**
- * Mean latency in milliseconds at so many commands per second; undefined if the sweep does not show it. Below the lowest load that
- * was run, the latency of that load counts, provided that the load is light.
+ * Mean latency in milliseconds at so many commands per second; undefined if the sweep does not show it. Below
+ * the lowest load that was run, the latency of that load counts, provided that the load is light.
  */
 export function latencyOf({ points, peak }: Line, throughput: number): number | undefined {
   const lowest = points.find(({ settled }) => settled);
@@ -17,7 +20,10 @@ export function latencyOf({ points, peak }: Line, throughput: number): number | 
   return lowest.throughput <= LIGHT_SHARE * peak.throughput ? lowest.latencyMs : undefined;
 }
 
-/** The latency of one system divided by that of another, at one throughput; undefined if a sweep does not show it. */
+/**
+ * The latency of one system divided by that of another, at one throughput; undefined if a sweep does not show
+ * it.
+ */
 export function latencyRatio(one: Line, other: Line): number | undefined {
   const throughput = COMPARED_SHARE * Math.min(one.peak.throughput, other.peak.throughput);
   const [above, below] = [latencyOf(one, throughput), latencyOf(other, throughput)];

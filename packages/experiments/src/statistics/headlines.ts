@@ -9,8 +9,8 @@ export interface HeadlineRuns {
   /** As in `ProfileVariant.scale`; undefined for the profile itself. */
   readonly scale: Factors | undefined;
   /**
-   * Destiny, DQSBFT and the best prior systems at N = 97; Destiny at N = 19 and 301. Also the searches from which the loads of
-   * the other runs follow.
+   * Destiny, DQSBFT and the best prior systems at N = 97; Destiny at N = 19 and 301. Also the searches from
+   * which the loads of the other runs follow.
    */
   readonly lines: readonly Line[];
   /** Uneven load as in Figure 10, at N = 20. */

@@ -1,8 +1,8 @@
 import { byLoad, type LoadPoint } from "./knee.ts";
 
 /**
- * Mean latency in milliseconds at this many commands per second: linear between the two settled points around the lowest load that
- * reaches them. Undefined outside the measured throughputs, so nothing is extrapolated.
+ * Mean latency in milliseconds at this many commands per second: linear between the two settled points around
+ * the lowest load that reaches them. Undefined outside the measured throughputs, so nothing is extrapolated.
  */
 export function latencyAt(points: readonly LoadPoint[], throughput: number): number | undefined {
   return interpolate(points, throughput, "latencyMs");

@@ -9,8 +9,9 @@ export interface LoadPoint {
   /** Mean, in milliseconds. */
   readonly latencyMs: number;
   /**
-   * Whether requests took less time than the warm-up, on average: else what is measured is how the run began; and whether answers
-   * came evenly. Queues of a saturated primary let through more in a second than they can for long, and in waves.
+   * Whether requests took less time than the warm-up, on average: else what is measured is how the run began;
+   * and whether answers came evenly. Queues of a saturated primary let through more in a second than they can
+   * for long, and in waves.
    */
   readonly settled: boolean;
   /** Of the busiest resource, as a share. */
@@ -20,7 +21,10 @@ export interface LoadPoint {
 /** The knee is where so much of the highest throughput is reached: beyond it only latency rises. */
 const KNEE_SHARE = 0.97;
 
-/** The settled point with the highest throughput: the lowest load if several are equal. Any point if none is settled. */
+/**
+ * The settled point with the highest throughput: the lowest load if several are equal. Any point if none is
+ * settled.
+ */
 export function peakOf<P extends LoadPoint>(points: readonly P[]): P {
   invariant(points.length > 0, "a sweep has points");
   const [first, ...others] = candidates(points);

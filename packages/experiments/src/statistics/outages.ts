@@ -10,7 +10,9 @@ export interface Outages {
   readonly replicas: number;
   /** The longest time without any answer, in milliseconds. */
   readonly pausesMs: readonly number[];
-  /** How many seconds' worth of commands fewer were answered than before the kill; below 0 if there were more. */
+  /**
+   * How many seconds' worth of commands fewer were answered than before the kill; below 0 if there were more.
+   */
   readonly lostSeconds: readonly number[];
 }
 

@@ -38,8 +38,9 @@ export function searchResultOf(points: readonly LoadPoint[]): SearchResult {
 }
 
 /**
- * Whether a resource was busy far below the peak. A protocol that votes on empty batches keeps its processor busy at any load. A busy
- * processor then does not show the peak, and throughput can rise again after an equal or a lower point.
+ * Whether a resource was busy far below the peak. A protocol that votes on empty batches keeps its processor
+ * busy at any load. A busy processor then does not show the peak, and throughput can rise again after an
+ * equal or a lower point.
  */
 function isBusyEarly(settled: readonly LoadPoint[], peak: LoadPoint): boolean {
   return settled.some(

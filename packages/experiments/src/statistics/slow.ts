@@ -23,7 +23,9 @@ export interface SlowPoint {
   readonly outcome: RunResult;
 }
 
-/** The runs with slow replicas among these, and those that they are compared with: fewest slow replicas first. */
+/**
+ * The runs with slow replicas among these, and those that they are compared with: fewest slow replicas first.
+ */
 export function slowPointsOf(outcomes: readonly RunResult[]): SlowPoint[] {
   const points = outcomes.flatMap((outcome): SlowPoint[] => {
     const { scenario, throughput, latencyMs } = outcome;

@@ -41,7 +41,10 @@ export type Formula = (setting: Setting) => number;
 /** A formula and where it is from. */
 export interface Theory {
   readonly name: string;
-  /** `paper`: as printed in Figure 2 or section 2.2, with the parentheses that it needs. `derived`: counted message by message. */
+  /**
+   * `paper`: as printed in Figure 2 or section 2.2, with the parentheses that it needs. `derived`: counted
+   * message by message.
+   */
   readonly source: "paper" | "derived";
   /** What is said of the formula beside its name. */
   readonly remark: string;
@@ -53,7 +56,10 @@ interface Traffic {
   readonly proposers: Proposers;
   /** State messages per proposal of its own, for each other replica. */
   readonly own: number;
-  /** State messages per proposal of another: in all (`one` collector), or for each other replica (`all` to all). */
+  /**
+   * State messages per proposal of another: in all (`one` collector), or for each other replica (`all` to
+   * all).
+   */
   readonly other: { readonly of: "one" | "all"; readonly count: number };
   /** State messages per slot of the O-instance, for each other replica; none if there is no such instance. */
   readonly order?: number;
@@ -87,7 +93,9 @@ const PBFT = { own: 3, other: { of: "all", count: 4 } } as const;
 const HYBSTER = { own: 1, other: { of: "all", count: 2 } } as const;
 const NOTHING = { own: 0, other: { of: "one", count: 0 } } as const;
 
-/** Prime's leader: own request, everybody's acknowledgements, summaries and the matrix of summaries to all. */
+/**
+ * Prime's leader: own request, everybody's acknowledgements, summaries and the matrix of summaries to all.
+ */
 const primeLeader: Formula = ({ n, bitsPerSecond, payloadBytes, stateBytes }) => {
   const count = proposersOf("byzantine", n);
   const summary = 8 * n + stateBytes;
@@ -96,7 +104,10 @@ const primeLeader: Formula = ({ n, bitsPerSecond, payloadBytes, stateBytes }) =>
   return (count * bitsPerSecond) / 8 / (leader + others);
 };
 
-/** Mean time of a quorum's round trip in the paper's regions, in seconds, that a view of Chained HotStuff waits for. */
+/**
+ * Mean time of a quorum's round trip in the paper's regions, in seconds, that a view of Chained HotStuff
+ * waits for.
+ */
 const QUORUM_SECONDS = 0.075;
 
 const chainedHotStuff: Formula = (setting) => 1 / (QUORUM_SECONDS + 1 / singlePrimary(1)(setting));
@@ -158,7 +169,10 @@ export const THEORIES: readonly Theory[] = [
   theory("RCC, MirBFT, fault free", "derived", "all N propose", multiPrimary({ ...PBFT, proposers: "all" })),
 ];
 
-/** A DQBFT protocol, counted: with O-slots for 24 proposals as in the paper's configuration, for one, and with all proposing. */
+/**
+ * A DQBFT protocol, counted: with O-slots for 24 proposals as in the paper's configuration, for one, and with
+ * all proposing.
+ */
 function dqbft(name: string, traffic: Traffic): Theory[] {
   const batched = { ...traffic, orderSlots: inBatches };
   const all: Traffic = { ...batched, proposers: "all" };

@@ -43,7 +43,10 @@ export interface ListenAddresses {
   readonly mesh: HostPort;
   /** The listener for the client library. */
   readonly client: HostPort;
-  /** The gateway, or `null` for none. Without `tokenFile`, anyone who can connect to this address can submit commands. */
+  /**
+   * The gateway, or `null` for none. Without `tokenFile`, anyone who can connect to this address can submit
+   * commands.
+   */
   readonly http: HostPort | null;
   /** The status listener, which gives read-only access to the replica's status, or `null` for none. */
   readonly status: HostPort | null;
@@ -66,7 +69,10 @@ export interface ReplicaSettings {
   readonly origins: readonly string[];
   /** Further names under which the HTTP listeners are reached, such as that of a proxy. */
   readonly hostNames?: readonly string[] | undefined;
-  /** File with bearer tokens, one on each line, of which requests for data must have one. Changes apply within a second. */
+  /**
+   * File with bearer tokens, one on each line, of which requests for data must have one. Changes apply within
+   * a second.
+   */
   readonly tokenFile?: string | undefined;
   /** Folder of the store. */
   readonly data: string;

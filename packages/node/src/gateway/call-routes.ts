@@ -67,7 +67,10 @@ export async function callRoute(
   }
 }
 
-/** The function that a call names. A call of another version goes to the service in any case, which takes it or names both versions. */
+/**
+ * The function that a call names. A call of another version goes to the service in any case, which takes it
+ * or names both versions.
+ */
 function functionOf(
   service: ServiceFacts,
   name: string,

@@ -60,7 +60,10 @@ async function otherRoute(request: IncomingMessage, path: string, context: Route
   );
 }
 
-/** `/receipts/PATH`: does what `PATH` does, and answers with the receipt, also if the service refuses the call. */
+/**
+ * `/receipts/PATH`: does what `PATH` does, and answers with the receipt, also if the service refuses the
+ * call.
+ */
 async function receiptRoute(request: IncomingMessage, path: string, context: RouteContext): Promise<Answer> {
   if (!hasReceipts(path)) {
     const paths = "/receipts/call/NAME, /receipts/kv/KEY, /receipts/kv and /receipts/txn";

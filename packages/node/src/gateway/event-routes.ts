@@ -46,8 +46,8 @@ async function startingEventNumber(
 }
 
 /**
- * The fields with an event's data: `data` and `version` if the bytes are JSON, and otherwise `dataBase64`. A service that
- * `defineService` did not make may emit any bytes.
+ * The fields with an event's data: `data` and `version` if the bytes are JSON, and otherwise `dataBase64`. A
+ * service that `defineService` did not make may emit any bytes.
  */
 function dataPart(data: Uint8Array): { readonly version?: string | undefined; readonly dataBase64?: string } {
   return (

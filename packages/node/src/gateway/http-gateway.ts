@@ -57,8 +57,8 @@ const SUPPORTED_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "P
 
 /**
  * The HTTP server of the gateway and of the status listener. A request passes the host check, the
- * cross-origin check, the check of its token, the refusal of conditional headers and a load limit, and then goes
- * to `options.answer`. An error in any of these steps becomes a JSON error response.
+ * cross-origin check, the check of its token, the refusal of conditional headers and a load limit, and then
+ * goes to `options.answer`. An error in any of these steps becomes a JSON error response.
  */
 export class HttpGateway {
   readonly #options: GatewayOptions;
@@ -207,7 +207,10 @@ export class HttpGateway {
     }
   }
 
-  /** Throws an {@link HttpError} for a request that is refused. Returns the function that ends the request's count against the load limit. */
+  /**
+   * Throws an {@link HttpError} for a request that is refused. Returns the function that ends the request's
+   * count against the load limit.
+   */
   #admit(request: IncomingMessage): () => void {
     const isData = touchesData(request);
     if (isData) {

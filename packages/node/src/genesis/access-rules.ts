@@ -86,7 +86,10 @@ export function mayReadAll({ access }: Genesis, client: string): boolean {
   return access === undefined || access.some(grantsAll);
 }
 
-/** Returns a function that gives the prefixes under which a client may write. Without rules, that is the prefix of all keys. */
+/**
+ * Returns a function that gives the prefixes under which a client may write. Without rules, that is the
+ * prefix of all keys.
+ */
 export function writablePrefixesOf({ access }: Genesis): (client: string) => readonly string[] {
   if (access === undefined) return () => [""];
   const rules = access.map(({ clients, write }) => ({ clients: new Set(clients), write }));

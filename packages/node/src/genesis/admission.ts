@@ -20,7 +20,9 @@ export function anyoneExcept(removed: readonly string[] = []): GenesisClientPoli
   return removed.length === 0 ? { type: "anyone" } : { type: "anyone", removed: [...new Set(removed)] };
 }
 
-/** Throws {@link ConfigurationError} if a cluster that admits anyone cannot exclude the keys that it names. */
+/**
+ * Throws {@link ConfigurationError} if a cluster that admits anyone cannot exclude the keys that it names.
+ */
 export function checkRemovedClients(genesis: Genesis): void {
   const { admission, replicas } = genesis;
   if (admission.type !== "anyone" || admission.removed === undefined) return;
@@ -39,8 +41,9 @@ export function checkRemovedClients(genesis: Genesis): void {
 }
 
 /**
- * Whether the change to `next` alters clients, access rules or the quota, and keeps the members and their program, in a cluster where such a change
- * needs no particular member. Results depend on this function. It ignores addresses, which may differ among the copies of a genesis.
+ * Whether the change to `next` alters clients, access rules or the quota, and keeps the members and their
+ * program, in a cluster where such a change needs no particular member. Results depend on this function. It
+ * ignores addresses, which may differ among the copies of a genesis.
  */
 export function isClientChange(current: Genesis, next: Genesis): boolean {
   const machinesOf = (genesis: Genesis): unknown[] => [

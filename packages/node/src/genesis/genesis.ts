@@ -79,7 +79,10 @@ export interface EpochStart {
   readonly state: string;
   /** The identity of the cluster whose export this cluster was made from, in hex. */
   readonly exportedFrom?: string | undefined;
-  /** The time of that restore in milliseconds since 1970, from which the cluster takes its first revision and ids. */
+  /**
+   * The time of that restore in milliseconds since 1970, from which the cluster takes its first revision and
+   * ids.
+   */
   readonly restoredAt?: number | undefined;
 }
 

@@ -84,8 +84,8 @@ export function checkSubsystem(genesis: Genesis, self: ReplicaId, found: Subsyst
 }
 
 /**
- * Checks like {@link checkSubsystem}, but also accepts a signer of an earlier epoch that will pass that check once it
- * has advanced.
+ * Checks like {@link checkSubsystem}, but also accepts a signer of an earlier epoch that will pass that check
+ * once it has advanced.
  */
 export function checkOwnSigner(genesis: Genesis, self: ReplicaId, found: SubsystemDescription): void {
   if (found.preamble.configuration >= (genesis.epoch ?? 0)) return checkSubsystem(genesis, self, found);

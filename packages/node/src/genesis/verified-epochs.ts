@@ -8,7 +8,9 @@ import { genesisAfter } from "./description.ts";
 import type { Genesis } from "./genesis.ts";
 import { parseIdentity } from "./read-genesis.ts";
 
-/** An `EpochChain` that also gives the whole configuration of each epoch, of which clients read only a part. */
+/**
+ * An `EpochChain` that also gives the whole configuration of each epoch, of which clients read only a part.
+ */
 export class VerifiedEpochs extends EpochChain {
   readonly #configurations: Genesis[];
 

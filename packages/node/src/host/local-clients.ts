@@ -35,8 +35,9 @@ interface Attachment extends Seat {
 
 /**
  * Connects a replica with the clients in its own process, such as its gateway. Their requests need no
- * connection, and this replica does not verify their signatures. A link is up while the replica is a member in
- * the link's epoch. Clients get every event in a microtask, so that no client runs inside a step of the replica.
+ * connection, and this replica does not verify their signatures. A link is up while the replica is a member
+ * in the link's epoch. Clients get every event in a microtask, so that no client runs inside a step of the
+ * replica.
  */
 export class LocalClients {
   readonly #attachments = new Map<Digest, Attachment>();
@@ -55,7 +56,10 @@ export class LocalClients {
     };
   }
 
-  /** Opens a client's link. Over a trusted link, the client gets a reply as soon as this replica has executed the request. */
+  /**
+   * Opens a client's link. Over a trusted link, the client gets a reply as soon as this replica has executed
+   * the request.
+   */
   open(seat: Seat, user: LinkUser, isTrusted: boolean): LocalLink {
     const attachment = { ...seat, user, isTrusted };
     const isUp = (): boolean => this.#serverOf(attachment) !== undefined;
@@ -119,7 +123,10 @@ export class LocalClients {
     this.#tell(attachment, (events) => events.up(server.id, coordinator, 0));
   }
 
-  /** The notice never says that the replica is crowded, because a local client costs the replica more at another coordinator. */
+  /**
+   * The notice never says that the replica is crowded, because a local client costs the replica more at
+   * another coordinator.
+   */
   #sendNotice(attachment: Attachment, { id, replica }: LocalServer): void {
     const notice = replica.notices.of(attachment.user.client);
     this.#tell(attachment, (events) => events.notice(id, notice));

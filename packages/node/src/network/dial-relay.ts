@@ -7,7 +7,10 @@ export function throughRelay(relayPort: number, from: Caller): OpenSocket {
   return ({ host, port }, signal) => dialRelay(relayPort, { from, host, port }, signal);
 }
 
-/** Opens a connection through the relay at this port. Rejects as a direct attempt does if the target does not answer. */
+/**
+ * Opens a connection through the relay at this port. Rejects as a direct attempt does if the target does not
+ * answer.
+ */
 export async function dialRelay(relayPort: number, call: Call, signal: AbortSignal): Promise<Socket> {
   const socket = await openSocket({ host: "127.0.0.1", port: relayPort }, signal);
   socket.setNoDelay(true).write(`${JSON.stringify(call)}\n`);

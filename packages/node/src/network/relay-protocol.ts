@@ -21,6 +21,8 @@ export const Answer = {
 export interface Route {
   readonly there: number;
   readonly back: number;
-  /** The rate of a member's link, and the members at the two ends. A client has no limited link of its own. */
+  /**
+   * The rate of a member's link, and the members at the two ends. A client has no limited link of its own.
+   */
   readonly limit?: { readonly mbit: number; readonly caller: number | null; readonly target: number };
 }

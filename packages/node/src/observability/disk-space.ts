@@ -1,6 +1,8 @@
 import type { StoreStatistics } from "../store/store-types.ts";
 
-/** What a replica keeps free for its log and its checkpoints, so that it can serve reads and deletes: 256 MiB. */
+/**
+ * What a replica keeps free for its log and its checkpoints, so that it can serve reads and deletes: 256 MiB.
+ */
 const RESERVE_BYTES = 268_435_456;
 
 /** The file system of a replica's data folder. */

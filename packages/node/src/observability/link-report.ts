@@ -4,7 +4,10 @@ import type { LinkState } from "@destiny/core/kernel/peer-links";
 export interface LinkReport {
   /** The round trip of a vote under the present load. */
   readonly roundTripMillis: number;
-  /** What the peer has recently acknowledged. This is the link's use, which equals its capacity only while the link is the limit. */
+  /**
+   * What the peer has recently acknowledged. This is the link's use, which equals its capacity only while the
+   * link is the limit.
+   */
   readonly bytesPerSecond: number;
   /** The bytes that the peer has not acknowledged, whether they are sent or not. */
   readonly queuedBytes: number;

@@ -5,7 +5,10 @@ type Labels = Readonly<Record<string, string | number>>;
 /** The counts of a histogram for one set of labels. */
 export class Buckets {
   readonly #bounds: readonly number[];
-  /** For each bound, the values above the previous bound and up to this one. The last count is of larger values. */
+  /**
+   * For each bound, the values above the previous bound and up to this one. The last count is of larger
+   * values.
+   */
   readonly #counts: number[];
   #sum = 0;
 
@@ -46,8 +49,8 @@ interface HistogramOptions {
 }
 
 /**
- * Registers a histogram that records a value by two additions, and returns a function that adds the buckets for one
- * set of labels. The histogram of prom-client validates and hashes the labels for every value.
+ * Registers a histogram that records a value by two additions, and returns a function that adds the buckets
+ * for one set of labels. The histogram of prom-client validates and hashes the labels for every value.
  */
 export function registerHistogram(
   registry: Registry,

@@ -1,8 +1,8 @@
 import { collectDefaultMetrics, Gauge, type Registry } from "prom-client";
 
 /**
- * The period of the timer that measures the event loop's lag. With prom-client's 10 ms, that timer wakes a replica
- * more often than all its other work when it serves one client.
+ * The period of the timer that measures the event loop's lag. With prom-client's 10 ms, that timer wakes a
+ * replica more often than all its other work when it serves one client.
  */
 const LAG_PERIOD_MILLIS = 100;
 /** The gauges that prom-client sets to the time between two runs of that timer. */
@@ -21,7 +21,9 @@ export function addProcessMetrics(registry: Registry): void {
   }
 }
 
-/** Makes a gauge show only how late the timer was, so that an alert's threshold does not depend on the period. */
+/**
+ * Makes a gauge show only how late the timer was, so that an alert's threshold does not depend on the period.
+ */
 function subtractPeriod(gauge: Gauge): void {
   const set = gauge.set.bind(gauge);
   Object.assign(gauge, {

@@ -147,7 +147,9 @@ export interface StatusReport extends Partial<Pick<MachineReport, "role" | "engi
   readonly nativeCode?: boolean;
 }
 
-/** Anybody who reaches the status port may read a report, so it lacks the keys and errors of failed entries. */
+/**
+ * Anybody who reaches the status port may read a report, so it lacks the keys and errors of failed entries.
+ */
 export type ConversionReport = Omit<CollectionProgress, "failures">;
 
 /** The fields of a status report that do not come from the replica's `NodeStatus`. */

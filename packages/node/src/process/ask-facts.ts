@@ -14,8 +14,9 @@ import { guessFacts } from "./released/guess-facts.ts";
 export type KnownService = Pick<Service, "id" | "describe">;
 
 /**
- * Finds out which service the cluster runs in the client's epoch, from verified answers. `program` is used only if
- * the cluster cannot describe its service. Rejects with an error of the client library, or with the signal's reason.
+ * Finds out which service the cluster runs in the client's epoch, from verified answers. `program` is used
+ * only if the cluster cannot describe its service. Rejects with an error of the client library, or with the
+ * signal's reason.
  */
 export async function askFacts(
   client: Client,

@@ -10,11 +10,17 @@ import { askFacts, type KnownService } from "./ask-facts.ts";
 const BARRIER = Uint8Array.of(OperationKind.Barrier);
 /** The deadline of a probe, and the longest time for which requests wait for the facts of a new epoch. */
 const PROBE_MILLIS = 2_000;
-/** The result of a probe is reused for this long, so callers of `/readyz` cost the cluster a slot a second at most. */
+/**
+ * The result of a probe is reused for this long, so callers of `/readyz` cost the cluster a slot a second at
+ * most.
+ */
 const REUSE_MILLIS = 1_000;
 const FACTS_MILLIS = 10_000;
 
-/** What `destiny gateway` knows of its cluster: the service of the present epoch, and whether the cluster answers. */
+/**
+ * What `destiny gateway` knows of its cluster: the service of the present epoch, and whether the cluster
+ * answers.
+ */
 export class ClusterWatch {
   /** Defined for the first moments of an epoch, until its facts are known. Requests wait for this promise. */
   learning: Promise<void> | undefined;
@@ -57,7 +63,9 @@ export class ClusterWatch {
     this.learning = learning;
   }
 
-  /** Why the gateway cannot serve; empty if the cluster has just ordered an operation of the gateway's key. */
+  /**
+   * Why the gateway cannot serve; empty if the cluster has just ordered an operation of the gateway's key.
+   */
   async unreadiness(): Promise<readonly string[]> {
     const error = await this.#probeCluster();
     if (error !== undefined) return [error.message];

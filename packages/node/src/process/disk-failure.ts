@@ -8,15 +8,18 @@ const NAMES = ["ENOSPC", "EDQUOT", "EIO"] as const;
 const CODES: readonly unknown[] = NAMES.flatMap((name) => [name, constants.errno[name]]);
 
 /**
- * Whether an error, or one of its causes, is a full or failing disk. The replica then ends with status 1, after
- * which service managers start it again: the same configuration works once the disk does.
+ * Whether an error, or one of its causes, is a full or failing disk. The replica then ends with status 1,
+ * after which service managers start it again: the same configuration works once the disk does.
  */
 export function isDiskFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return ("code" in error && CODES.includes(error.code)) || isDiskFailure(error.cause);
 }
 
-/** Turns damage or a disk error that has prevented a start into advice for the operator. Returns other errors as they are. */
+/**
+ * Turns damage or a disk error that has prevented a start into advice for the operator. Returns other errors
+ * as they are.
+ */
 export function withDiskAdvice(error: unknown): unknown {
   if (!(error instanceof Error) || error instanceof ConfigurationError) return error;
   const advise = (advice: string): Error => new ConfigurationError(error.message + advice, { cause: error });

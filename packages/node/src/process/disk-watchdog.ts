@@ -46,8 +46,9 @@ function tick(): void {
 }
 
 /**
- * On Linux, a thread that waits for a disk in a read, a write or a page fault has the state D. Returns the main
- * thread's page faults and processor time in that state, which stay the same during one wait. Otherwise null.
+ * On Linux, a thread that waits for a disk in a read, a write or a page fault has the state D. Returns the
+ * main thread's page faults and processor time in that state, which stay the same during one wait. Otherwise
+ * null.
  */
 function uninterruptibleCall(): string | null {
   const stat = readMainThread("stat");

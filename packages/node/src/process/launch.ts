@@ -13,8 +13,8 @@ const LIMITED_INLINING: readonly string[] = [
 ];
 
 /**
- * Most functions run once or twice for a slot. With its default budget, Node 20 optimises them only after some
- * thousands of slots, and a command takes twice as long until then.
+ * Most functions run once or twice for a slot. With its default budget, Node 20 optimises them only after
+ * some thousands of slots, and a command takes twice as long until then.
  */
 const EARLY_OPTIMISATION = "--interrupt-budget=12000";
 

@@ -63,8 +63,8 @@ interface Submitter {
 
 /**
  * A replica's HTTP gateway. The gateway submits commands through a {@link Bundler} and an ordinary client
- * with its own key, so it retries requests, changes coordinators and follows epochs like any other client. That
- * client reaches its own replica within the process.
+ * with its own key, so it retries requests, changes coordinators and follows epochs like any other client.
+ * That client reaches its own replica within the process.
  */
 export class OwnGateway {
   readonly #parts: GatewayParts;
@@ -219,8 +219,8 @@ function createBackend(
 
 /**
  * Links the gateway's client to its own replica. For the built-in store, that replica's execution answers a
- * command, because users of HTTP trust the replica anyway. The results of a user's service still need a proof,
- * so that a service that is not deterministic cannot return a result that no other replica has.
+ * command, because users of HTTP trust the replica anyway. The results of a user's service still need a
+ * proof, so that a service that is not deterministic cannot return a result that no other replica has.
  */
 export function localLinksOf({
   replica,

@@ -15,7 +15,10 @@ const { replicaDirectories } = await makeCluster({ basePort: undefined, status: 
 const configuration = loadReplicaConfiguration(replicaDirectories[0] ?? "");
 afterEach(() => void vi.restoreAllMocks());
 
-/** Lets the first listener open. The second one fails instead, with what /readyz of the first says at that moment. */
+/**
+ * Lets the first listener open. The second one fails instead, with what /readyz of the first says at that
+ * moment.
+ */
 function failAtSecondPort(): void {
   const { open } = HttpGateway;
   let port = 0;

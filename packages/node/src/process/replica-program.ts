@@ -117,7 +117,9 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
   return endProcess(code);
 }
 
-/** The code of this process's program; undefined if the arguments name no folder, which `runReplica` reports. */
+/**
+ * The code of this process's program; undefined if the arguments name no folder, which `runReplica` reports.
+ */
 async function inspect(file: string, program: Program): Promise<ProgramCode | undefined> {
   const { config } = parseArgs({ options: { config: { type: "string" } }, strict: false }).values;
   if (typeof config !== "string") return undefined;

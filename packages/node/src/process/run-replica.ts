@@ -65,7 +65,9 @@ export interface Surroundings {
 export const EXIT_WITH_STDIN = "exit-with-stdin";
 /** Flag that lets a replay of the log give other results than the recorded ones. */
 export const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
-/** Flag with the port of a relay on this machine, through which the replica dials its peers. `--wan` sets it. */
+/**
+ * Flag with the port of a relay on this machine, through which the replica dials its peers. `--wan` sets it.
+ */
 const WAN_RELAY = "wan-relay";
 const PORT_MAX = 65_535;
 const OPTIONS = {
@@ -252,7 +254,10 @@ function logFailure(error: unknown, { reason }: Surroundings, { logger }: Log): 
   logger.fatal(error instanceof SignerUnavailable ? { reason: error.message } : { err: error }, what);
 }
 
-/** Returns the function by which a member dials through the WAN relay that the arguments name; undefined if they name none. */
+/**
+ * Returns the function by which a member dials through the WAN relay that the arguments name; undefined if
+ * they name none.
+ */
 export function wanSocketOpener(args: readonly string[], member: number): OpenSocket | undefined {
   const text = parseArgs({ args: [...args], options: OPTIONS }).values[WAN_RELAY];
   if (text === undefined) return undefined;

@@ -42,8 +42,8 @@ export interface StandaloneOptions
 }
 
 /**
- * A gateway in a process of its own (docs/gateway.md). It is an ordinary client of the cluster, so it verifies every
- * answer, retries, changes coordinators and follows epochs.
+ * A gateway in a process of its own (docs/gateway.md). It is an ordinary client of the cluster, so it
+ * verifies every answer, retries, changes coordinators and follows epochs.
  */
 export class StandaloneGateway {
   /** What the routes use. Another protocol's server can use it too. */

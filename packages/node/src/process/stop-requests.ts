@@ -27,8 +27,8 @@ export function onStopRequest(stop: (signal: string) => void, insist: () => void
 }
 
 /**
- * Removes the handlers of SIGINT and SIGTERM, so that a signal ends the process while its event loop is blocked.
- * Returns how to undo that.
+ * Removes the handlers of SIGINT and SIGTERM, so that a signal ends the process while its event loop is
+ * blocked. Returns how to undo that.
  */
 export function releaseStopSignals(): () => void {
   const names = STOP_SIGNALS.filter((name) => name !== "SIGHUP");

@@ -10,7 +10,10 @@ import { expect, onTestFinished, test } from "vitest";
 const built = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
 const BLOCK = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30_000)";
 
-/** Runs statements in a watched process, and returns its exit status and its log. `signal` is sent after the first line. */
+/**
+ * Runs statements in a watched process, and returns its exit status and its log. `signal` is sent after the
+ * first line.
+ */
 async function watched(statements: string, signal?: NodeJS.Signals, env = process.env): Promise<unknown> {
   const program = `import { watchDisk } from ${built("../../dist/process/watched-disk.js")};
     import { DiskWait, diskWaits, syncNow } from ${built("../../../system/dist/files/writing.js")};

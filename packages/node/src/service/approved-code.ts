@@ -17,7 +17,9 @@ export interface ProgramCode {
   readonly mayDiffer: boolean;
   /** The approved program, if the replica has started with the program for the next upgrade. */
   readonly copy?: LoadedCopy | undefined;
-  /** Saves a copy of the program, which has the approved digest, or runs an epoch without a digest. May throw. */
+  /**
+   * Saves a copy of the program, which has the approved digest, or runs an epoch without a digest. May throw.
+   */
   readonly keep?: ((approved: string | null, service: ServiceId | null) => void) | undefined;
   /** Removes a copy that was saved without a digest. May throw. */
   readonly forget?: (() => void) | undefined;
@@ -86,7 +88,10 @@ export class ApprovedCode {
     );
   }
 
-  /** As {@link open}, for an epoch without a digest. Its version may be edited until the program gets a later version. */
+  /**
+   * As {@link open}, for an epoch without a digest. Its version may be edited until the program gets a later
+   * version.
+   */
   #openUnbound(epoch: Genesis): ServiceVersion | undefined {
     const { service } = epoch;
     if (!(service && rulesOf(parametersOf(epoch)).loadedDigests)) return undefined;

@@ -33,7 +33,10 @@ export class CallUpgrade {
     return `version ${declaring.version} has fromPrevious or unversioned, which need feature level 4: upgrade with --features 4`;
   }
 
-  /** Converts the data by `convert`, and hands the scheduled commands to the next version. Returns why nothing has changed, or null. */
+  /**
+   * Converts the data by `convert`, and hands the scheduled commands to the next version. Returns why nothing
+   * has changed, or null.
+   */
   run(convert: () => string | null): string | null {
     const failure = this.#flawOfScheduled() ?? this.withResources(convert);
     const [running] = this.#line;

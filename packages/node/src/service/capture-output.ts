@@ -2,8 +2,8 @@ import { isServiceRunning } from "./late-errors.ts";
 
 /**
  * Passes what a service writes to standard output and standard error to `onText` instead. Returns a function
- * that ends this. The streams are replaced and `console` is not: formatting a value can run the service's code
- * or throw, so it must happen at every replica, whether or not the text is logged.
+ * that ends this. The streams are replaced and `console` is not: formatting a value can run the service's
+ * code or throw, so it must happen at every replica, whether or not the text is logged.
  */
 export function captureOutput(onText: (text: string) => void): () => void {
   const restorers = [process.stdout, process.stderr].map((stream) => {

@@ -11,7 +11,10 @@ const CAUSES_MAX = 3;
 /** A message may quote a client's long argument, and must leave room for the stack. */
 const MESSAGE_LENGTH_MAX = 1_000;
 
-/** What a service has thrown, with its causes, and with the stack frames outside Destiny and Node. Never throws. */
+/**
+ * What a service has thrown, with its causes, and with the stack frames outside Destiny and Node. Never
+ * throws.
+ */
 export function describeError(error: unknown): string {
   try {
     const original = originalOf(error);

@@ -1,4 +1,7 @@
-/** Is told after a service's function that is no command or query has run. `error` is undefined if it has not failed. */
+/**
+ * Is told after a service's function that is no command or query has run. `error` is undefined if it has not
+ * failed.
+ */
 export type FunctionObserver = (subject: string, error: unknown) => void;
 
 /** The subject of a background step, which runs `convertEach`, `repairEach` and key functions. */

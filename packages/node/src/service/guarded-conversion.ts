@@ -31,8 +31,9 @@ export function runConversion(running: Convertible, version: string): string | n
 }
 
 /**
- * Runs a conversion, and discards the result. Returns why the conversion has failed, or null. Counts and bytes limit its size. Time only
- * ends an endless loop: a conversion that still reads new entries after `millis` is tried again for twice as long.
+ * Runs a conversion, and discards the result. Returns why the conversion has failed, or null. Counts and
+ * bytes limit its size. Time only ends an endless loop: a conversion that still reads new entries after
+ * `millis` is tried again for twice as long.
  */
 export function tryConversion(
   running: Convertible,
@@ -55,8 +56,9 @@ export function tryConversion(
 }
 
 /**
- * Runs an attempt for a limited time. Returns null if the attempt was ended, but has read a new entry in the second half of that time.
- * A conversion may read only so many entries, so that cannot happen for ever. Throws if the attempt was ended without such progress.
+ * Runs an attempt for a limited time. Returns null if the attempt was ended, but has read a new entry in the
+ * second half of that time. A conversion may read only so many entries, so that cannot happen for ever.
+ * Throws if the attempt was ended without such progress.
  */
 function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result): { result: Result } | null {
   const endless = new Error(

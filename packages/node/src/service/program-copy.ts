@@ -49,7 +49,10 @@ export interface GivenProgram {
   served(): Promise<Program>;
 }
 
-/** Loads the folder's copy if the given program is other code with a later version. To be called before the built-ins are frozen. */
+/**
+ * Loads the folder's copy if the given program is other code with a later version. To be called before the
+ * built-ins are frozen.
+ */
 export async function loadCopy(directory: string, given: GivenProgram): Promise<LoadedCopy | undefined> {
   const path = join(directory, FILE_NAME);
   const earlier = versionsOf(given.program).slice(0, -1);

@@ -36,7 +36,10 @@ const OTHER_TRAPS = [
 ] as const;
 const STANDARD_OUTPUTS: readonly unknown[] = [1, 2];
 
-/** For each resource: an object, its name in errors, and its guarded members. Without a list, all functions but the classes. */
+/**
+ * For each resource: an object, its name in errors, and its guarded members. Without a list, all functions
+ * but the classes.
+ */
 const GUARDED: Record<Resource, readonly (readonly [object, string, string[]?])[]> = {
   files: [
     [fs.realpath, "fs.realpath.", ["native"]],
@@ -77,7 +80,9 @@ const GUARDED: Record<Resource, readonly (readonly [object, string, string[]?])[
 
 let policy: ResourcePolicy = { allow: [], onUse: () => undefined };
 
-/** The `onUse` of feature level 5. Its text becomes part of replies, so a change needs a new feature level. */
+/**
+ * The `onUse` of feature level 5. Its text becomes part of replies, so a change needs a new feature level.
+ */
 export function refuseUse(resource: Resource, name: string): never {
   throw new Error(
     `${name} cannot be used in a service: each replica has its own ${resource}. ` +
@@ -103,8 +108,8 @@ export function allowing<Result>(further: readonly Resource[], run: () => Result
 }
 
 /**
- * Replaces, by `assign`, Node's functions for files, the environment, processes and the network with ones that
- * follow the policy while a guarded service runs. SECURITY.md lists what this guard does not withstand.
+ * Replaces, by `assign`, Node's functions for files, the environment, processes and the network with ones
+ * that follow the policy while a guarded service runs. SECURITY.md lists what this guard does not withstand.
  */
 export function guardResources(assign: Assign): void {
   for (const resource of Object.keys(GUARDED) as Resource[]) {

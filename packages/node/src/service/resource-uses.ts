@@ -3,7 +3,10 @@ import type { Resource } from "@destiny/core/service/resources";
 import type { HostLog } from "../observability/host-log.ts";
 import { inScope } from "./built-ins/command-scope.ts";
 
-/** Records what a service below feature level 5 uses of its machine, so that raising the level does not break the service. */
+/**
+ * Records what a service below feature level 5 uses of its machine, so that raising the level does not break
+ * the service.
+ */
 export class ResourceUses {
   readonly #log: HostLog;
   /** The first use of each resource. */
@@ -24,7 +27,9 @@ export class ResourceUses {
     );
   };
 
-  /** Why this version of the service is not ready for these rules; null if no use was seen that they refuse. */
+  /**
+   * Why this version of the service is not ready for these rules; null if no use was seen that they refuse.
+   */
   flawAt(rules: Rules): string | null {
     if (!rules.guardedResources || this.#uses.size === 0) return null;
     return (

@@ -150,7 +150,10 @@ function subjectOf({ operation, occasion }: ObservedCall): string {
   return operation[0] === OperationKind.Query ? "query" : "command";
 }
 
-/** Declared refusals and clients' mistakes are no errors of the service, unless no client waits for the outcome. */
+/**
+ * Declared refusals and clients' mistakes are no errors of the service, unless no client waits for the
+ * outcome.
+ */
 function kindOf({ outcome, occasion, error }: ObservedCall): Kind {
   if (outcome?.ok !== false) return "output";
   const { code, text = "" } = outcome;

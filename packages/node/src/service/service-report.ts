@@ -29,7 +29,10 @@ export const REPORT_LIMITS = {
 const COLOUR = /\u001b\[[\d;]*m/g;
 const CONTROL = /(?![\t\n])[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu;
 
-/** Shortens a service's text, removes its colours, and escapes its control characters except tabs and line feeds. */
+/**
+ * Shortens a service's text, removes its colours, and escapes its control characters except tabs and line
+ * feeds.
+ */
 export function reportText(text: string): string {
   const { textLengthMax } = REPORT_LIMITS;
   const escaped = text

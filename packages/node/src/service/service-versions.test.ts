@@ -312,7 +312,10 @@ test("a founding version gets a copy from level 5, which is removed once other c
   expect(await open(v1, 5)).toEqual([2, 2]);
 });
 
-/** A schedule with one command that was scheduled below feature level 4, and a version that may declare that command. */
+/**
+ * A schedule with one command that was scheduled below feature level 4, and a version that may declare that
+ * command.
+ */
 function scheduledBefore(fromPrevious: "unchanged" | undefined) {
   const entries = new PartEntries(new StateTree(nodes), Part.Time);
   const schedule = new Schedule(entries, true);

@@ -51,7 +51,10 @@ export interface Inspection {
     readonly nodes: number;
   } | null;
   readonly auditLog: InspectedAuditLog;
-  /** A sentence for each damaged part of the log that a checkpoint covers. The replica can run without these parts. */
+  /**
+   * A sentence for each damaged part of the log that a checkpoint covers. The replica can run without these
+   * parts.
+   */
   readonly historyDamage: readonly string[];
   /** A sentence for each other thing that is damaged; empty for a sound store. */
   readonly damage: readonly string[];

@@ -15,7 +15,10 @@ export interface StoreParts extends OpenLog {
   readonly health: DiskHealth;
 }
 
-/** Opens or creates the files of a store, and hands them to `assemble`. If the promise rejects, nothing is left open. */
+/**
+ * Opens or creates the files of a store, and hands them to `assemble`. If the promise rejects, nothing is
+ * left open.
+ */
 export async function openParts<T>(options: StoreOptions, assemble: (parts: StoreParts) => T): Promise<T> {
   const { dir } = options;
   opening.prepareDirectory(dir);

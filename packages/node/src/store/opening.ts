@@ -82,8 +82,8 @@ const READER_TABLE: Uint8Array = new Uint8Array(16_384);
 const NEW_FILE_BYTES = 131_072;
 
 /**
- * Allocates the lock file, and checks the room for a new file and the address space, before LMDB maps anything. A full disk or too little
- * address space then causes an error here instead of a crash inside LMDB.
+ * Allocates the lock file, and checks the room for a new file and the address space, before LMDB maps
+ * anything. A full disk or too little address space then causes an error here instead of a crash inside LMDB.
  */
 function openFile(path: string, readOnly = false): SealedDatabase {
   return withAdvice(path, () => {

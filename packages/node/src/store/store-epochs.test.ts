@@ -38,7 +38,9 @@ function checkpoint(seq: number, texts: readonly string[], more: Partial<NewChec
   return { seq, cut: [], meta: Buffer.from(`meta ${seq}`), pages, pageCount: 2, ...more };
 }
 
-/** Node 1 is in checkpoint 10 only, node 2 in both, node 3 in checkpoint 20 only, and nodes 4 and 5 in none. */
+/**
+ * Node 1 is in checkpoint 10 only, node 2 in both, node 3 in checkpoint 20 only, and nodes 4 and 5 in none.
+ */
 function fill(store: Store, records = 30): void {
   for (let seq = 1; seq <= records; seq += 1) store.append({ ...LANE, seq }, Buffer.from(`old ${seq}`));
   store.append({ instance: 0, kind: 9, seq: 0 }, Buffer.from("old view"));

@@ -63,7 +63,10 @@ interface Writer {
   readonly exited: Promise<number | null>;
 }
 
-/** With a limit of the shell (`ulimit`): `-f 2048` lets writing beyond so many KiB of file fail, as on a full disk. */
+/**
+ * With a limit of the shell (`ulimit`): `-f 2048` lets writing beyond so many KiB of file fail, as on a full
+ * disk.
+ */
 function startWriter(length: number, { limit = "" } = {}): Writer {
   const node = [process.execPath, "--input-type=module", "-e", WRITER, dir, String(length)];
   const limited = ["bash", "-c", `ulimit ${limit}; exec "$@"`, "bash", ...node];

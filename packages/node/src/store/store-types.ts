@@ -13,8 +13,9 @@ export interface StoreOptions extends LogOptions {
   /** Called once for each file in which data for peers or followers cannot be read. The replica goes on. */
   readonly damaged?: DamageListener | undefined;
   /**
-   * Asks the signer what it remembers of this store: the newest mark of the log, or the newest records of a store
-   * of format 3 or 4. Called after the directory is locked. Without the answer, an old copy is not noticed.
+   * Asks the signer what it remembers of this store: the newest mark of the log, or the newest records of a
+   * store of format 3 or 4. Called after the directory is locked. Without the answer, an old copy is not
+   * noticed.
    */
   readonly recall?: (() => Promise<readonly KeptRecord[] | undefined>) | undefined;
 }

@@ -31,8 +31,9 @@ const QUEUED_WRITES_MAX = 32;
 const QUEUED_PAGE_WRITES_MAX = 4;
 
 /**
- * The durable log and checkpoints of one replica. Records go into the append-only log. Checkpoints become units,
- * which `GroupCommit` writes to the LMDB file; tree nodes go through `NodeTable`. Reads see only what is durable.
+ * The durable log and checkpoints of one replica. Records go into the append-only log. Checkpoints become
+ * units, which `GroupCommit` writes to the LMDB file; tree nodes go through `NodeTable`. Reads see only what
+ * is durable.
  */
 export class Store {
   /** Numbers the logs of this replica. A store that replaces a lost one has the next run. */
@@ -49,7 +50,10 @@ export class Store {
   readonly #nodes: NodeTable;
   /** Whether queued checkpoints must be written without waiting for their nodes. */
   #isUrgent = false;
-  /** Queued checkpoints and retirements, in order, each with the log's position at its time. The first may be partly written. */
+  /**
+   * Queued checkpoints and retirements, in order, each with the log's position at its time. The first may be
+   * partly written.
+   */
   readonly #writeQueue: { readonly units: Iterator<Unit | null, Unit | null>; readonly after: number }[] = [];
   /** What is done to the log once the LMDB file has the units up to a position. */
   readonly #afterStoring: { readonly position: number; readonly act: () => void }[] = [];
@@ -135,7 +139,8 @@ export class Store {
 
   /**
    * Adds a record to the log, or replaces the record under its key. The value must not change until it is
-   * durable. A record at or below a retired watermark is dropped. Throws `StoreFailure` once the disk has failed.
+   * durable. A record at or below a retired watermark is dropped. Throws `StoreFailure` once the disk has
+   * failed.
    */
   append(key: LogKey, value: Uint8Array, isUrgent = true): void {
     this.#durable.append(key, value, isUrgent);
@@ -156,12 +161,17 @@ export class Store {
     return this.#log.durablePosition;
   }
 
-  /** Resolves when the records up to the position are durable; rejects with `StoreFailure` if they never will be. */
+  /**
+   * Resolves when the records up to the position are durable; rejects with `StoreFailure` if they never will
+   * be.
+   */
   whenDurable(position: number): Promise<void> {
     return this.#durable.whenDurable(position);
   }
 
-  /** Calls back with the durable position after every group, in order, until the returned function is called. */
+  /**
+   * Calls back with the durable position after every group, in order, until the returned function is called.
+   */
   onDurable(callback: (position: number) => void): () => void {
     return this.#durable.onDurable(callback);
   }
@@ -176,7 +186,10 @@ export class Store {
     if (health.failure !== null) throw health.failure;
   }
 
-  /** Copies the live records to the end of the log, and deletes the history beyond its limit. Nothing else may be written meanwhile. */
+  /**
+   * Copies the live records to the end of the log, and deletes the history beyond its limit. Nothing else may
+   * be written meanwhile.
+   */
   async rewriteLog(): Promise<void> {
     await this.flush();
     await this.#durable.rewrite();
@@ -229,12 +242,17 @@ export class Store {
     return this.#auditLog;
   }
 
-  /** Keeps a checkpoint that is saved, or will be, until the returned function is called or the epoch ends. */
+  /**
+   * Keeps a checkpoint that is saved, or will be, until the returned function is called or the epoch ends.
+   */
   pin(seq: SequenceNumber): () => void {
     return this.#checkpoints.pin(seq);
   }
 
-  /** Discards the checkpoints after a slot, all or none. Only for a store that was just opened and is closed next. */
+  /**
+   * Discards the checkpoints after a slot, all or none. Only for a store that was just opened and is closed
+   * next.
+   */
   discardCheckpointsAfter(seq: SequenceNumber): void {
     this.#groupCommit.add(this.#checkpoints.discardAfter(seq));
   }

@@ -26,7 +26,10 @@ export function isAttestedFolder(directory: string): boolean {
   return readFields(path, (card) => card.text("tier")) === "T3";
 }
 
-/** Replaces the files of an earlier start. Throws `ConfigurationError` if the folder is that of a signer with keys on disk. */
+/**
+ * Replaces the files of an earlier start. Throws `ConfigurationError` if the folder is that of a signer with
+ * keys on disk.
+ */
 export function publish(directory: string, card: SignerCard, evidence: Evidence): void {
   const cardPath = join(directory, SIGNER_CARD_FILE);
   if (existsSync(join(directory, KEY_FILE)) || (existsSync(cardPath) && !isAttestedFolder(directory)))
@@ -38,7 +41,10 @@ export function publish(directory: string, card: SignerCard, evidence: Evidence)
   replaceFile(cardPath, textOf(card));
 }
 
-/** Leaves a binding for the signer of the folder's card. Returns false if it was there already, and throws `ConfigurationError` if another is. */
+/**
+ * Leaves a binding for the signer of the folder's card. Returns false if it was there already, and throws
+ * `ConfigurationError` if another is.
+ */
 export function bindAttestedFolder(directory: string, binding: HostBinding): boolean {
   const cardPath = join(directory, SIGNER_CARD_FILE);
   const bootEpoch = readFields(cardPath, (card) => card.integer("bootEpoch", 0, COUNTER_MAX));
@@ -53,7 +59,10 @@ export function bindAttestedFolder(directory: string, binding: HostBinding): boo
   return earlier === null;
 }
 
-/** The binding for the signer with this boot epoch, or null if there is none yet. Throws `ConfigurationError` if the file is damaged. */
+/**
+ * The binding for the signer with this boot epoch, or null if there is none yet. Throws `ConfigurationError`
+ * if the file is damaged.
+ */
 export function readAttestedBinding(directory: string, bootEpoch: number): HostBinding | null {
   const path = bindingPath(directory, bootEpoch);
   if (!existsSync(path)) return null;

@@ -3,7 +3,9 @@ export const EVIDENCE_FILE = "evidence.json";
 /** The name that Linux gives the reports of AMD SEV-SNP. */
 export const SNP_PROVIDER = "sev_guest";
 
-/** What the kernel gave an attested signer. Nothing in the evidence is secret, or true before it is verified. */
+/**
+ * What the kernel gave an attested signer. Nothing in the evidence is secret, or true before it is verified.
+ */
 export interface Evidence {
   readonly format: 1;
   readonly provider: typeof SNP_PROVIDER;

@@ -14,10 +14,16 @@ import { obtainEvidence, REPORT_DIRECTORY } from "./configfs-tsm.ts";
 import { EVIDENCE_FILE } from "./evidence.ts";
 import { openMemorySigner } from "./memory-signer.ts";
 
-/** A change in a folder that is shared with another machine causes no event, so the signer looks again after this time. */
+/**
+ * A change in a folder that is shared with another machine causes no event, so the signer looks again after
+ * this time.
+ */
 const POLL_MILLIS = 100;
 
-/** `start --attested`: draws a new identity, publishes its card and evidence, waits for a binding, and serves until SIGTERM. */
+/**
+ * `start --attested`: draws a new identity, publishes its card and evidence, waits for a binding, and serves
+ * until SIGTERM.
+ */
 export async function startAttested(
   args: readonly string[],
   cryptography: SignerCryptography,

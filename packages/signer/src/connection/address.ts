@@ -12,7 +12,9 @@ export interface Address {
   readonly port: number;
 }
 
-/** Parses the address that a replica dials: `HOST`, `HOST:PORT` or `[IPV6]:PORT`. Throws `ConfigurationError`. */
+/**
+ * Parses the address that a replica dials: `HOST`, `HOST:PORT` or `[IPV6]:PORT`. Throws `ConfigurationError`.
+ */
 export function parseAddress(text: string): Address {
   const address = parse("--address", text);
   if (address.port === 0 || [EVERY_HOST, "0.0.0.0", "::"].includes(address.host)) {
@@ -28,7 +30,10 @@ export function parseListen(text: string): Address {
   return parse("--listen", text);
 }
 
-/** Where a signer with this address listens by default. A name may lead to a router, so the signer then listens on all addresses. */
+/**
+ * Where a signer with this address listens by default. A name may lead to a router, so the signer then
+ * listens on all addresses.
+ */
 export function defaultListen({ host, port }: Address): Address {
   return { host: isIP(host) !== 0 || host === "localhost" ? host : EVERY_HOST, port };
 }

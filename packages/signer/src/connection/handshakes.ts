@@ -19,8 +19,9 @@ interface Pending {
 }
 
 /**
- * Limits the number and duration of handshakes. A new connection is never turned away: it ends the oldest handshake of the source
- * that has the most. Strangers therefore cannot lock the host out by holding connections open.
+ * Limits the number and duration of handshakes. A new connection is never turned away: it ends the oldest
+ * handshake of the source that has the most. Strangers therefore cannot lock the host out by holding
+ * connections open.
  */
 export class Handshakes {
   /** By the connection's addresses, oldest first. */

@@ -40,8 +40,9 @@ export interface LaneOptions {
 }
 
 /**
- * One connection: frames in, answers out in the same order. The lane reads no more while {@link FRAMES_WAITING_MAX} frames wait for
- * their answers, or while the host does not read. The owner of the socket handles its errors.
+ * One connection: frames in, answers out in the same order. The lane reads no more while
+ * {@link FRAMES_WAITING_MAX} frames wait for their answers, or while the host does not read. The owner of the
+ * socket handles its errors.
  */
 export class Lane {
   readonly #socket: Duplex;
@@ -70,7 +71,10 @@ export class Lane {
     return this.#last;
   }
 
-  /** Begins as many frames as the limits allow. The socket is paused while frames remain, so no chunk comes before they are begun. */
+  /**
+   * Begins as many frames as the limits allow. The socket is paused while frames remain, so no chunk comes
+   * before they are begun.
+   */
   #read(chunk?: Uint8Array): void {
     const socket = this.#socket;
     try {

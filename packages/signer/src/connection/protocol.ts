@@ -29,7 +29,10 @@ const KEPT_RECORD_BYTES_MAX: number = FRAME_BYTES_MAX - 64;
 /** Encoded size of a request, excluding its message. */
 export const REQUEST_BYTES = 20;
 
-/** First byte of every frame. The signer speaks first, with a hello; then each frame of the host has one answer, in order. */
+/**
+ * First byte of every frame. The signer speaks first, with a hello; then each frame of the host has one
+ * answer, in order.
+ */
 const FrameKind = {
   ...{ Hello: 1, Certify: 2, Certified: 3, Attest: 4, Attested: 5 },
   ...{ Keep: 6, Kept: 7, Recall: 8, Recalled: 9, Advance: 10, Advanced: 11 },
@@ -93,7 +96,10 @@ export function encodeCertify(requests: readonly CertifyRequest[]): Uint8Array {
   return out.finish();
 }
 
-/** Encodes a mark of the host's log. On the wire it is a keep frame that releases all records and adds an empty one. */
+/**
+ * Encodes a mark of the host's log. On the wire it is a keep frame that releases all records and adds an
+ * empty one.
+ */
 export function encodeMark(run: number, position: number): Uint8Array {
   return Writer.pooled(32).u8(FrameKind.Keep).u48(run).u48(position).u48(position).u32(1).u32(0).finish();
 }

@@ -5,8 +5,9 @@ import type { CertifyOutcome, CertifyRequest } from "../counters/request.ts";
 import type { KeptRecord } from "../journal/kept-records.ts";
 
 /**
- * Where a signer runs, by its own word. T0: embedded in the host's process. T1: in a child process of a host before version 0.4.0.
- * T2: external, under another user or on another machine. T3: external, in a confidential virtual machine, with keys and counters in memory.
+ * Where a signer runs, by its own word. T0: embedded in the host's process. T1: in a child process of a host
+ * before version 0.4.0. T2: external, under another user or on another machine. T3: external, in a
+ * confidential virtual machine, with keys and counters in memory.
  */
 export type TrustTier = "T0" | "T1" | "T2" | "T3";
 
@@ -50,22 +51,22 @@ export interface TrustedSubsystem {
   /** Is replaced when {@link advance} resolves. */
   readonly description: SubsystemDescription;
   /**
-   * Certifies the requests in order, and resolves once their counter entries are durable and all earlier calls have
-   * resolved. Rejects with {@link SignerUnavailable} if the subsystem is unreachable. Any of the requests may then have
-   * been carried out, so the host must repeat the identical requests after a restart.
+   * Certifies the requests in order, and resolves once their counter entries are durable and all earlier
+   * calls have resolved. Rejects with {@link SignerUnavailable} if the subsystem is unreachable. Any of the
+   * requests may then have been carried out, so the host must repeat the identical requests after a restart.
    */
   certify(requests: readonly CertifyRequest[]): Promise<readonly CertifyOutcome[]>;
   /**
-   * Like {@link certify} for one request, without a promise: `answer` is called as soon as the counter's entry is
-   * durable, possibly at once. Only a subsystem that signs on the caller's thread has this method.
+   * Like {@link certify} for one request, without a promise: `answer` is called as soon as the counter's
+   * entry is durable, possibly at once. Only a subsystem that signs on the caller's thread has this method.
    */
   readonly certifyThen?:
     | ((request: CertifyRequest, answer: (outcome: CertifyOutcome) => void) => void)
     | undefined;
   /**
-   * Enters a later epoch with all counters at their start, and resolves once that is durable. A repetition of the current binding changes
-   * nothing. Rejects with `ConfigurationError` for any other binding. Every later request counts for the new epoch, so the host must first
-   * stop whatever asks for the old one.
+   * Enters a later epoch with all counters at their start, and resolves once that is durable. A repetition of
+   * the current binding changes nothing. Rejects with `ConfigurationError` for any other binding. Every later
+   * request counts for the new epoch, so the host must first stop whatever asks for the old one.
    */
   advance(binding: Binding): Promise<void>;
   /** The subsystem's description, signed together with a nonce of at most {@link NONCE_BYTES_MAX} bytes. */
@@ -80,7 +81,10 @@ export interface MarkKeeper {
    * `certify` call, so the host need not wait between the two calls. Rejects with {@link SignerUnavailable}.
    */
   mark(run: number, position: number): Promise<void>;
-  /** Returns the newest marks as empty records, oldest first, or the records that a host before 0.4.0 has left. */
+  /**
+   * Returns the newest marks as empty records, oldest first, or the records that a host before 0.4.0 has
+   * left.
+   */
   recall(): Promise<readonly KeptRecord[]>;
 }
 

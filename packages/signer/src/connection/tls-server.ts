@@ -18,7 +18,10 @@ export interface TlsServerOptions {
   readonly listen: Address;
   /** SHA-256 of the only certificate that is served, in lower-case hex. */
   readonly hostCertificate: string;
-  /** Is called before each hello. Records that a host has connected, and returns whether one had connected before. */
+  /**
+   * Is called before each hello. Records that a host has connected, and returns whether one had connected
+   * before.
+   */
   readonly markServed: () => boolean;
   readonly log: (line: string) => void;
   /** `markServed` failed, and the process must end. */

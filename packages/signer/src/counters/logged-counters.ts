@@ -19,9 +19,9 @@ export function isCounterKind(kind: number): boolean {
 }
 
 /**
- * The counters of an embedded signer, whose entries are records of the replica's log. An entry follows the records that
- * the replica has written before its request, so no counter moves without them. The caller may release a certificate only
- * when the log is durable up to its newest urgent record.
+ * The counters of an embedded signer, whose entries are records of the replica's log. An entry follows the
+ * records that the replica has written before its request, so no counter moves without them. The caller may
+ * release a certificate only when the log is durable up to its newest urgent record.
  */
 export class LoggedCounters {
   readonly #machine: ThreshSign;
@@ -43,7 +43,10 @@ export class LoggedCounters {
     return values;
   }
 
-  /** Replays the live records of the counters' kinds. The entries of another signer, or of another epoch, are left out. */
+  /**
+   * Replays the live records of the counters' kinds. The entries of another signer, or of another epoch, are
+   * left out.
+   */
   recover(records: Iterable<StoredRecord>): void {
     const own = [...records].flatMap(({ value }) => this.#decode(value) ?? []);
     for (const { number, entry, value } of own.sort((a, b) => a.number - b.number)) {
@@ -57,7 +60,10 @@ export class LoggedCounters {
     this.takeOver(values.flatMap((value) => this.#decode(value)?.entry ?? []));
   }
 
-  /** Continues from entries that were made elsewhere, oldest first. Those that are ahead of their counter are logged. */
+  /**
+   * Continues from entries that were made elsewhere, oldest first. Those that are ahead of their counter are
+   * logged.
+   */
   takeOver(entries: readonly CounterEntry[]): void {
     const isAhead = ({ instance, counter, value }: CounterEntry): boolean =>
       compareCounterValues(value, this.#machine.current(instance, counter)) > 0;

@@ -28,7 +28,10 @@ export interface CertifyRequest {
   readonly value: CounterValue;
   /** The full message, at most {@link MESSAGE_BYTES_MAX} bytes. The trusted subsystem computes the hash. */
   readonly message: Uint8Array;
-  /** Saves the signature of the individual certificate. A signer in another process is not told, and makes both. */
+  /**
+   * Saves the signature of the individual certificate. A signer in another process is not told, and makes
+   * both.
+   */
   readonly shareOnly?: boolean;
 }
 

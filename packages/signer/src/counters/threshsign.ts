@@ -32,7 +32,10 @@ export interface ThreshSignOptions {
   readonly preamble: Preamble;
   readonly replica: ReplicaId;
   readonly bootEpoch: number;
-  /** It certifies for the instances 0 to `instances` − 1 and refuses all others. With 0 it signs nothing until it advances. */
+  /**
+   * It certifies for the instances 0 to `instances` − 1 and refuses all others. With 0 it signs nothing until
+   * it advances.
+   */
   readonly instances: number;
   /** Entries remembered per counter, at least 1; {@link HISTORY_SIZE} if absent. */
   readonly historySize?: number;
@@ -64,9 +67,10 @@ export interface ThreshSignState {
 }
 
 /**
- * The trusted subsystem's state machine (ThreshSign of linear-hybster.md 1, a superset of TrInX): counters and two keys,
- * no input or output. It promises *uniqueness*: it never signs two messages at one value of one counter as independent,
- * because it hashes the message itself and puts the hash, the counter and the value into one statement.
+ * The trusted subsystem's state machine (ThreshSign of linear-hybster.md 1, a superset of TrInX): counters
+ * and two keys, no input or output. It promises *uniqueness*: it never signs two messages at one value of one
+ * counter as independent, because it hashes the message itself and puts the hash, the counter and the value
+ * into one statement.
  *
  * **Re-issue.** A request that repeats kind, value and message of one of the last `historySize` entries of its counter
  * gets the same certificate again, bit for bit, a continuing one with its original old value. The spec asks for this
@@ -75,8 +79,8 @@ export interface ThreshSignState {
  * answer. It buys a host that has many certificates under way: it may crash before it stored any of them and later ask
  * for all of them again from its intent log, not only for the last. Once forgotten, a value is refused for ever.
  *
- * The share key signs independent statements and votes. Votes have a purpose of their own and no counter: no such share is of use
- * where a counter is asked for.
+ * The share key signs independent statements and votes. Votes have a purpose of their own and no counter: no
+ * such share is of use where a counter is asked for.
  */
 export class ThreshSign {
   readonly #born: ThreshSignOptions;
@@ -138,9 +142,10 @@ export class ThreshSign {
   }
 
   /**
-   * Enters a later epoch: all counters start again, and no statement of an earlier epoch is signed any more. Uniqueness holds, because every
-   * statement names its epoch. A repetition of the current binding changes nothing, and any other binding is refused. After `advanced`, no
-   * answer may leave until the exported state is durable.
+   * Enters a later epoch: all counters start again, and no statement of an earlier epoch is signed any more.
+   * Uniqueness holds, because every statement names its epoch. A repetition of the current binding changes
+   * nothing, and any other binding is refused. After `advanced`, no answer may leave until the exported state
+   * is durable.
    */
   advance(next: Binding): "advanced" | "repeated" | "refused" {
     const { epoch, replica, instances } = this.binding;
@@ -164,8 +169,8 @@ export class ThreshSign {
   }
 
   /**
-   * Replaces the binding and all counter histories by an exported state. The state is trusted, so the host must never be able
-   * to call this method.
+   * Replaces the binding and all counter histories by an exported state. The state is trusted, so the host
+   * must never be able to call this method.
    */
   importState(state: ThreshSignState): void {
     this.#options = state.binding === undefined ? this.#born : withBinding(this.#born, state.binding);

@@ -53,7 +53,9 @@ export class EmbeddedSigner {
     this.#epoch = machine.binding.epoch;
   }
 
-  /** Restores the counters for a replica that will sign in `epoch`. Every step can be repeated after a crash. */
+  /**
+   * Restores the counters for a replica that will sign in `epoch`. Every step can be repeated after a crash.
+   */
   *start(epoch: number): Procedure {
     const { folder, log } = this.#options;
     const minimumEpoch = Math.max(folder.minimumEpoch, log.epoch, epoch);

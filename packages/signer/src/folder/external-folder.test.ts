@@ -31,7 +31,10 @@ function create(): ReturnType<typeof drawExternalKeys> {
   return keys;
 }
 
-/** Runs `action` as a process that is killed after this many changes to the disk. Returns whether the kill came before the end. */
+/**
+ * Runs `action` as a process that is killed after this many changes to the disk. Returns whether the kill
+ * came before the end.
+ */
 function isKilled(changes: number, action: () => unknown): boolean {
   const names = ["mkdtempSync", "writeFileSync", "writeSync", "linkSync", "renameSync", "rmSync"] as const;
   const real = Object.fromEntries(names.map((name) => [name, fs[name] as (...args: unknown[]) => unknown]));

@@ -39,7 +39,10 @@ interface Endpoint {
   readonly listen: Address;
 }
 
-/** Writes a new signer's keys and card into a missing or empty folder. Throws `ConfigurationError` for any other folder. */
+/**
+ * Writes a new signer's keys and card into a missing or empty folder. Throws `ConfigurationError` for any
+ * other folder.
+ */
 export function createExternalFolder(
   directory: string,
   { secrets, tls, card }: ExternalKeys & { readonly card: SignerCard },
@@ -66,8 +69,9 @@ export function createExternalFolder(
 }
 
 /**
- * Binds a signer and creates its journal, or completes the same binding after a kill. Returns false if the signer had this binding
- * already. Throws `ConfigurationError` if the signer has another binding, or has lost its journal.
+ * Binds a signer and creates its journal, or completes the same binding after a kill. Returns false if the
+ * signer had this binding already. Throws `ConfigurationError` if the signer has another binding, or has lost
+ * its journal.
  */
 export function bindExternalFolder(directory: string, binding: HostBinding): boolean {
   requirePrivate(directory);
@@ -99,7 +103,10 @@ export function bindExternalFolder(directory: string, binding: HostBinding): boo
   return true;
 }
 
-/** Reads what the server of a bound signer needs. Throws `ConfigurationError` if the folder is open to others or `bind` has not finished. */
+/**
+ * Reads what the server of a bound signer needs. Throws `ConfigurationError` if the folder is open to others
+ * or `bind` has not finished.
+ */
 export function readBoundFolder(directory: string): Endpoint & { readonly binding: HostBinding } {
   requirePrivate(directory);
   if (existsSync(join(directory, UNBOUND_FILE)))
@@ -168,7 +175,9 @@ function noSigner(directory: string): ConfigurationError {
   return new ConfigurationError(`${directory} holds no signer: name the folder that destiny signer new made`);
 }
 
-/** Gives a file of a draft the same name in the signer's folder, durably. Returns false if that name is taken. */
+/**
+ * Gives a file of a draft the same name in the signer's folder, durably. Returns false if that name is taken.
+ */
 function place(draft: string, name: string): boolean {
   try {
     linkSync(join(draft, name), join(dirname(draft), name));

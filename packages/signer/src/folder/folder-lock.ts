@@ -9,9 +9,10 @@ const LOCK_FILE = "running";
 const PATH_BYTES_MAX = 103;
 
 /**
- * Marks a folder as in use by a UNIX socket, which stops answering however this process ends. Returns the function that frees the folder.
- * Throws `ConfigurationError` if a signer runs there. Two signers that start in the same instant may both pass: the rollback guard then
- * stops one. `directory` must be absolute, because a long path makes it the working directory.
+ * Marks a folder as in use by a UNIX socket, which stops answering however this process ends. Returns the
+ * function that frees the folder. Throws `ConfigurationError` if a signer runs there. Two signers that start
+ * in the same instant may both pass: the rollback guard then stops one. `directory` must be absolute, because
+ * a long path makes it the working directory.
  */
 export async function lockFolder(directory: string): Promise<() => void> {
   let path = join(directory, LOCK_FILE);

@@ -19,7 +19,10 @@ export function writeKeyFile(path: string, fields: object): void {
   }
 }
 
-/** Throws `ConfigurationError` if the file is missing, open to others, or not as written. No message quotes the file, which holds secrets. */
+/**
+ * Throws `ConfigurationError` if the file is missing, open to others, or not as written. No message quotes
+ * the file, which holds secrets.
+ */
 export function readKeyFile<T>(path: string, remedy: string, parse: (fields: Shape) => T): T {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found === undefined) throw new ConfigurationError(`${path} is missing: ${remedy}`);

@@ -18,12 +18,18 @@ const REMEDY = "restore it as destiny init wrote it";
 const SECRET_BYTES = 32;
 const EPOCH_BYTES = 6;
 
-/** The contents of a signer's key file: its identity, its secret keys, and the binding that it has until it first advances. */
+/**
+ * The contents of a signer's key file: its identity, its secret keys, and the binding that it has until it
+ * first advances.
+ */
 export interface SignerKey {
   readonly preamble: Preamble;
   readonly replica: number;
   readonly bootEpoch: number;
-  /** It certifies for the instances 0 to `instances` − 1. A new machine's signer has none, and its position means nothing. */
+  /**
+   * It certifies for the instances 0 to `instances` − 1. A new machine's signer has none, and its position
+   * means nothing.
+   */
   readonly instances: number;
   /** The kind of certificate that this signer's shares are combined into. */
   readonly scheme: SchemeKind;

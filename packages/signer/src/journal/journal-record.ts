@@ -16,9 +16,15 @@ export const HEADER_BYTES = 512;
 
 const HEADER_BODY_BYTES = 49;
 const MAGIC = 0x4453_474a;
-/** Format 1 is the same without kept records. Every start writes a new file, in this format until the signer advances. */
+/**
+ * Format 1 is the same without kept records. Every start writes a new file, in this format until the signer
+ * advances.
+ */
 const FORMAT = 2;
-/** The header of this format also has a binding. Earlier versions refuse it, because they would sign for the epoch of the key file. */
+/**
+ * The header of this format also has a binding. Earlier versions refuse it, because they would sign for the
+ * epoch of the key file.
+ */
 const BOUND_FORMAT = 3;
 const FORMAT_AT = 4;
 const FORMATS_READ: readonly number[] = [1, FORMAT, BOUND_FORMAT];

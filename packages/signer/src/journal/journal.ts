@@ -93,8 +93,9 @@ export class Journal {
   }
 
   /**
-   * Replays the journal into `counters` and `kept`, and starts a new file. Throws `ConfigurationError` if the journal or the guard is
-   * missing, damaged, or older than the guard knows: a signer that forgot may sign again what it must not.
+   * Replays the journal into `counters` and `kept`, and starts a new file. Throws `ConfigurationError` if the
+   * journal or the guard is missing, damaged, or older than the guard knows: a signer that forgot may sign
+   * again what it must not.
    */
   static open(options: JournalOptions, counters: Journaled, kept: KeptRecords = new KeptRecords()): Journal {
     const guard = options.guard ?? FileGuard.open(join(options.directory, GUARD_FILE));
@@ -114,8 +115,9 @@ export class Journal {
   }
 
   /**
-   * Makes the name of the file that was found durable, and then its epoch in the guard. The previous process may have been killed before
-   * it did either. Without this step each such crash would put the journal one more epoch ahead of the guard.
+   * Makes the name of the file that was found durable, and then its epoch in the guard. The previous process
+   * may have been killed before it did either. Without this step each such crash would put the journal one
+   * more epoch ahead of the guard.
    */
   #confirmFile({ epoch, snapshot }: JournalHeader): void {
     syncDirectory(this.#directory);
@@ -143,7 +145,10 @@ export class Journal {
     this.#guard.note(this.#mark);
   }
 
-  /** Starts a new file with the whole state. A crash leaves the old file or the new one, and the guard then refuses the old one. */
+  /**
+   * Starts a new file with the whole state. A crash leaves the old file or the new one, and the guard then
+   * refuses the old one.
+   */
   rewrite(): void {
     // Clients wait for this call, and for the zeroes of the new file unless a spare file is ready.
     this.#startFile(Math.min(this.#recordsPerFile, RECORDS_AFTER_REWRITE));
@@ -180,7 +185,10 @@ export class Journal {
     this.#guard.advance(this.#mark);
   }
 
-  /** Puts a durable file that begins with this summary in the journal's place: the spare file, or a new one of `capacity` slots. */
+  /**
+   * Puts a durable file that begins with this summary in the journal's place: the spare file, or a new one of
+   * `capacity` slots.
+   */
   #replaceFile(summary: Uint8Array, capacity: number): number {
     const spare = this.#spare;
     const roomy = spare !== null && summary.length < spare.bytes / 2;

@@ -1,6 +1,6 @@
 /**
- * A record of the host's log, opaque to the signer, which returns the record after a crash. From 0.4.0 on, hosts send
- * only marks: records without bytes, each of which releases all before it.
+ * A record of the host's log, opaque to the signer, which returns the record after a crash. From 0.4.0 on,
+ * hosts send only marks: records without bytes, each of which releases all before it.
  */
 export interface KeptRecord {
   /** The run of the host that wrote the record. Runs are numbered consecutively. */
@@ -49,8 +49,9 @@ export class KeptRecords {
   }
 
   /**
-   * Takes the records of a journal. A journal does not say which records were released, so they would add up with every restart. The
-   * unreleased records are the newest and are within the limit, so older records beyond the limit are dropped.
+   * Takes the records of a journal. A journal does not say which records were released, so they would add up
+   * with every restart. The unreleased records are the newest and are within the limit, so older records
+   * beyond the limit are dropped.
    */
   restore(records: readonly KeptRecord[]): void {
     let excess = weightOf(records) - KEPT_BYTES_MAX;

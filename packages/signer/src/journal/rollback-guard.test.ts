@@ -9,7 +9,10 @@ import { SigningService } from "../service.ts";
 import { Journal } from "./journal.ts";
 import type { JournalMark, RollbackGuard } from "./rollback-guard.ts";
 
-/** A guard that nobody can roll back. Without `isNoted` it moves only with the journal's epoch, as a TPM's counter would. */
+/**
+ * A guard that nobody can roll back. Without `isNoted` it moves only with the journal's epoch, as a TPM's
+ * counter would.
+ */
 function untouchableGuard(isNoted: boolean): RollbackGuard {
   let known: JournalMark = { epoch: 1, records: 0 };
   const advance = (mark: JournalMark): void => {
@@ -18,7 +21,10 @@ function untouchableGuard(isNoted: boolean): RollbackGuard {
   return { acquire() {}, close() {}, read: () => known, advance, note: isNoted ? advance : () => {} };
 }
 
-/** Certifies a message, restores the journal from earlier in the same run, and returns whether another message gets the same value. */
+/**
+ * Certifies a message, restores the journal from earlier in the same run, and returns whether another message
+ * gets the same value.
+ */
 async function certifiesTwice(guard: RollbackGuard): Promise<boolean> {
   const directory = mkdtempSync(join(tmpdir(), "destiny-guard-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));

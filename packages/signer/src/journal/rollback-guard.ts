@@ -18,7 +18,10 @@ export interface JournalMark {
  * `note` tells it, because a guard that holds only the epoch accepts a copy from earlier in the same run.
  */
 export interface RollbackGuard {
-  /** Takes the guard over: every later `note` or `advance` of an earlier holder throws {@link RollbackGuardLost}. */
+  /**
+   * Takes the guard over: every later `note` or `advance` of an earlier holder throws
+   * {@link RollbackGuardLost}.
+   */
   acquire(): void;
   read(): JournalMark;
   /** Records the mark durably before returning. */
@@ -59,7 +62,9 @@ export class FileGuard implements RollbackGuard {
     this.#file = openSync(path, "r+");
   }
 
-  /** A new guard for a journal at `mark`; throws if there is a file. The caller makes the directory durable. */
+  /**
+   * A new guard for a journal at `mark`; throws if there is a file. The caller makes the directory durable.
+   */
   static create(path: string, mark: JournalMark): void {
     const file = openSync(path, "wx", 0o600);
     try {

@@ -16,8 +16,8 @@ interface WatchdogData {
 }
 
 /**
- * Starts a thread that names a hanging disk and ends the process. The signer writes on its main thread, and waits
- * there for nothing else. While a write hangs, that thread can neither log nor handle SIGTERM.
+ * Starts a thread that names a hanging disk and ends the process. The signer writes on its main thread, and
+ * waits there for nothing else. While a write hangs, that thread can neither log nor handle SIGTERM.
  */
 export function watchDisk(directory: string, hangingMillis: number = HANGING_MILLIS): void {
   const tickMillis = hangingMillis / TICKS;
@@ -40,7 +40,10 @@ export function watchDisk(directory: string, hangingMillis: number = HANGING_MIL
     .unref();
 }
 
-/** Runs on the watchdog's thread, so it can use no name of this module. It counts ticks, so that a pause of the process does not count. */
+/**
+ * Runs on the watchdog's thread, so it can use no name of this module. It counts ticks, so that a pause of
+ * the process does not count.
+ */
 function watch({ progress, ticks, tickMillis, line }: WatchdogData, write: typeof writeToFile): void {
   let before = "";
   let blockedTicks = 0;

@@ -8,7 +8,9 @@ import { INSTANCES_MAX } from "../counters/binding.ts";
 import type { HostBinding } from "../external-keys.ts";
 import { UNBOUND } from "../folder/signer-directory.ts";
 
-/** The options of one command. Every accessor throws `ConfigurationError` if its option is missing or invalid. */
+/**
+ * The options of one command. Every accessor throws `ConfigurationError` if its option is missing or invalid.
+ */
 export class Options {
   readonly #values: Readonly<Record<string, unknown>>;
 

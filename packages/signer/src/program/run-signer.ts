@@ -29,7 +29,10 @@ const USAGE = `The external signer of a Destiny replica.
   start  --attested --dir FOLDER --address HOST:PORT [--listen HOST:PORT] [--certificates list|multisig]
          Experimental, for AMD SEV-SNP. Draws keys that stay in memory, writes their card and evidence, waits for bind, and serves.`;
 
-/** Runs the signer's program, and ends the process: with status 2 if the operator must correct something, and 1 after another failure. */
+/**
+ * Runs the signer's program, and ends the process: with status 2 if the operator must correct something, and
+ * 1 after another failure.
+ */
 export function runSigner(argv: readonly string[], cryptography: SignerCryptography): void {
   // The signer goes on when nobody reads its output any more.
   for (const output of [process.stdout, process.stderr]) output.on("error", () => {});

@@ -4,10 +4,16 @@ import { formatAddress } from "../connection/address.ts";
 import { SignerTlsServer, type TlsServerOptions } from "../connection/tls-server.ts";
 import { RollbackGuardLost } from "../journal/rollback-guard.ts";
 
-/** The exit status after an error that the operator must correct. A service manager does not restart the signer then. */
+/**
+ * The exit status after an error that the operator must correct. A service manager does not restart the
+ * signer then.
+ */
 const OPERATOR_STATUS = 2;
 
-/** Serves the host until a stop signal, and resolves when the host's calls are finished. The caller then closes the signer. */
+/**
+ * Serves the host until a stop signal, and resolves when the host's calls are finished. The caller then
+ * closes the signer.
+ */
 export async function serveUntilStopped(options: Omit<TlsServerOptions, "log" | "onFailure">): Promise<void> {
   surviveHangups(log);
   const stopped = new Promise((resolve) => {

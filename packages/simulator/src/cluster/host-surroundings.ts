@@ -34,7 +34,10 @@ export interface HostSurroundings {
   /** The host's existing trusted subsystem. If absent, a new one is made with the keys of the genesis. */
   readonly subsystem?: ThreshSign;
   readonly disk: SimulatedDisk;
-  /** Called at each start. Returns null if the host's signer is external, and so keeps its counters in a crash. */
+  /**
+   * Called at each start. Returns null if the host's signer is external, and so keeps its counters in a
+   * crash.
+   */
   readonly embed: (subsystem: ThreshSign) => WatchedSigner | null;
   readonly sizes: Sizes;
   readonly machine: Machine;

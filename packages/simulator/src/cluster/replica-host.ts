@@ -281,7 +281,10 @@ export class ReplicaHost {
     );
   }
 
-  /** Performs the checks and hands their verdicts to the core. Returns whether the checked message is authentic. */
+  /**
+   * Performs the checks and hands their verdicts to the core. Returns whether the checked message is
+   * authentic.
+   */
   #verify(checks: readonly Check[]): boolean {
     if (checks.length === 0) return true;
     const verdicts = checks.map((check) => this.#options.trust.holds(check));

@@ -21,8 +21,9 @@ export type LetterRule = (letter: Letter) => boolean;
 const SETTLE_MICROS: Micros = 60_000_000;
 
 /**
- * The base of the simulated clusters that tests and the checker use: builds the {@link World}, crashes and restarts machines, and
- * holds or drops messages. A subclass says in {@link create} what runs on each machine, and starts the machines.
+ * The base of the simulated clusters that tests and the checker use: builds the {@link World}, crashes and
+ * restarts machines, and holds or drops messages. A subclass says in {@link create} what runs on each
+ * machine, and starts the machines.
  */
 export abstract class SimulatedCluster {
   readonly n: number;

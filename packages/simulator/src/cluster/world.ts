@@ -48,7 +48,10 @@ export interface WorldOptions {
   readonly hasExternalSigners?: boolean;
   /** Creates a network model with distances, rates and queues, which replaces {@link latency}. */
   readonly links?: (random: Random) => Links;
-  /** Gives the replicas connections, whose distances are those of {@link latency}. Works only without {@link links}. */
+  /**
+   * Gives the replicas connections, whose distances are those of {@link latency}. Works only without
+   * {@link links}.
+   */
   readonly mesh?: MeshOptions | undefined;
   /** The sizes of messages on links. If absent, all sizes are 0. */
   readonly sizes?: Sizes;
@@ -73,13 +76,18 @@ export interface WorldOptions {
    * individually. Every other replica receives counted votes at the same time as the rest of its region.
    */
   readonly apart?: ReadonlySet<ReplicaId>;
-  /** The engine and the trace that the worlds of a cluster's epochs share. The world has its own if absent. */
+  /**
+   * The engine and the trace that the worlds of a cluster's epochs share. The world has its own if absent.
+   */
   readonly timeline?: Pick<World, "engine" | "trace">;
   /** By replica: the disks of machines that outlive this world. */
   readonly disks?: readonly SimulatedDisk[];
   /** Creates the disk of a host that brings none. A {@link LightDisk} is made if absent. */
   readonly createDisk?: (engine: Engine, self: ReplicaId) => SimulatedDisk;
-  /** Whether a member that starts now has an embedded signer. Needs a {@link LoggedDisk}, and model cryptography. */
+  /**
+   * Whether a member that starts now has an embedded signer. Needs a {@link LoggedDisk}, and model
+   * cryptography.
+   */
   readonly hasEmbeddedSigner?: (self: ReplicaId) => boolean;
 }
 
@@ -245,7 +253,10 @@ export class World {
     return this.#createHost(replica, traits);
   }
 
-  /** Adds a machine that is no member, under an id from n on. The guest runs what the world's options create for that id. */
+  /**
+   * Adds a machine that is no member, under an id from n on. The guest runs what the world's options create
+   * for that id.
+   */
   addGuest(id: ReplicaId, disk: SimulatedDisk): void {
     this.#guests.set(id, this.#createHost(id, { ...this.#options, disk }));
   }

@@ -18,8 +18,8 @@ export interface DiskImage<Log = unknown> {
 }
 
 /**
- * One replica's store. This class keeps the checkpoints. A subclass keeps the log, and decides when writes become
- * durable: `LoggedDisk` runs the node's log, and `LightDisk` is a faster model of that log.
+ * One replica's store. This class keeps the checkpoints. A subclass keeps the log, and decides when writes
+ * become durable: `LoggedDisk` runs the node's log, and `LightDisk` is a faster model of that log.
  */
 export abstract class SimulatedDisk<Log = unknown> implements Durability {
   /** How many retired slots of each instance are kept for lagging peers. Older slots are deleted. */
@@ -33,7 +33,9 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   #checkpoints: readonly RestoredCheckpoint[] = [];
   #nodes = new SimulatedNodes();
 
-  /** Prepares the disk for a replica that starts now. `onDurable` is called whenever more writes are durable. */
+  /**
+   * Prepares the disk for a replica that starts now. `onDurable` is called whenever more writes are durable.
+   */
   abstract attach(onDurable: () => void): void;
   /** The position of everything written so far. Positions go on rising after a crash. */
   abstract barrier(): number;
@@ -89,7 +91,10 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
     return this.#nodes;
   }
 
-  /** Deletes the log, and relabels the newest checkpoint as slot 0 of a later epoch. No replica may be running on the disk. */
+  /**
+   * Deletes the log, and relabels the newest checkpoint as slot 0 of a later epoch. No replica may be running
+   * on the disk.
+   */
   beginEpoch(epoch: number): void {
     this.#epoch = epoch;
     this.beginLog(epoch);
@@ -98,8 +103,8 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   }
 
   /**
-   * Loses writes that are not durable. With `kept` above 0, some of them have reached the disk without being reported,
-   * and with infinity all of them. Returns the position up to which no write was lost.
+   * Loses writes that are not durable. With `kept` above 0, some of them have reached the disk without being
+   * reported, and with infinity all of them. Returns the position up to which no write was lost.
    */
   crash(kept = 0): number {
     this.#lastSigner = this.lastSigner;

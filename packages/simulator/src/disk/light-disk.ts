@@ -36,8 +36,8 @@ export interface DiskOptions {
 }
 
 /**
- * A disk that keeps records as objects, for the experiments and for scripted tests. Writes become durable in order, each
- * after a delay. A crash loses the writes that are not durable yet, except the oldest `kept`.
+ * A disk that keeps records as objects, for the experiments and for scripted tests. Writes become durable in
+ * order, each after a delay. A crash loses the writes that are not durable yet, except the oldest `kept`.
  */
 export class LightDisk extends SimulatedDisk<Log> {
   readonly #engine: Engine;

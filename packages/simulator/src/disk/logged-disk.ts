@@ -37,16 +37,20 @@ interface Log {
   readonly records: LogRecord[];
 }
 
-/** A checkpoint, which waits until the log is durable up to `after`; or a retirement, which waits for earlier checkpoints. */
+/**
+ * A checkpoint, which waits until the log is durable up to `after`; or a retirement, which waits for earlier
+ * checkpoints.
+ */
 interface Queued {
   readonly after: number | null;
   readonly finish: () => void;
 }
 
 /**
- * A disk with the node's log and recovery, on a {@link MemoryDevice}. Groups and checkpoints are written in the order
- * that the node's store keeps. A crash with an even `kept` is a power failure, which leaves any sectors of the group
- * under way. With an odd `kept` only the process is killed: that group is whole, but not synced.
+ * A disk with the node's log and recovery, on a {@link MemoryDevice}. Groups and checkpoints are written in
+ * the order that the node's store keeps. A crash with an even `kept` is a power failure, which leaves any
+ * sectors of the group under way. With an odd `kept` only the process is killed: that group is whole, but not
+ * synced.
  */
 export class LoggedDisk extends SimulatedDisk<Log> {
   readonly #engine: Engine;
@@ -59,7 +63,9 @@ export class LoggedDisk extends SimulatedDisk<Log> {
   /** Records up to this position of the log are written without delay, although they were not urgent. */
   #wanted = 0;
   #queue: Queued[] = [];
-  /** The kinds of work for which an event is scheduled. A crash replaces the set, and so cancels the events. */
+  /**
+   * The kinds of work for which an event is scheduled. A crash replaces the set, and so cancels the events.
+   */
   #scheduled = new Set<string>();
   /** The work that waits for the end of a stall; null if the disk is not stalled. */
   #stalled: (() => void)[] | null = null;

@@ -64,9 +64,9 @@ class SegmentFile {
 }
 
 /**
- * A log's segments in memory, with the faults of files. Written bytes can be read at once, and are durable only after
- * {@link sync}. A new file and a removal are durable only after the folder is synced, which happens with the first write
- * to a segment and with a cut.
+ * A log's segments in memory, with the faults of files. Written bytes can be read at once, and are durable
+ * only after {@link sync}. A new file and a removal are durable only after the folder is synced, which
+ * happens with the first write to a segment and with a cut.
  */
 export class MemoryDevice implements LogDevice {
   readonly #sectorBytes: number;
@@ -137,7 +137,10 @@ export class MemoryDevice implements LogDevice {
     this.#finish = null;
   }
 
-  /** The sync fails, and the process ends. As on Linux, the unwritten bytes can still be read, and no later sync writes them. */
+  /**
+   * The sync fails, and the process ends. As on Linux, the unwritten bytes can still be read, and no later
+   * sync writes them.
+   */
   failSync(): void {
     this.kill();
     for (const file of this.#files.values()) file.markClean();

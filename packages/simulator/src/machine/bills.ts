@@ -77,7 +77,10 @@ export class Bills {
     this.#options = options;
   }
 
-  /** The bill of a kind whose messages all cost the same, once one has been priced. Reading a message's own kind is slower. */
+  /**
+   * The bill of a kind whose messages all cost the same, once one has been priced. Reading a message's own
+   * kind is slower.
+   */
   ofKind(kind: number): Bill | undefined {
     return this.#fixed[kind];
   }
@@ -91,7 +94,10 @@ export class Bills {
     return bill;
   }
 
-  /** Lists what the receivers of a message will verify. Called when a message whose bill {@link Bill.isCacheable} is sent. */
+  /**
+   * Lists what the receivers of a message will verify. Called when a message whose bill
+   * {@link Bill.isCacheable} is sent.
+   */
   listVerifications(instance: InstanceId, message: Message, checksOf: ChecksOf): void {
     const { prices, faults } = this.#options;
     const { contents } = prices;

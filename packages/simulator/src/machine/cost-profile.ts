@@ -87,7 +87,10 @@ export interface CostProfile {
     readonly overheadBytes: number;
     /** Smaller messages are padded to this size. */
     readonly messageBytesMin: number;
-    /** Whether each vote in a bundle costs the bytes and the time of a message. Otherwise a bundle is one message. */
+    /**
+     * Whether each vote in a bundle costs the bytes and the time of a message. Otherwise a bundle is one
+     * message.
+     */
     readonly votesTravelAlone?: boolean;
     readonly source: string;
   };
@@ -119,7 +122,10 @@ export interface CostProfile {
    * - `macChecked`, and `macMade` for each receiver: the MAC of a message that nothing else authenticates.
    */
   readonly contents?: Charges;
-  /** Factors on all that a kind of message costs, by paths such as `receive.Commit` or `receive.Commit.before`. */
+  /**
+   * Factors on all that a kind of message costs, by paths such as `receive.Commit` or
+   * `receive.Commit.before`.
+   */
   readonly factors?: Readonly<Record<string, number>>;
   /**
    * The cost of certifying, by kind of claim. The bytes are the claim's, or the whole message's with

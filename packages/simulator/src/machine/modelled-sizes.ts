@@ -91,7 +91,10 @@ export class ModelledSizes implements Sizes {
     return this.#reply;
   }
 
-  /** The number of messages for which a message is charged: more than one for a bundle of votes that travel alone. */
+  /**
+   * The number of messages for which a message is charged: more than one for a bundle of votes that travel
+   * alone.
+   */
   messagesIn(message: Message): number {
     if (this.#options.network.votesTravelAlone !== true) return 1;
     return Math.max(1, MESSAGES[message.kind]?.votesIn?.(message) ?? 1);

@@ -11,8 +11,9 @@ const CLAIMS_MAX = 4_096;
 const PREAMBLE: Preamble = { cluster: "\0".repeat(DIGEST_BYTES), configuration: 0 };
 
 /**
- * Models the caches of verified signatures and certificates of all replicas of a cluster. Without these caches, every retransmission
- * would cost a verification, and a busy cluster could collapse under its own repairs.
+ * Models the caches of verified signatures and certificates of all replicas of a cluster. Without these
+ * caches, every retransmission would cost a verification, and a busy cluster could collapse under its own
+ * repairs.
  */
 export class VerifiedClaims {
   readonly #verifiers = new BoundedMap<string, ReplicaSet>(CLAIMS_MAX);

@@ -23,7 +23,10 @@ class EqualVotes extends Vote {
   }
 }
 
-/** The kinds of vote that the core counts with `Votes`, and that are equal for all voters unless they are signed. */
+/**
+ * The kinds of vote that the core counts with `Votes`, and that are equal for all voters unless they are
+ * signed.
+ */
 const COUNTED_IN_ONE_STEP: readonly number[] = [MessageKind.PbftPrepare, MessageKind.PbftCommit];
 
 /** How the votes of a cluster are counted. */
@@ -64,7 +67,10 @@ export class Ballot implements VoteCounter {
     this.#equal = isOneStep ? new EqualVotes(n, vote) : null;
   }
 
-  /** Adds a replica's vote. Returns false for a retransmission, which must be delivered like any other message. */
+  /**
+   * Adds a replica's vote. Returns false for a retransmission, which must be delivered like any other
+   * message.
+   */
   cast(from: ReplicaId, vote: Vote): boolean {
     if (!this.#voted.add(from)) return false;
     if (this.#voters.length < this.#threshold) this.#equal?.add(from, vote);
@@ -105,7 +111,10 @@ export class Ballot implements VoteCounter {
     driven.receive(this.#voters[this.#voters[0] === to ? 1 : 0] as ReplicaId, instance, this.#equal);
   }
 
-  /** Hands over the votes of other replicas, from place `first` up to place `end` in the order in which they were cast. */
+  /**
+   * Hands over the votes of other replicas, from place `first` up to place `end` in the order in which they
+   * were cast.
+   */
   #hand(first: number, end: number, { to, driven, instance }: Receiver): void {
     let others = 0;
     for (let place = 0; others < end && place < this.#votes.length; place += 1) {

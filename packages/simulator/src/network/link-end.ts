@@ -13,7 +13,10 @@ const HEARTBEAT_MICROS: Micros = 2_000_000;
 /** Stands for a message in a queue, and delivers it. */
 export type Delivery = () => void;
 
-/** One replica's end of a connection to a peer. It drives the core's scheduler as the node's links do, and happens at each heartbeat. */
+/**
+ * One replica's end of a connection to a peer. It drives the core's scheduler as the node's links do, and
+ * happens at each heartbeat.
+ */
 export class LinkEnd extends Occurrence {
   readonly #engine: Engine;
   readonly #scheduler: LinkScheduler<Delivery>;

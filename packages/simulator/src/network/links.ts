@@ -245,7 +245,10 @@ export class Links {
     this.#sendCopies({ from, bytes, at }, first, start);
   }
 
-  /** Like {@link broadcast}, but only the copies for `receivers` cross their links. `arrivals` is in the order of `receivers`. */
+  /**
+   * Like {@link broadcast}, but only the copies for `receivers` cross their links. `arrivals` is in the order
+   * of `receivers`.
+   */
   broadcastTimedAt(receivers: Uint16Array, broadcast: Broadcast, arrivals: Float64Array): void {
     const { n } = this;
     const { from, bytes, at } = broadcast;

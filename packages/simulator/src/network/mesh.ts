@@ -14,7 +14,9 @@ const QUEUE_BYTES_MAX = 67_108_864;
 /** Why a message is sent. This decides its place in a link's queues. */
 export type Occasion = "direct" | "broadcast" | "history";
 
-/** Without `rates`, connections only open, close and measure their round trips, and messages do not pass them. */
+/**
+ * Without `rates`, connections only open, close and measure their round trips, and messages do not pass them.
+ */
 export interface MeshOptions extends InterfaceOptions {
   /** Whether each connection has a single queue, and replicas learn nothing about their links. */
   readonly lacksFlowControl?: boolean | undefined;
@@ -71,7 +73,10 @@ export class Mesh {
     this.#stations.set(self, own);
   }
 
-  /** Closes the connections of a replica whose process has ended. Each peer notices that one message delay later. */
+  /**
+   * Closes the connections of a replica whose process has ended. Each peer notices that one message delay
+   * later.
+   */
   crash(self: ReplicaId): void {
     const { engine, latency } = this.interfaces;
     const own = this.#stations.get(self);

@@ -72,7 +72,10 @@ export interface NetworkOptions {
   readonly latency: LatencyModel;
   /** A network model with distances, rates and queues, which replaces {@link latency}. */
   readonly links?: Links;
-  /** If its connections have rates, they carry all messages in their encoded sizes, and replace {@link latency}. */
+  /**
+   * If its connections have rates, they carry all messages in their encoded sizes, and replace
+   * {@link latency}.
+   */
   readonly mesh?: Mesh | undefined;
   /**
    * If given, messages are delivered in {@link TimeSlices}. Single parcels then cannot be watched or changed.

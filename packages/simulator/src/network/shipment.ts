@@ -20,7 +20,10 @@ export type ForClient = Reply | { readonly type: "notice"; readonly notice: Noti
 export interface VoteCounter {
   /** Called when a vote is delivered to a replica. Hands the replica the votes that it needs now. */
   arrive(to: ReplicaId, driven: Driven, instance: InstanceId): void;
-  /** In time slices: counts a vote that reaches a group of replicas. Only the vote for which this returns true is delivered. */
+  /**
+   * In time slices: counts a vote that reaches a group of replicas. Only the vote for which this returns true
+   * is delivered.
+   */
   completes(group: number): boolean;
 }
 

@@ -19,7 +19,10 @@ export interface Slicing {
   readonly apart: ReadonlySet<ReplicaId>;
 }
 
-/** Whether {@link TimeSlices} are faster and change little: the cluster is large, and most of its replicas are far from each other. */
+/**
+ * Whether {@link TimeSlices} are faster and change little: the cluster is large, and most of its replicas are
+ * far from each other.
+ */
 export function suitsTimeSlices(links: Links): boolean {
   const { n } = links;
   let far = 0;
@@ -100,7 +103,10 @@ export class TimeSlices extends Occurrence {
     this.#world.schedule(now + SLICE, this);
   }
 
-  /** Runs one replica to the end of the slice, with its own messages and the counted votes of its group in the order of time. */
+  /**
+   * Runs one replica to the end of the slice, with its own messages and the counted votes of its group in the
+   * order of time.
+   */
   #run(to: ReplicaId, votes: readonly VoteArrival[], end: Micros): void {
     const inboxes = this.#inboxes;
     const count = inboxes.read(to);
@@ -126,7 +132,10 @@ export class TimeSlices extends Occurrence {
     this.#chargeVotes(sent.shipment, count, to);
   }
 
-  /** A replica may run beyond the slice for a message that queues at its interface, since nothing overtakes that message. */
+  /**
+   * A replica may run beyond the slice for a message that queues at its interface, since nothing overtakes
+   * that message.
+   */
   #arrive(to: ReplicaId, { shipment, from }: Sent, at: Micros): void {
     (this.engines[to] as Engine).run(Math.floor(this.#links.ingress(to, shipment.bytes, at)));
     this.#deliver(shipment, from, to);

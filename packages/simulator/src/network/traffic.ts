@@ -6,7 +6,10 @@ export interface Span {
   readonly to: Micros;
 }
 
-/** What the network interfaces of replicas and the links between them have carried since the last {@link Traffic.reset}. */
+/**
+ * What the network interfaces of replicas and the links between them have carried since the last
+ * {@link Traffic.reset}.
+ */
 export class Traffic {
   readonly #n: number;
   readonly #span: Span;

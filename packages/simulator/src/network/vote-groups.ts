@@ -24,9 +24,9 @@ export interface VoteArrival {
 }
 
 /**
- * Carries counted votes to groups of replicas instead of single replicas, so that a vote costs the simulator one step for each region.
- * All members of a group receive a vote when its first member does. The sender's interface sends every copy, and every receiver pays for
- * every vote.
+ * Carries counted votes to groups of replicas instead of single replicas, so that a vote costs the simulator
+ * one step for each region. All members of a group receive a vote when its first member does. The sender's
+ * interface sends every copy, and every receiver pays for every vote.
  */
 export class VoteGroups {
   /** The replicas of each group, region by region. */
@@ -36,7 +36,10 @@ export class VoteGroups {
   /** By group: the member at which the present vote is timed. `#arrivals` has the vote's arrival there. */
   readonly #receivers: Uint16Array;
   readonly #arrivals: Float64Array;
-  /** By replica and kind: the replica's own votes, which its group will count and for which the replica must not pay. */
+  /**
+   * By replica and kind: the replica's own votes, which its group will count and for which the replica must
+   * not pay.
+   */
   readonly #ownVotes: Int32Array;
   /**
    * The first vote of each kind in the present span of {@link CHARGED_TOGETHER}. `#counts` has the number of
@@ -45,7 +48,9 @@ export class VoteGroups {
   readonly #firstVotes: Sent[] = [];
   readonly #counts = new Int32Array(KINDS);
 
-  /** Each replica in `apart` is a group of its own, because its links will differ from those of its region. */
+  /**
+   * Each replica in `apart` is a group of its own, because its links will differ from those of its region.
+   */
   constructor(links: Links, apart: ReadonlySet<ReplicaId>) {
     const replicas = Array.from({ length: links.n }, (_, replica) => replica);
     this.members = links.regions.flatMap((_, region) => {
@@ -84,7 +89,9 @@ export class VoteGroups {
     this.#inboxes.close();
   }
 
-  /** Counts the votes that reach a group in the closed slice, and returns their arrivals in the order of time. */
+  /**
+   * Counts the votes that reach a group in the closed slice, and returns their arrivals in the order of time.
+   */
   read(group: number, isTakenBack: (sent: Sent, to: ReplicaId) => boolean): VoteArrival[] {
     const inboxes = this.#inboxes;
     const first = this.members[group]?.[0] as ReplicaId;

@@ -38,7 +38,8 @@ const MICROS_PER_MILLI = 1_000;
 /**
  * Opens a WAN. The argument is one of {@link WAN_NAMES}, or `uniform:<ms>` for one round-trip time between
  * all parties, or the path of a file for {@link parseWanJson} or {@link parseWanCsv}. A suffix such as
- * `@20mbit` sets the rate of each replica's link, and `20mbit` alone means `lan@20mbit`. Throws `ConfigurationError`.
+ * `@20mbit` sets the rate of each replica's link, and `20mbit` alone means `lan@20mbit`. Throws
+ * `ConfigurationError`.
  */
 export function openWan(name: string): Wan {
   const [, table = "lan", mbit] = WITH_RATE.exec(name) ?? [];

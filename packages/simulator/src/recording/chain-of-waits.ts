@@ -26,7 +26,10 @@ export interface Chain {
   readonly totals: readonly (readonly [WaitKind, number])[];
 }
 
-/** A piece of the chain, and the step at whose end the piece begins; undefined if the piece begins at the submission. */
+/**
+ * A piece of the chain, and the step at whose end the piece begins; undefined if the piece begins at the
+ * submission.
+ */
 interface Piece {
   readonly stages: readonly Stage[];
   readonly before: Step | undefined;

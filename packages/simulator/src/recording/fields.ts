@@ -44,8 +44,8 @@ function describeNumbers(list: readonly unknown[]): string | undefined {
 }
 
 /**
- * Lists a message's fields, the outer ones first, up to a fixed number and depth. A field named `…` means that
- * further fields are left out.
+ * Lists a message's fields, the outer ones first, up to a fixed number and depth. A field named `…` means
+ * that further fields are left out.
  */
 export function fieldsOf(content: object): Fields {
   const fields = new Map<string, Scalar>();

@@ -80,7 +80,10 @@ interface Consequence extends Common {
   readonly step: EventId | null;
 }
 
-/** A party handles one input. The input waits for the loop from `at`, and the loop works from `start` to `end`. */
+/**
+ * A party handles one input. The input waits for the loop from `at`, and the loop works from `start` to
+ * `end`.
+ */
 export interface Step extends Common {
   readonly type: "step";
   readonly start: number;
@@ -94,7 +97,10 @@ export interface Step extends Common {
   readonly state: Fields | null;
 }
 
-/** One copy of a message, which `party` hands to the network at `at`. A time is null if the message did not get that far. */
+/**
+ * One copy of a message, which `party` hands to the network at `at`. A time is null if the message did not
+ * get that far.
+ */
 export interface Transmission extends Consequence {
   readonly type: "message";
   readonly to: number;
@@ -114,7 +120,9 @@ export interface Transmission extends Consequence {
   readonly arrived: number | null;
   /** When the message has passed the queue of the receiver's interface. */
   readonly received: number | null;
-  /** A worker verifies the message from `verifying` to `verified`. Both equal `received` if no worker has to. */
+  /**
+   * A worker verifies the message from `verifying` to `verified`. Both equal `received` if no worker has to.
+   */
   readonly verifying: number | null;
   readonly verified: number | null;
   /** When the step `handler` starts. `handler` is null if the step lies after the window. */

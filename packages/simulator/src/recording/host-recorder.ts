@@ -37,7 +37,9 @@ export class HostRecorder implements HostProbe {
   #free: Instant = 0;
   /** The step whose handler is running, or has run and has not been charged to the machine yet. */
   #running: Draft<Step> | null = null;
-  /** The step whose effects are performed. An effect that a Byzantine host makes up belongs to this step too. */
+  /**
+   * The step whose effects are performed. An effect that a Byzantine host makes up belongs to this step too.
+   */
   #performing: EventId | null = null;
   readonly #steps = new WeakMap<Effect, EventId | null>();
   /** Messages that have arrived and are not yet handled, by the object that the replica will get. */

@@ -10,7 +10,10 @@ export function instanceNameOf(instance: InstanceId, n: number): string {
   return instance === n ? "O-instance" : `instance ${instance}`;
 }
 
-/** The name under which a recording of `n` replicas shows a timer. A timer that its protocol has not named is shown by its number. */
+/**
+ * The name under which a recording of `n` replicas shows a timer. A timer that its protocol has not named is
+ * shown by its number.
+ */
 export function timerNameOf(
   { instance, timer }: TimerName,
   ordering: OrderingProtocol | undefined,

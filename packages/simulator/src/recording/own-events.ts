@@ -2,8 +2,8 @@ import type { Command, EventId, Mark, Recording, Step, Transmission } from "./fo
 import type { Cause } from "./waits.ts";
 
 /**
- * The events that are about one command: messages that contain or answer it, and messages and jobs of the slots that hold,
- * order and prove it.
+ * The events that are about one command: messages that contain or answer it, and messages and jobs of the
+ * slots that hold, order and prove it.
  */
 export class OwnEvents {
   /** The messages that contain or answer the command, in order. */

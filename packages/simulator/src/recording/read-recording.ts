@@ -12,8 +12,9 @@ export class RecordingError extends Error {
 type Json = Record<string, unknown>;
 
 /**
- * Reads the text of a trace file: a line of JSON for the header, then one for each event. Throws {@link RecordingError} unless
- * every field has its type, every reference leads to an event of the right type, and every cause comes before its consequence.
+ * Reads the text of a trace file: a line of JSON for the header, then one for each event. Throws
+ * {@link RecordingError} unless every field has its type, every reference leads to an event of the right
+ * type, and every cause comes before its consequence.
  */
 export function parseRecording(text: string): Recording {
   const lines = linesOf(text.startsWith("\uFEFF") ? text.slice(1) : text);

@@ -34,7 +34,10 @@ export interface RunFacts extends Pick<Header, "command" | "protocol" | "seed" |
   readonly byzantine?: ReadonlySet<ReplicaId>;
 }
 
-/** Records a window of a run. It is the probe of the run's world, and its {@link watch} wraps the run's ordering. */
+/**
+ * Records a window of a run. It is the probe of the run's world, and its {@link watch} wraps the run's
+ * ordering.
+ */
 export class Recorder implements Probe {
   readonly network: WireRecorder;
   readonly #options: RecorderOptions;

@@ -8,7 +8,10 @@ import { parseRecording, RecordingError, recordingLines } from "./read-recording
 const RECORDING_BYTES_MAX = 500_000_000;
 const TOO_LARGE = `a trace has at most ${RECORDING_BYTES_MAX / 1_000_000} MB: record a shorter window`;
 
-/** Writes a recording, compressed if the name ends with `.gz`. Throws ConfigurationError if the file cannot be written. */
+/**
+ * Writes a recording, compressed if the name ends with `.gz`. Throws ConfigurationError if the file cannot be
+ * written.
+ */
 export function writeRecording(path: string, recording: Recording): void {
   const lines = [...recordingLines(recording)];
   const bytes = lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0);

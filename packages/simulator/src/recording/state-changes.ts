@@ -8,7 +8,9 @@ export class StateChanges {
   readonly #known: Tree = new Map();
   #changes: [string, Scalar][] = [];
 
-  /** The fields that differ from the last call, by path; null if none does. A field that is gone becomes null. */
+  /**
+   * The fields that differ from the last call, by path; null if none does. A field that is gone becomes null.
+   */
   next(status: object): Fields | null {
     this.#compare(this.#known, status, "");
     const changes = this.#changes;

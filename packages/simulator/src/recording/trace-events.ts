@@ -38,7 +38,10 @@ interface Slice {
 
 type Place = Pick<TraceEvent, "pid" | "tid" | "ts">;
 
-/** Exports a recording: a process for each replica and one for the clients, threads for each resource, and a flow for each message. */
+/**
+ * Exports a recording: a process for each replica and one for the clients, threads for each resource, and a
+ * flow for each message.
+ */
 export function toTraceEvents(recording: Recording): TraceEventFile {
   const { header, events } = recording;
   const threads = new Threads(recording);
@@ -75,7 +78,10 @@ export function toTraceEvents(recording: Recording): TraceEventFile {
   return { traceEvents, displayTimeUnit: "ms", otherData: { command, protocol, seed, traceHash } };
 }
 
-/** Perfetto lists threads by number, and threads are numbered as they are first used. This order keeps a resource's threads together. */
+/**
+ * Perfetto lists threads by number, and threads are numbered as they are first used. This order keeps a
+ * resource's threads together.
+ */
 function byResourceAndTime(a: Slice, b: Slice): number {
   return RESOURCES.indexOf(a.resource) - RESOURCES.indexOf(b.resource) || a.from - b.from;
 }

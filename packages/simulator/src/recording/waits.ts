@@ -1,6 +1,8 @@
 import type { Command, EventId, Job, Recording, Step, Timer, Transmission } from "./format.ts";
 
-/** What a command can wait for. `slot` is another instance or slot; `unknown` is something outside the window. */
+/**
+ * What a command can wait for. `slot` is another instance or slot; `unknown` is something outside the window.
+ */
 export type WaitKind = "network" | "queue" | "processor" | "signer" | "disk" | "timer" | "slot" | "unknown";
 
 /** One link of a chain of waits. It lasts from `from` to `to`, in microseconds. */
@@ -8,7 +10,10 @@ export interface Wait {
   readonly kind: WaitKind;
   /** The party at which the time passes. For the network, the sender. */
   readonly party: number;
-  /** For the network, the receiver. For `slot`, the proposer of the awaited slot, if the window shows it. Otherwise null. */
+  /**
+   * For the network, the receiver. For `slot`, the proposer of the awaited slot, if the window shows it.
+   * Otherwise null.
+   */
   readonly peer: number | null;
   readonly instance: number | null;
   readonly from: number;
@@ -21,7 +26,9 @@ export interface Wait {
    * command was ready.
    */
   readonly isSpliced: boolean;
-  /** For `slot`: the waits of the awaited slot during this link, which fill the link exactly. Otherwise empty. */
+  /**
+   * For `slot`: the waits of the awaited slot during this link, which fill the link exactly. Otherwise empty.
+   */
   readonly parts: readonly Wait[];
 }
 
@@ -93,7 +100,10 @@ export function nameOf(cause: Cause): string {
   return `the ${cause.work === "sign" ? "signature" : "certificate"} (${cause.name})`;
 }
 
-/** Turns stages into waits that fill the span from `from` to `to` without gap or overlap. Stages that take no time are left out. */
+/**
+ * Turns stages into waits that fill the span from `from` to `to` without gap or overlap. Stages that take no
+ * time are left out.
+ */
 export function fill(stages: readonly Stage[], from: number, to: number): readonly Wait[] {
   const waits: Wait[] = [];
   let reached = from;

@@ -8,7 +8,10 @@ import type { ModelKeys } from "./model-keys.ts";
 /** The evidence of a signer without a hardware report. */
 export const NO_EVIDENCE: Digest = "\0".repeat(32);
 
-/** The three administrators of a simulated cluster with external signers. Two of them must approve a new signer. */
+/**
+ * The three administrators of a simulated cluster with external signers. Two of them must approve a new
+ * signer.
+ */
 export class ModelAdministrators implements Administrators {
   readonly keys: readonly Digest[];
   readonly threshold = 2;

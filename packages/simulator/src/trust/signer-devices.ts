@@ -10,8 +10,8 @@ import { bootEpochOf } from "./trust.ts";
 const FOLDERS = new WeakMap<ThreshSign, MemoryFolder>();
 
 /**
- * Starts an embedded signer for a replica of `epoch`, as a new process does: the subsystem keeps only its keys,
- * and the rest is read from the folder and the disk. `onEntry` is called after each entry of a counter.
+ * Starts an embedded signer for a replica of `epoch`, as a new process does: the subsystem keeps only its
+ * keys, and the rest is read from the folder and the disk. `onEntry` is called after each entry of a counter.
  */
 export function startEmbeddedSigner(
   subsystem: ThreshSign,

@@ -4,7 +4,10 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 /** The boot epoch of a member's first trusted subsystem. Each later subsystem has the next number. */
 export const FIRST_BOOT = 1;
 
-/** The keys of one member. A member that keeps its name in a later epoch keeps its host key, its reply key and its signer's keys. */
+/**
+ * The keys of one member. A member that keeps its name in a later epoch keeps its host key, its reply key and
+ * its signer's keys.
+ */
 export interface MemberKeys {
   /** The member's name. A founder's name is its position. */
   readonly name: number | string;
@@ -59,7 +62,10 @@ export class Signers {
     return hash("sha256", `signer ${this.name(replica)} ${scheme}`, "hex");
   }
 
-  /** The seed and the secrets of a scheme. Epochs with the same members accept each other's certificates for equal statements. */
+  /**
+   * The seed and the secrets of a scheme. Epochs with the same members accept each other's certificates for
+   * equal statements.
+   */
   group(scheme: string): { readonly seed: string; readonly secrets: readonly string[] } {
     const names = this.#epoch?.members.map(({ name }) => ` ${name}`).join("") ?? "";
     const secrets = Array.from({ length: this.#n }, (_, replica) => this.secret(scheme, replica));

@@ -49,7 +49,10 @@ export interface Signed {
   readonly result: JobResult & { readonly type: "certified" };
 }
 
-/** All the keys of one epoch of a simulated cluster: its certificate schemes, trusted subsystems and clients, by model cryptography. */
+/**
+ * All the keys of one epoch of a simulated cluster: its certificate schemes, trusted subsystems and clients,
+ * by model cryptography.
+ */
 export class Trust {
   readonly preamble: Preamble;
   /** Present if the signers are external. */
@@ -205,7 +208,10 @@ export class Trust {
       for (const watcher of this.#watchers) watcher({ replica, bootEpoch, claim, result });
   }
 
-  /** Signs a claim without telling the watchers. `askSubsystem` gets the claims that need the trusted subsystem. */
+  /**
+   * Signs a claim without telling the watchers. `askSubsystem` gets the claims that need the trusted
+   * subsystem.
+   */
   sign(
     replica: ReplicaId,
     claim: Claim,

@@ -3,7 +3,10 @@ import { findJsonLoss } from "@destiny/core/kernel/json-loss";
 import { createScanner, type ParseError, printParseErrorCode, visit } from "jsonc-parser";
 import { linesOf, readText } from "./read-text.ts";
 
-/** The deepest nesting of lists and objects that is read. Code that walks a value recursively needs such a limit. */
+/**
+ * The deepest nesting of lists and objects that is read. Code that walks a value recursively needs such a
+ * limit.
+ */
 const DEPTH_MAX = 64;
 
 /** Reads and parses a JSON file. Throws like {@link readText}; a syntax error names its line and cause. */
@@ -12,8 +15,8 @@ export function readJson(path: string, remedy: string, mebibytesMax?: number): u
 }
 
 /**
- * Parses JSON, and refuses a number that would be rounded and a name that an object has twice. The message of the
- * `ConfigurationError` never quotes a value, which may be a secret.
+ * Parses JSON, and refuses a number that would be rounded and a name that an object has twice. The message of
+ * the `ConfigurationError` never quotes a value, which may be a secret.
  */
 export function parseJson(text: string, name: string): unknown {
   const tooDeep = offsetBeyondDepth(text);

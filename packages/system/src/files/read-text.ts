@@ -11,8 +11,9 @@ const LINE_FEED = 0x0a;
 const ZIP = Buffer.from("PK\u0003\u0004");
 
 /**
- * The text of a file that people write, edit or export: UTF-8 or UTF-16, with or without a byte-order mark. Throws
- * {@link ConfigurationError} that names the file, the line and what to do; `remedy` says what to do if there is no such file.
+ * The text of a file that people write, edit or export: UTF-8 or UTF-16, with or without a byte-order mark.
+ * Throws {@link ConfigurationError} that names the file, the line and what to do; `remedy` says what to do if
+ * there is no such file.
  */
 export function readText(path: string, remedy: string, mebibytesMax: number = MEBIBYTES_MAX): string {
   const bytes = readBytes(path, remedy, mebibytesMax * MEBIBYTE);
@@ -22,7 +23,10 @@ export function readText(path: string, remedy: string, mebibytesMax: number = ME
   );
 }
 
-/** The text that a stream such as standard input delivers. Throws as {@link readText}, and calls the stream by `name`. */
+/**
+ * The text that a stream such as standard input delivers. Throws as {@link readText}, and calls the stream by
+ * `name`.
+ */
 export async function readInput(input: AsyncIterable<Uint8Array>, name: string): Promise<string> {
   const parts: Uint8Array[] = [];
   let total = 0;

@@ -29,15 +29,18 @@ export function replaceFile(path: string, content: string | Uint8Array, mode = 0
   }
 }
 
-/** Deletes the drafts that killed calls of {@link replaceFile} have left. No other process may be replacing `path`. */
+/**
+ * Deletes the drafts that killed calls of {@link replaceFile} have left. No other process may be replacing
+ * `path`.
+ */
 export function removeDraftsOf(path: string): void {
   const [folder, prefix] = [dirname(path), basename(draftPrefixOf(path))];
   for (const name of readdirSync(folder)) if (name.startsWith(prefix)) rmSync(join(folder, name));
 }
 
 /**
- * Makes a file or a folder durable, renames it, and makes the new name durable. The files inside a folder must
- * be durable already. `file` is the descriptor of `from`, if the caller has it open.
+ * Makes a file or a folder durable, renames it, and makes the new name durable. The files inside a folder
+ * must be durable already. `file` is the descriptor of `from`, if the caller has it open.
  */
 export function renameDurably(from: string, to: string, file?: number): void {
   if (file === undefined) syncWithSubfolders(from);

@@ -35,7 +35,9 @@ export const DiskWait = {
 export const diskWaits: Int32Array = new Int32Array(new SharedArrayBuffer(8));
 let syncCount = 0;
 
-/** Makes the data of an open file durable, on this thread. With `fsyncSync` as `sync`, all its metadata too. */
+/**
+ * Makes the data of an open file durable, on this thread. With `fsyncSync` as `sync`, all its metadata too.
+ */
 export function syncNow(fd: number, sync: (fd: number) => void = fdatasyncSync): void {
   blockOnDisk(sync, fd);
 }
@@ -55,8 +57,8 @@ export function blockOnDisk<Argument, Result>(
 }
 
 /**
- * Writes a range of an open file over itself, and syncs the file. After a failed sync, Linux keeps the unwritten
- * pages in its cache as clean: they can be read, and only a new write brings them to the disk.
+ * Writes a range of an open file over itself, and syncs the file. After a failed sync, Linux keeps the
+ * unwritten pages in its cache as clean: they can be read, and only a new write brings them to the disk.
  */
 export function rewriteDurably(fd: number, start: number, end: number): void {
   const bytes = new Uint8Array(end - start);
@@ -70,7 +72,10 @@ export function writeAll(file: number, bytes: Uint8Array, position: number): voi
   while (at < bytes.length) at += writeSync(file, bytes, at, bytes.length - at, position + at);
 }
 
-/** Writes zeroes from `start` to before `end` and syncs them, on other threads. Ends early once `isWanted` says no. */
+/**
+ * Writes zeroes from `start` to before `end` and syncs them, on other threads. Ends early once `isWanted`
+ * says no.
+ */
 export async function writeZeroes(
   fd: number,
   { start, end }: { readonly start: number; readonly end: number },

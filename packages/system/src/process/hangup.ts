@@ -1,7 +1,10 @@
 import { closeSync } from "node:fs";
 import { isatty } from "node:tty";
 
-/** A shell may pass SIGHUP on before its terminal has closed, so the terminal is examined again after this time. */
+/**
+ * A shell may pass SIGHUP on before its terminal has closed, so the terminal is examined again after this
+ * time.
+ */
 const CLOSING_MILLIS = 1_000;
 /** The standard streams that were a terminal at the start. */
 const TERMINALS = [0, 1, 2].filter((stream) => isatty(stream));
@@ -10,8 +13,9 @@ let report: ((message: string) => void) | undefined;
 let isStopping = false;
 
 /**
- * Keeps this process running after SIGHUP, which service managers send to ask for a reload, and tells `say` of each such signal.
- * If the process's terminal has closed, the process gets SIGTERM instead. A later call replaces `say`.
+ * Keeps this process running after SIGHUP, which service managers send to ask for a reload, and tells `say`
+ * of each such signal. If the process's terminal has closed, the process gets SIGTERM instead. A later call
+ * replaces `say`.
  */
 export function surviveHangups(say: (message: string) => void): void {
   if (report === undefined) process.on("SIGHUP", onHangup);

@@ -1,13 +1,16 @@
 /**
- * The phases at the end of a turn of the event loop, when all readable sockets have been read. Work that many events
- * of a turn ask for is done once in its phase: one sync of the log, one write to each socket.
+ * The phases at the end of a turn of the event loop, when all readable sockets have been read. Work that many
+ * events of a turn ask for is done once in its phase: one sync of the log, one write to each socket.
  */
 export const Phase = {
   /** Peers' frames are verified and handled. */
   Input: 0,
   /** Timers expire. They follow the input, so that a message that has arrived does not count as late. */
   Timers: 1,
-  /** Clients' sockets are written. This phase runs before and after `Log`, so that no reply waits for an unrelated sync. */
+  /**
+   * Clients' sockets are written. This phase runs before and after `Log`, so that no reply waits for an
+   * unrelated sync.
+   */
   Replies: 2,
   /** The log is synced, and the effects that have waited for the sync are performed. */
   Log: 3,
@@ -29,9 +32,9 @@ const SEQUENCE: readonly Phase[] = [
 ];
 
 /**
- * Work that runs in one phase at the end of a turn, once, however often it was scheduled. A task whose phase has
- * begun or passed runs in the next turn, after the sockets have been read again. All tasks of a process share one
- * `setImmediate`.
+ * Work that runs in one phase at the end of a turn, once, however often it was scheduled. A task whose phase
+ * has begun or passed runs in the next turn, after the sockets have been read again. All tasks of a process
+ * share one `setImmediate`.
  */
 export class TurnTask {
   /** The scheduled tasks of each phase. */
@@ -58,7 +61,9 @@ export class TurnTask {
     setImmediate(TurnTask.#endTurn);
   }
 
-  /** Runs the phases. If a task throws, the error is uncaught, and the remaining tasks run in the next turn. */
+  /**
+   * Runs the phases. If a task throws, the error is uncaught, and the remaining tasks run in the next turn.
+   */
   static #endTurn(): void {
     try {
       for (const phase of SEQUENCE) {

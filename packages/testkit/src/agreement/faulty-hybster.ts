@@ -61,7 +61,10 @@ export interface Scene {
   forge(from: ReplicaId, to: ReplicaId, message: Message): void;
 }
 
-/** A faulty replica of Hybster, linear or not, in the hands of a test: it does what its trusted subsystem lets it do. */
+/**
+ * A faulty replica of Hybster, linear or not, in the hands of a test: it does what its trusted subsystem lets
+ * it do.
+ */
 export class FaultyHybster {
   readonly self: ReplicaId;
   readonly #cluster: Scene;
@@ -103,7 +106,10 @@ export class FaultyHybster {
     return new Vote({ kind: this.#dialect.voteKind, view, seq, digest, share });
   }
 
-  /** Moves its counter to a view, with a message that says what it likes; `table` is the key table of the view's configuration. */
+  /**
+   * Moves its counter to a view, with a message that says what it likes; `table` is the key table of the
+   * view's configuration.
+   */
   leave(fields: ViewChangeFields, table: Digest | null = null): ViewChange {
     const draft = ViewChange.of(
       { ...fields, sender: this.self, old: { view: 0, seq: 0 }, certificate: NOTHING },

@@ -44,8 +44,8 @@ interface Said {
 }
 
 /**
- * Faulty hosts around sound trusted subsystems: whatever these grant can be had, in any order, and shown to whom one likes.
- * Three replicas, one instance, whose primary of view v is replica v mod 3.
+ * Faulty hosts around sound trusted subsystems: whatever these grant can be had, in any order, and shown to
+ * whom one likes. Three replicas, one instance, whose primary of view v is replica v mod 3.
  */
 class Counterfeit {
   readonly validityRules: ValidityRules = {
@@ -72,7 +72,10 @@ class Counterfeit {
     return this.#cluster.anchor(low);
   }
 
-  /** The header of a Prepare of this view, certified by the view's primary; `extension` is the highest slot of its NewView. */
+  /**
+   * The header of a Prepare of this view, certified by the view's primary; `extension` is the highest slot of
+   * its NewView.
+   */
   prepare(view: View, seq: SequenceNumber, text: string, extension: SequenceNumber = 0): Proposal {
     return this.#header(view % N, { view, seq, extension }, text);
   }

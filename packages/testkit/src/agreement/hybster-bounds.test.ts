@@ -28,8 +28,8 @@ function stateOf(cluster: AgreementCluster, replica: number): ViewState {
 }
 
 /**
- * r0 leads r1 from view to view while r2 is away: it opens its own views, helps r1 to open r1's, and vouches for none, so that
- * none is ever established. Its own words always have the view before as their base.
+ * r0 leads r1 from view to view while r2 is away: it opens its own views, helps r1 to open r1's, and vouches
+ * for none, so that none is ever established. Its own words always have the view before as their base.
  */
 function walk(dialect: Dialect): { cluster: AgreementCluster; kept: number } {
   const cluster = new AgreementCluster(dialect.protocol, { faults: FaultModel.hybrid(3) });

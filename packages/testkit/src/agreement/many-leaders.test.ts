@@ -15,7 +15,10 @@ import { expect, test } from "vitest";
 
 const NOTHING = new Uint8Array(0);
 
-/** Four replicas that lead one log of PBFT together, as mirbft.md has it. The test says whom they doubt, and when they agree. */
+/**
+ * Four replicas that lead one log of PBFT together, as mirbft.md has it. The test says whom they doubt, and
+ * when they agree.
+ */
 function start(leadership: Partial<Leadership> = {}): AgreementCluster {
   const { name, messages, create, checks } = pbft({ authentication: "mac" });
   const all = { doubts: () => false, isAgreed: () => true, ...leadership };

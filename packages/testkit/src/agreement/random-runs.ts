@@ -15,9 +15,10 @@ export const RANDOM_RUN_WINDOW = 8;
 const ROUNDS = 12;
 
 /**
- * Yields the cluster after a random run of one instance, for the seeds from 1 to `seeds`. Primaries propose, any replica suspects any
- * view at any time, replicas crash and restart, and messages are lost. Then all faults end. Fails the test if two replicas decided
- * different values for a slot, or if the replicas do not reach one view and decide new values.
+ * Yields the cluster after a random run of one instance, for the seeds from 1 to `seeds`. Primaries propose,
+ * any replica suspects any view at any time, replicas crash and restart, and messages are lost. Then all
+ * faults end. Fails the test if two replicas decided different values for a slot, or if the replicas do not
+ * reach one view and decide new values.
  */
 export function* randomRuns(
   protocol: AgreementProtocol,

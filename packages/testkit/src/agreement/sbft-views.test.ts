@@ -52,7 +52,10 @@ function opened(cluster: AgreementCluster, changed: Partial<PbftNewView>): PbftN
   return new PbftNewView({ ...whole, signature: signature(cluster, 1, claim) });
 }
 
-/** "a" is decided at one replica alone, on the fast path, and view 1 begins; its primary is faulty, and its NewView is lost. */
+/**
+ * "a" is decided at one replica alone, on the fast path, and view 1 begins; its primary is faulty, and its
+ * NewView is lost.
+ */
 function decidedByOne(): AgreementCluster {
   const cluster = open(4);
   const [collector] = collectorsOf({ home: 0, faults: FaultModel.byzantine(4) }, 0, 1);

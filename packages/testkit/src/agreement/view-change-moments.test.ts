@@ -87,7 +87,10 @@ test("a replica enters a view from a checkpoint that it did not have, and leaves
   }
 });
 
-/** A slot that only the old primary has signed; view 1 re-proposes it, unless its primary has chosen without it. */
+/**
+ * A slot that only the old primary has signed; view 1 re-proposes it, unless its primary has chosen without
+ * it.
+ */
 function openingOnOldPrimary(): AgreementCluster {
   const cluster = hybster();
   cluster.drop(

@@ -13,8 +13,9 @@ import { instanceAt, openImpatient, ref, requestOf, SECOND, SURVIVORS, viewsOf }
 // What no correct replica ever voted for, and a real NewView proposes again: dqbft.md 12, adversary (h); 9, H8, H12 and H21.
 
 /**
- * A Byzantine primary shows a proposal to the next one alone, which refuses it, and lists it as it leaves. Among f + 1 departures
- * it looks like one that may be decided, so the new primary has to propose it again, and everybody to vote for it.
+ * A Byzantine primary shows a proposal to the next one alone, which refuses it, and lists it as it leaves.
+ * Among f + 1 departures it looks like one that may be decided, so the new primary has to propose it again,
+ * and everybody to vote for it.
  */
 function smuggle(instance: InstanceId, forger: Forger, proposal: Proposal, accomplice: number): void {
   forger.send(instance, proposal, accomplice);

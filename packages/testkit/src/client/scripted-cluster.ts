@@ -37,7 +37,10 @@ export interface OrderPosition {
 
 const PLACE: OrderPosition = { seq: 7, entry: 1 };
 
-/** Gives the replies of a hybrid cluster that echoes operations, with proofs of the model scheme. No replica runs. */
+/**
+ * Gives the replies of a hybrid cluster that echoes operations, with proofs of the model scheme. No replica
+ * runs.
+ */
 export class ScriptedCluster {
   readonly n: number;
   readonly scheme: ModelScheme;

@@ -26,7 +26,10 @@ function keysOf(name: string, count: number): Ed25519Key[] {
   );
 }
 
-/** The real Ed25519 keys of an epoch's members, and of its three administrators, of whom two must approve. Equal names give equal keys. */
+/**
+ * The real Ed25519 keys of an epoch's members, and of its three administrators, of whom two must approve.
+ * Equal names give equal keys.
+ */
 export class EpochKeys {
   readonly faults: FaultModel;
   readonly members: readonly Ed25519Key[];
@@ -75,7 +78,10 @@ export const REPORT: MachineReport = {
   ...{ services: [], signers: [null], standbyKey: null, addresses: [] },
 };
 
-/** The description of an epoch, as a change carries it. Without addresses, it names some at which no test may connect. */
+/**
+ * The description of an epoch, as a change carries it. Without addresses, it names some at which no test may
+ * connect.
+ */
 export function describeEpoch(
   epoch: number,
   keys: EpochKeys,

@@ -63,7 +63,10 @@ export class ScriptedEvents {
     this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service });
   }
 
-  /** Begins epoch 1 with other access rules and the same keys. Each reader learns of the epoch when it has or makes a request. */
+  /**
+   * Begins epoch 1 with other access rules and the same keys. Each reader learns of the epoch when it has or
+   * makes a request.
+   */
   upgrade(service: Pick<Service, "mayReadEvents">): void {
     this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service });
     this.#isUpgraded = true;

@@ -20,7 +20,9 @@ export interface Sent {
   readonly message: ClientMessage;
 }
 
-/** `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again. */
+/**
+ * `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again.
+ */
 type StageOptions = Partial<SessionOptions> & Separation & { readonly hangsUp?: boolean };
 
 const SEED = new Uint8Array(32).fill(7);

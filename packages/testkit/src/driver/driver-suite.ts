@@ -25,7 +25,10 @@ export interface DriverBench {
   /** Nothing becomes durable from here on. */
   stallDisk(): void;
   resumeDisk(): void;
-  /** Waits until nothing is under way that the disk does not hold up; timers of up to a millisecond have fired. */
+  /**
+   * Waits until nothing is under way that the disk does not hold up; timers of up to a millisecond have
+   * fired.
+   */
   settle(): Promise<void>;
   /** All that has left, in order. Marks are those of {@link markOf}. */
   readonly departures: readonly Departure[];

@@ -82,7 +82,9 @@ const PREAMBLE: Preamble = { cluster: "b".repeat(32), configuration: 0 };
 /** Nothing new for so long is rest, once the disk is idle. */
 const REST_MILLIS = 40;
 
-/** The production driver on the bench: its real store, and the models of certificates that the simulator uses. */
+/**
+ * The production driver on the bench: its real store, and the models of certificates that the simulator uses.
+ */
 class NodeBench implements DriverBench {
   readonly departures: Departure[] = [];
   readonly #dir: string = mkdtempSync(join(tmpdir(), "destiny-bench-"));

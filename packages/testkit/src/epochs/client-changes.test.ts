@@ -90,7 +90,10 @@ class Cluster {
     return keys.filter((key) => (this.service as KeyValue).state.get(encodeUtf8(key)) !== undefined);
   }
 
-  /** Makes a change pending. Returns the next description, and a function that executes the `Ready` of members. */
+  /**
+   * Makes a change pending. Returns the next description, and a function that executes the `Ready` of
+   * members.
+   */
   propose(intent: Intent, edit = (next: Genesis): Genesis => next) {
     const { survey } = this;
     const next = draftNext(survey, intent);

@@ -31,7 +31,10 @@ function leaveBehind(simulation: Simulation<KeyValue>): void {
   }
 }
 
-/** Ends the first epoch of a cluster in which a client keeps writing. Returns the handover of each replica. The last one may be down. */
+/**
+ * Ends the first epoch of a cluster in which a client keeps writing. Returns the handover of each replica.
+ * The last one may be down.
+ */
 function endEpoch(protocol: Protocol, treeFrom: number | undefined, isLastDown = false) {
   const handovers = new Map<number, Handover>();
   const simulation = new Simulation({

@@ -7,7 +7,10 @@ const SECOND = 1_000_000;
 /** Commands per second that the fake protocol can do at most, by the scenario. */
 export type Capacity = (scenario: Scenario) => number;
 
-/** What a run would show of a system that answers in 200 ms until it can do no more: no simulation, only arithmetic. */
+/**
+ * What a run would show of a system that answers in 200 ms until it can do no more: no simulation, only
+ * arithmetic.
+ */
 export function fakeResult(
   scenario: Scenario,
   capacity: Capacity,

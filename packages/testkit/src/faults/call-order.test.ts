@@ -10,7 +10,10 @@ const CALLS = 100;
 const SPAN = 6 * SECOND;
 const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0 });
 
-/** Plays the faults under the calls of clients whose first coordinator is replica 1. Returns how many calls failed. */
+/**
+ * Plays the faults under the calls of clients whose first coordinator is replica 1. Returns how many calls
+ * failed.
+ */
 function failuresUnder(seed: number, faults: readonly Decision[], featureLevel = 4): number {
   const calls = Array.from({ length: CLIENTS * CALLS }, (_, value): Decision => {
     const at = Math.floor((SPAN * value) / (CLIENTS * CALLS));

@@ -17,8 +17,8 @@ interface ReadmissionRun {
 }
 
 /**
- * Up to f trusted subsystems at a time lose their memory, while messages are lost and replicas crash; f others are silent at the
- * end. Throws if states differ, or something does not heal.
+ * Up to f trusted subsystems at a time lose their memory, while messages are lost and replicas crash; f
+ * others are silent at the end. Throws if states differ, or something does not heal.
  */
 function runReadmission(name: string, n: number, seed: number): ReadmissionRun {
   const random = new Random(seed);
@@ -72,8 +72,9 @@ function crashAndRestart(cluster: Cluster, replica: ReplicaId, random: Random): 
 }
 
 /**
- * All subsystems are admitted, all replicas have left what was before for views of the same configuration, and a quorum has entered
- * one: before that the last one that was admitted may not vote, and losing another would be one too many.
+ * All subsystems are admitted, all replicas have left what was before for views of the same configuration,
+ * and a quorum has entered one: before that the last one that was admitted may not vote, and losing another
+ * would be one too many.
  */
 function isWhole(cluster: Cluster): boolean {
   const statuses = cluster.replicas.map((replica) => cluster.replica(replica).status());

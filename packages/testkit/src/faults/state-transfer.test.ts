@@ -109,7 +109,10 @@ class Scene {
     return this.cluster.replica(this.late).status().transfer !== null;
   }
 
-  /** Runs until the load has ended and the late replica is where the others are, with a checkpoint that is theirs. */
+  /**
+   * Runs until the load has ended and the late replica is where the others are, with a checkpoint that is
+   * theirs.
+   */
   expectRejoined(span: Micros = 30 * SECOND): void {
     const { engine } = this.cluster.world;
     const end = engine.now + span;
@@ -364,7 +367,10 @@ test("a source that repeats itself without end, or sends what nobody asked for, 
   scene.expectRejoined();
 });
 
-/** With one instance and with many, with trusted counters and without: more protocols would take the same ways. */
+/**
+ * With one instance and with many, with trusted counters and without: more protocols would take the same
+ * ways.
+ */
 const DIFFERENT = TESTED_PROTOCOLS.filter(({ name }) => ["destiny", "single-pbft", "rcc"].includes(name));
 
 test.each(DIFFERENT)("$name: a source that vanishes when almost all has come is replaced", (protocol) => {

@@ -110,7 +110,10 @@ function admit(): { readonly scenario: Scenario; readonly admission: Proposal } 
   return { scenario, admission };
 }
 
-/** The old identity goes on with the laggard to view 1 of the configuration before: there they decide what 0 does not hear of. */
+/**
+ * The old identity goes on with the laggard to view 1 of the configuration before: there they decide what 0
+ * does not hear of.
+ */
 function decideWithOld(scenario: Scenario, admission: Proposal): void {
   const { cluster, old } = scenario;
   cluster.submit(LAGGARD, "with the old one");

@@ -42,7 +42,10 @@ export class GatewayBed {
   /** How many events the routes have taken from their streams. */
   taken = 0;
   readonly unexpected: unknown[] = [];
-  /** The replica whose state answers queries. Without one, every linearizable query is executed like a command. */
+  /**
+   * The replica whose state answers queries. Without one, every linearizable query is executed like a
+   * command.
+   */
   source: QuerySource | null = null;
   /** Runs before each operation, which it can delay or fail. */
   beforeExecution: (() => Promise<void>) | undefined;
@@ -87,7 +90,10 @@ export class GatewayBed {
     return `http://127.0.0.1:${this.#gateway?.port}`;
   }
 
-  /** As {@link send}. Gives the status with the error's code and message, or with the body, parsed if it is JSON. */
+  /**
+   * As {@link send}. Gives the status with the error's code and message, or with the body, parsed if it is
+   * JSON.
+   */
   async ask(
     ...request: Parameters<GatewayBed["send"]>
   ): Promise<{ readonly status: number; readonly body: unknown }> {
@@ -160,7 +166,10 @@ export class GatewayBed {
   }
 }
 
-/** The messages of a stream of server-sent events, each with its fields. A comment is the field with the empty name. */
+/**
+ * The messages of a stream of server-sent events, each with its fields. A comment is the field with the empty
+ * name.
+ */
 export async function* serverSentEvents(response: Response): AsyncGenerator<Record<string, string>> {
   let text = "";
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {

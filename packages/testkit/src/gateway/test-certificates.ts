@@ -16,7 +16,10 @@ export interface TestCertificate {
   readonly signingKey: webcrypto.CryptoKey;
 }
 
-/** Issues a certificate for 127.0.0.1 and `NAME.test`, which can issue others. Without an issuer, it is self-signed. */
+/**
+ * Issues a certificate for 127.0.0.1 and `NAME.test`, which can issue others. Without an issuer, it is
+ * self-signed.
+ */
 export async function issueCertificate(
   name: string,
   issuer?: TestCertificate,

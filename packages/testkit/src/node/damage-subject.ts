@@ -28,12 +28,16 @@ const REACH_BYTES = 1_048_576;
 /** Enough small pages that the tree of LMDB has a branch. */
 const PAGES = 20;
 
-/** What became of a store that was damaged: it was refused, with advice; or everything that it gives is as it was. */
+/**
+ * What became of a store that was damaged: it was refused, with advice; or everything that it gives is as it
+ * was.
+ */
 export type Verdict = "refused" | "unharmed";
 
 /**
- * A small store with everything that one has: records on pages of the tree and on pages of their own, a branch above them,
- * a log with history, two checkpoints that share pages, and a list of free pages; and ways to damage its LMDB file.
+ * A small store with everything that one has: records on pages of the tree and on pages of their own, a
+ * branch above them, a log with history, two checkpoints that share pages, and a list of free pages; and ways
+ * to damage its LMDB file.
  */
 export class DamageSubject {
   readonly #dir: string;
@@ -93,7 +97,10 @@ export class DamageSubject {
     rmSync(this.#dir, { recursive: true, force: true });
   }
 
-  /** What goes unnoticed must change nothing that is read, neither now nor when the store has been written to again. */
+  /**
+   * What goes unnoticed must change nothing that is read, neither now nor when the store has been written to
+   * again.
+   */
   async #judge(what: string): Promise<Verdict> {
     try {
       invariant((await contents(this.#dir)) === this.#expected, `${what}: what is read has changed`);

@@ -9,7 +9,10 @@ import { drawKeys } from "@destiny/node/operator/init/draw-keys";
 import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { makeCluster } from "./cluster-files.ts";
 
-/** For tests: the survey of a new cluster that does not run. Its certificates are lists unless the plan says otherwise. */
+/**
+ * For tests: the survey of a new cluster that does not run. Its certificates are lists unless the plan says
+ * otherwise.
+ */
 export async function makeSurvey(plan: Partial<ClusterPlan> = {}): Promise<Survey> {
   const { directory, genesis } = await makeCluster({
     schemes: { commits: "list", replies: "list" },

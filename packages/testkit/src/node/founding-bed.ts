@@ -11,7 +11,10 @@ import { createFounder, type FounderPlan } from "@destiny/node/operator/founding
 import { type SignerCard, signSignerCard } from "@destiny/signer/card";
 import { NODE_CRYPTOGRAPHY, type SignerCryptography } from "@destiny/signer/cryptography";
 
-/** A temporary folder with founders whose replicas never run. A founder's folder also serves as the path of its card. */
+/**
+ * A temporary folder with founders whose replicas never run. A founder's folder also serves as the path of
+ * its card.
+ */
 export class FoundingBed {
   readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-founding-"));
   #paths = 0;

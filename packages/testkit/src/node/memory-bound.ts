@@ -21,9 +21,15 @@ export interface MemoryLoad {
 
 const MEBIBYTE = 1_048_576;
 
-/** The program, the engine and its young generation, threads, and pages of the store that were not given back yet. */
+/**
+ * The program, the engine and its young generation, threads, and pages of the store that were not given back
+ * yet.
+ */
 const ENGINE_BYTES = 512 * MEBIBYTE;
-/** Of one peer: frames that wait for verification, the one that crosses that, one that is being read, and one of each lane. */
+/**
+ * Of one peer: frames that wait for verification, the one that crosses that, one that is being read, and one
+ * of each lane.
+ */
 const INGRESS_BYTES: number = UNVERIFIED_BYTES_MAX + 4 * LIMITS.frameBytesMax;
 /** The group that is being written to the disk and the one that waits, and what crosses that. */
 const STORE_BYTES: number = 2 * (GROUP_BYTES_MAX + LIMITS.frameBytesMax);
@@ -33,11 +39,13 @@ export const CONNECTION_BYTES: number = MEBIBYTE / 4;
 const CLIENT_BYTES: number = CLIENT_BYTES_MAX + LIMITS.requestResultsBytesMax;
 
 /**
- * Most that a correct replica holds in memory, in bytes, whatever f faulty replicas send (dqbft.md H36; invariant S14): its
- * n windows for dissemination and the one for the order, full of the largest legal values, as many as a slot may remember; NewViews
- * of the largest size; the queues from and to its peers; requests that wait; replies for clients that may want them again. Each term
- * is a limit in the code, and no correct replica comes near their sum: values of the largest size in every slot take a faulty
- * primary of every instance in several views. Everything else that a peer can make it keep is a few hundred bytes per replica, view or client, and part of the engine's allowance.
+ * Most that a correct replica holds in memory, in bytes, whatever f faulty replicas send (dqbft.md H36;
+ * invariant S14): its n windows for dissemination and the one for the order, full of the largest legal
+ * values, as many as a slot may remember; NewViews of the largest size; the queues from and to its peers;
+ * requests that wait; replies for clients that may want them again. Each term is a limit in the code, and no
+ * correct replica comes near their sum: values of the largest size in every slot take a faulty primary of
+ * every instance in several views. Everything else that a peer can make it keep is a few hundred bytes per
+ * replica, view or client, and part of the engine's allowance.
  */
 export function memoryBound({ n, parameters, limits, clients, serviceBytes }: MemoryLoad): number {
   const { disseminationWindow, orderWindow, intakeBytesMax } = parameters;

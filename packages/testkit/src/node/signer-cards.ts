@@ -16,7 +16,10 @@ export function makeSignerCard(
   return drawExternalKeys({ tier, scheme, address: { host: "signer", port: 7_400 } }, cryptography).card;
 }
 
-/** The survey of a new cluster whose first members have these external signers, and so of a cluster with another identity. */
+/**
+ * The survey of a new cluster whose first members have these external signers, and so of a cluster with
+ * another identity.
+ */
 export function withExternalSigners(survey: Survey, cards: readonly SignerCard[]): Survey {
   const entries = cards.map(entryOfSigner);
   const seats = seatsOf(survey.current).map((seat, position) => ({ ...seat, ...entries[position] }));

@@ -3,7 +3,9 @@ import { sign } from "node:crypto";
 /** The launch measurement in the reports of test chips. */
 export const MEASUREMENT: string = "5a".repeat(48);
 
-/** A processor under a test root. All fields are text, so that a test can pass the chip to another process. */
+/**
+ * A processor under a test root. All fields are text, so that a test can pass the chip to another process.
+ */
 export interface TestChip {
   /** The private VCEK, in PEM. The other fields are in hex. */
   readonly key: string;
@@ -15,7 +17,10 @@ export interface TestChip {
   readonly table: string;
 }
 
-/** A report of version 3. `changes` has bytes in hex by their offsets, and the chip signs the report with them. */
+/**
+ * A report of version 3. `changes` has bytes in hex by their offsets, and the chip signs the report with
+ * them.
+ */
 export function reportOf(
   chip: TestChip,
   reportData: Uint8Array,

@@ -11,7 +11,9 @@ const GUIDS = [
   "c0b406a4a803495297433fb6014cd0ae",
 ];
 
-/** The firmware of every test chip, as a policy writes it for Milan. A test chip of Turin also has `fmc` 1. */
+/**
+ * The firmware of every test chip, as a policy writes it for Milan. A test chip of Turin also has `fmc` 1.
+ */
 export const FIRMWARE = { bootloader: 3, tee: 2, snp: 8, microcode: 213 } as const;
 
 /** How the certificates of a test chip differ from honest ones for Milan. */

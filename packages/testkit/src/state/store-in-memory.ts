@@ -24,7 +24,10 @@ interface Scheduled {
 
 const ANYBODY: Digest = "\0".repeat(32);
 
-/** The key-value store on a state tree, with events, time and scheduled commands as a replica provides them, but without a cluster. */
+/**
+ * The key-value store on a state tree, with events, time and scheduled commands as a replica provides them,
+ * but without a cluster.
+ */
 export class StoreInMemory {
   readonly service: KeyValue = new KeyValue();
   readonly tree: StateTree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));

@@ -32,7 +32,9 @@ function views(cluster: Cluster): number[] {
   return statuses(cluster).flatMap(({ instances }) => instances.map(({ view }) => view));
 }
 
-/** Submits a command that reads the time, runs until the reply, and checks the bound against a right clock. */
+/**
+ * Submits a command that reads the time, runs until the reply, and checks the bound against a right clock.
+ */
 function readTime(cluster: Cluster, coordinator: number, limit = SECOND): Submission {
   const { world } = cluster;
   const before = world.wallTime;

@@ -5,8 +5,9 @@ import { decodeOutcome } from "@destiny/core/wire/reply";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 
 /**
- * A service that notes each command in a line. `now NAME` also notes and returns the time; `at MILLIS COMMAND` schedules a command;
- * `again` schedules itself in the past; `fail` throws; `bytes N` returns N bytes; any other command is noted as it is.
+ * A service that notes each command in a line. `now NAME` also notes and returns the time;
+ * `at MILLIS COMMAND` schedules a command; `again` schedules itself in the past; `fail` throws; `bytes N`
+ * returns N bytes; any other command is noted as it is.
  */
 export class Diary implements Service {
   lines: string[] = [];

@@ -36,7 +36,10 @@ interface StageOptions {
   readonly clientsMax?: number;
   /** The stage's diary if absent. */
   readonly service?: Service;
-  /** The stage whose state this one continues, and the epoch that begins. Without an epoch, the state is loaded as after a restart. */
+  /**
+   * The stage whose state this one continues, and the epoch that begins. Without an epoch, the state is
+   * loaded as after a restart.
+   */
   readonly after?: Stage;
   readonly epoch?: Pick<Epoch, "number" | "slotsBefore" | "restoredAt">;
   readonly overrides?: Partial<ExecutionStateOptions>;

@@ -42,7 +42,10 @@ export function pin<T>(file: URL, samples: Record<string, T>, codec: SampleCodec
   });
 }
 
-/** {@link pin}s the frames of messages, and defines the tests that of each frame all bytes are needed and no more. */
+/**
+ * {@link pin}s the frames of messages, and defines the tests that of each frame all bytes are needed and no
+ * more.
+ */
 export function pinFrames(file: URL, samples: Record<string, Message>): void {
   const decode = (input: Uint8Array): Message => {
     const { instance, message } = decodeFrame(input, hash);

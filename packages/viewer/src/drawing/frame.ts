@@ -109,7 +109,10 @@ export class Frame {
     this.#targets.push({ id, line });
   }
 
-  /** The event that is drawn nearest to a point; null if none is near. A symbol wins over the arrows that end in it. */
+  /**
+   * The event that is drawn nearest to a point; null if none is near. A symbol wins over the arrows that end
+   * in it.
+   */
   eventAt(x: number, y: number): number | null {
     let nearest = { id: null as number | null, distance: REACH_PIXELS };
     for (const { id, line } of this.#targets) {
@@ -122,7 +125,10 @@ export class Frame {
     return nearest.id;
   }
 
-  /** Reserves room for a label around a point, unless an earlier label is there. Returns whether there was room. */
+  /**
+   * Reserves room for a label around a point, unless an earlier label is there. Returns whether there was
+   * room.
+   */
   label(whole: string, x: number, y: number, colour: string): boolean {
     if (x < this.left || x > this.size.width) return false;
     const isTaken = ([x1, y1, x2, y2]: Line): boolean =>

@@ -26,7 +26,10 @@ export function arrowOf(frame: Frame, message: Transmission): Line {
   return [frame.x(message.at), from, frame.x(frame.model.ends[message.id] ?? 0), y];
 }
 
-/** Draws the messages as arrows. If they are too many, the frequent kinds become bars that count what each party sends. */
+/**
+ * Draws the messages as arrows. If they are too many, the frequent kinds become bars that count what each
+ * party sends.
+ */
 export function drawMessages(frame: Frame, scene: Scene, strength: number): MessageCounts {
   const { kinds } = scene.model;
   const ids = scene.messages.overlapping(frame.span);
@@ -105,7 +108,9 @@ function drawLosses(frame: Frame, { lost, model }: Scene): void {
   }
 }
 
-/** Counts the messages of the kinds without arrows by sender, time and kind. All lines have the same scale. */
+/**
+ * Counts the messages of the kinds without arrows by sender, time and kind. All lines have the same scale.
+ */
 function drawBars(frame: Frame, ids: Int32Array, arrows: readonly (readonly Transmission[] | null)[]): void {
   const { pen, model, span, rowHeight } = frame;
   const { begins, kindOf, partyOf, rowOfParty, kinds, rows } = model;

@@ -11,7 +11,10 @@ export function isIncident({ kind }: Mark): boolean {
   return kind !== "decision" && kind !== "execution";
 }
 
-/** From each crash to the restart, and from each view change to the new view. An unfinished period lasts until `end`. */
+/**
+ * From each crash to the restart, and from each view change to the new view. An unfinished period lasts until
+ * `end`.
+ */
 export function periodsOf(incidents: readonly Mark[], end: number): Period[] {
   const periods: { mark: Mark; from: number; to: number }[] = [];
   const open = new Map<number | null, (typeof periods)[number][]>();
@@ -36,7 +39,9 @@ function ends(later: Mark, earlier: Mark): boolean {
   return later.kind !== "fault" && earlier.kind === "view-change" && later.instance === earlier.instance;
 }
 
-/** The incidents in order. The marks that several replicas make for one view of one instance are one group. */
+/**
+ * The incidents in order. The marks that several replicas make for one view of one instance are one group.
+ */
 export function groupsOf(incidents: readonly Mark[]): Mark[][] {
   const groups = new Map<string, Mark[]>();
   for (const mark of incidents) {

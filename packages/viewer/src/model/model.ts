@@ -11,7 +11,9 @@ import { type Row, rowsOf } from "./rows.ts";
 import { padded, type Span } from "./span.ts";
 import type { Extents } from "./time-index.ts";
 
-/** What the diagram draws besides messages and incidents. A filter hides these as it hides kinds of messages. */
+/**
+ * What the diagram draws besides messages and incidents. A filter hides these as it hides kinds of messages.
+ */
 export const SYMBOLS = ["timers", "jobs", "decisions", "executions"] as const;
 /** The number of the "instance" of messages between clients and replicas. */
 export const NO_INSTANCE = -1;

@@ -12,7 +12,10 @@ export interface Row {
   readonly isByzantine: boolean;
 }
 
-/** The lines from top to bottom, and the line of each party. Clients that do nothing in the window have no line. */
+/**
+ * The lines from top to bottom, and the line of each party. Clients that do nothing in the window have no
+ * line.
+ */
 export function rowsOf({ header, events }: Recording): { rows: Row[]; rowOfParty: Int32Array } {
   const { parties, replicas } = header;
   const clients = activeClients(events, replicas);

@@ -20,7 +20,10 @@ export interface Scene {
   readonly symbols: readonly TimeIndex[];
 }
 
-/** Applies a filter. A message passes the filter of replicas if its sender or its receiver does. Faults always pass. */
+/**
+ * Applies a filter. A message passes the filter of replicas if its sender or its receiver does. Faults always
+ * pass.
+ */
 export function sceneOf(model: Model, filter: Filter): Scene {
   const { kinds, kindOf, drawn, isLost } = model;
   const passes = testOf(model, filter);
@@ -61,7 +64,10 @@ function testOf(model: Model, { hidden, instances, replicas }: Filter): (id: num
   };
 }
 
-/** The shown event that takes effect next after, or last before, the event `id` that ends at `time`; null if there is none. */
+/**
+ * The shown event that takes effect next after, or last before, the event `id` that ends at `time`; null if
+ * there is none.
+ */
 export function neighbourOf(
   { model, isShown }: Scene,
   { time, id }: { readonly time: number; readonly id: number },

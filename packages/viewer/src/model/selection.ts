@@ -27,7 +27,10 @@ export function fragmentOf({ span, filter, event, command }: Selection): string 
   return parts.toString();
 }
 
-/** The selection that a fragment names. Invalid parts are ignored. Without a fragment, the cause of a violation is selected. */
+/**
+ * The selection that a fragment names. Invalid parts are ignored. Without a fragment, the cause of a
+ * violation is selected.
+ */
 export function selectionOf(model: Model, fragment: string): Selection {
   const parts = new URLSearchParams(fragment.replace(/^#/, ""));
   const numbers = (name: string): number[] =>

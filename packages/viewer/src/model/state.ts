@@ -7,14 +7,18 @@ export interface ReplicaState {
   readonly replica: number;
   /** The step after which the state holds. */
   readonly step: Step | undefined;
-  /** What that step changed. The first recorded step of a replica has no changes, because nothing before it is known. */
+  /**
+   * What that step changed. The first recorded step of a replica has no changes, because nothing before it is
+   * known.
+   */
   readonly changes: readonly { readonly name: string; readonly before: Scalar; readonly after: Scalar }[];
   readonly fields: readonly (readonly [string, Scalar])[];
 }
 
 /**
- * The state after the step that handles the event, or else after the step that made the event. So a message shows its receiver,
- * unless the receiver is a client or never handles the message. Null if the event concerns no replica.
+ * The state after the step that handles the event, or else after the step that made the event. So a message
+ * shows its receiver, unless the receiver is a client or never handles the message. Null if the event
+ * concerns no replica.
  */
 export function stateOf({ recording, changes }: Model, event: RecordedEvent): ReplicaState | null {
   const { header, events } = recording;

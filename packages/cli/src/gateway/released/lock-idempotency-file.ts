@@ -3,8 +3,9 @@ import { tryLockFile } from "@destiny/node/store/file/directory-lock";
 import { UsageError } from "../../output/failure.ts";
 
 /**
- * Keeps other gateways from a file of idempotency keys until this process ends. Two gateways would each execute a key, and drop the
- * other's records. The lock is on a file of its own, because the gateway replaces the file of keys. Throws {@link UsageError}.
+ * Keeps other gateways from a file of idempotency keys until this process ends. Two gateways would each
+ * execute a key, and drop the other's records. The lock is on a file of its own, because the gateway replaces
+ * the file of keys. Throws {@link UsageError}.
  */
 export function lockIdempotencyFile(path: string, warn: (message: string) => void): void {
   const fd = openLock(path, warn);
@@ -15,7 +16,9 @@ export function lockIdempotencyFile(path: string, warn: (message: string) => voi
   );
 }
 
-/** Null if the folder cannot be written. The gateway can then serve the requests that have no idempotency key. */
+/**
+ * Null if the folder cannot be written. The gateway can then serve the requests that have no idempotency key.
+ */
 function openLock(path: string, warn: (message: string) => void): number | null {
   try {
     if (statSync(path, { throwIfNoEntry: false })?.isFile() !== false)

@@ -2,7 +2,10 @@ import type { SequenceNumber } from "../../kernel/ids.ts";
 
 /** An execution that is behind by a status period and this many slots is late. */
 const LAG_SLOTS = 8;
-/** The periods while links are full. Any replica outside the fastest quorum is then some seconds behind at times. */
+/**
+ * The periods while links are full. Any replica outside the fastest quorum is then some seconds behind at
+ * times.
+ */
 const BUSY_LAG_PERIODS = 6;
 /**
  * A complaint needs this many late reports. Four punctual reports undo one, as a slow link is idle between

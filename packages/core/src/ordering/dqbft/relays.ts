@@ -29,7 +29,9 @@ export interface RelaysOptions {
   readonly log: OrderLog;
   /** Whether the protocol of the dissemination instances (D-instances) supports Pull messages. */
   readonly answersPulls: boolean;
-  /** Whether this replica lags behind a stable checkpoint. Its peers then have the slots that seem late here. */
+  /**
+   * Whether this replica lags behind a stable checkpoint. Its peers then have the slots that seem late here.
+   */
   readonly isBehind: () => boolean;
   /** Called when the next slot of a D-instance has been decided but not ordered for at least `delay`. */
   readonly unordered: (instance: ReplicaId) => void;
@@ -71,7 +73,10 @@ export class Relays {
    * 0.
    */
   readonly #unorderedSlots: SequenceNumber[];
-  /** By D-instance: its oldest slot that is not both decided and ordered, and the ticks that have found this slot. */
+  /**
+   * By D-instance: its oldest slot that is not both decided and ordered, and the ticks that have found this
+   * slot.
+   */
   readonly #oldestSlots = new Map<ReplicaId, { readonly seq: SequenceNumber; readonly ticks: number }>();
 
   constructor(options: RelaysOptions) {
@@ -122,7 +127,9 @@ export class Relays {
     return header.seq > Math.max(known, this.#pulledUpTo.get(instance) ?? 0);
   }
 
-  /** Handles a relayed header by pulling its batch from the sender, unless the batch can still be on its way. */
+  /**
+   * Handles a relayed header by pulling its batch from the sender, unless the batch can still be on its way.
+   */
   onRelay(from: ReplicaId, relay: HeaderRelay): void {
     if (!this.#isNewHeader(relay)) return;
     const { instances, answersPulls, transit } = this.#options;
@@ -158,7 +165,10 @@ export class Relays {
     if (any) this.#startTimer();
   }
 
-  /** The late headers, unless this replica's lag or bytes in transit explain them. Bytes do not explain why a decided slot stays unordered. */
+  /**
+   * The late headers, unless this replica's lag or bytes in transit explain them. Bytes do not explain why a
+   * decided slot stays unordered.
+   */
   #unexplained(
     instance: ReplicaId,
     late: readonly Proposal[],

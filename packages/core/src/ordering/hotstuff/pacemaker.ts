@@ -108,7 +108,10 @@ export class Pacemaker {
     this.#options.onViewTimedOut();
   }
 
-  /** Called first when the view timer expires. Sets it again and returns true if the block of this view or its parent is in transit. */
+  /**
+   * Called first when the view timer expires. Sets it again and returns true if the block of this view or its
+   * parent is in transit.
+   */
   prolongs(): boolean {
     const { transit, faults, port, timer, delay } = this.#options;
     if (this.#timedOutView >= this.#view || this.#isLeaderDown(this.#view)) return false;

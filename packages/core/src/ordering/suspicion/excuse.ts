@@ -12,7 +12,10 @@ export class Excuse {
   /** The time for which the instance has waited since its last decision or view change. */
   #stalled: Micros = 0;
 
-  /** Called at each tick of a wait. True if all leaders are alive, and one of them is still sending values at a credible rate. */
+  /**
+   * Called at each tick of a wait. True if all leaders are alive, and one of them is still sending values at
+   * a credible rate.
+   */
   holds(
     { transit, unheard }: Pick<WatchContext, "transit" | "unheard">,
     { view, decided }: { readonly view: View; readonly decided: SequenceNumber },

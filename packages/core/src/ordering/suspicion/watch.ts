@@ -36,7 +36,8 @@ export class Watch {
   readonly #options: WatchOptions;
   readonly #context: WatchContext;
   /**
-   * The stopwatches of each duty, allocated on first use because most duties of most instances are never used.
+   * The stopwatches of each duty, allocated on first use because most duties of most instances are never
+   * used.
    */
   readonly #stopwatchesByDuty: (Stopwatches | null)[] = DUTIES.map(() => null);
   readonly #complaints = new Complaints();
@@ -51,7 +52,9 @@ export class Watch {
   #accusedView: View = -1;
   /** The view that {@link complainOnce} reported as slow, for the next tick; -1 if there is none. */
   #slowView: View = -1;
-  /** For this many more ticks, any wait causes a complaint, because the connection to the primary has closed. */
+  /**
+   * For this many more ticks, any wait causes a complaint, because the connection to the primary has closed.
+   */
   #disconnectedTicks = 0;
   /**
    * The proof of equivocation that made this replica leave a view, resent for replicas that are still in that
@@ -59,7 +62,8 @@ export class Watch {
    */
   #proof: Contradiction | null = null;
   /**
-   * This replica's latest complaint, and (`#signingView`) the view of a complaint that is being signed, or -1.
+   * This replica's latest complaint, and (`#signingView`) the view of a complaint that is being signed, or
+   * -1.
    */
   #ownComplaint: Complaint | null = null;
   #signingView: View = -1;
@@ -116,8 +120,8 @@ export class Watch {
   }
 
   /**
-   * Starts a wait, unless it is running already. The wait expires at the duty's timeout, or once {@link count}
-   * has counted `slotsMax` slots, times the multiplier (dqbft.md H23).
+   * Starts a wait, unless it is running already. The wait expires at the duty's timeout, or once
+   * {@link count} has counted `slotsMax` slots, times the multiplier (dqbft.md H23).
    */
   start(duty: Duty, key: Key = 0, slotsMax: number = Number.POSITIVE_INFINITY): void {
     this.#stopwatchesOf(duty).start(key, slotsMax);
@@ -289,9 +293,9 @@ export class Watch {
   }
 
   /**
-   * The view to complain about: `#failedView`, or the last of the directly following views whose primaries are
-   * all down. Once `f + 1` replicas agree, one view change skips these views instead of timing out in each. A
-   * replica that misses more than f peers is itself disconnected, and skips no views.
+   * The view to complain about: `#failedView`, or the last of the directly following views whose primaries
+   * are all down. Once `f + 1` replicas agree, one view change skips these views instead of timing out in
+   * each. A replica that misses more than f peers is itself disconnected, and skips no views.
    */
   get #lastFailedView(): View {
     const { active, primary } = this.#options.agreement;

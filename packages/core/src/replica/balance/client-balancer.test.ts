@@ -3,7 +3,9 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import { UNMEASURED_LINKS } from "../../kernel/peer-links.ts";
 import { ClientBalancer } from "./client-balancer.ts";
 
-/** The balancers of a cluster whose clients always have a request waiting, and follow advice after the period. */
+/**
+ * The balancers of a cluster whose clients always have a request waiting, and follow advice after the period.
+ */
 class Stage {
   readonly links = {
     areSaturated: true,

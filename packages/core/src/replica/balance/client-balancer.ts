@@ -20,9 +20,13 @@ const DECAY = 0.25;
 const ACTIVE_BYTES_MIN = 64;
 /** A session is busy if it sends at least this share of the median session's bytes. */
 const BUSY_SHARE = 0.25;
-/** The status periods that a client gets to follow advice, and then to show its load at the new coordinator. */
+/**
+ * The status periods that a client gets to follow advice, and then to show its load at the new coordinator.
+ */
 const SETTLE_PERIODS = 3;
-/** The longest wait for a client's assignment to execute. A client that ignores advice gets none for as long. */
+/**
+ * The longest wait for a client's assignment to execute. A client that ignores advice gets none for as long.
+ */
 const PATIENCE_PERIODS = 15;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -61,8 +65,9 @@ interface ActiveSession {
 }
 
 /**
- * While links limit this replica, advises its clients where to go so that all coordinators have equal loads (docs/adr/batching.md).
- * Every replica sees the load of every session in the executed order, so the replicas exchange no messages for this.
+ * While links limit this replica, advises its clients where to go so that all coordinators have equal loads
+ * (docs/adr/batching.md). Every replica sees the load of every session in the executed order, so the replicas
+ * exchange no messages for this.
  */
 export class ClientBalancer {
   readonly #parts: BalancerParts;
@@ -88,7 +93,10 @@ export class ClientBalancer {
     }
   }
 
-  /** Parks the queued requests of a client that follows advice. They would be ordered after its assignment, and so be sent in vain. */
+  /**
+   * Parks the queued requests of a client that follows advice. They would be ordered after its assignment,
+   * and so be sent in vain.
+   */
   onLeaving({ client, coordinator }: Pick<AssignRequest, "client" | "coordinator">): void {
     const advice = this.#sessions.get(client)?.advice;
     if (advice?.to !== coordinator || advice.isTaken) return;
@@ -164,7 +172,10 @@ export class ClientBalancer {
     return new Set(reachable.filter((replica) => !away.includes(replica) && !this.#laggards.has(replica)));
   }
 
-  /** All busy sessions weigh the same, because the bytes of a caller that awaits replies depend on its coordinator's load. */
+  /**
+   * All busy sessions weigh the same, because the bytes of a caller that awaits replies depend on its
+   * coordinator's load.
+   */
   #placements(): Placement[] {
     const busyBytes = BUSY_SHARE * weightedMedian([...this.#sessions.values()].map(({ bytes }) => bytes));
     return [...this.#sessions].map(([client, session]) => {

@@ -6,7 +6,10 @@ const LAG_PERIODS = 2;
 /** A replica that has caught up gets no clients for this many periods. */
 const PROBATION_PERIODS = 5;
 
-/** Finds the replicas that cannot keep up with the order. A false report affects only the verdict on its sender. */
+/**
+ * Finds the replicas that cannot keep up with the order. A false report affects only the verdict on its
+ * sender.
+ */
 export class Laggards {
   readonly #faults: FaultModel;
   /** The slot that f + 1 replicas had executed, for each recent period, oldest first. */

@@ -1,7 +1,9 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
 import type { ClientId } from "../../wire/client-id.ts";
 
-/** Loads must differ by this many busy sessions and by this share, so that a move is never worth reversing. */
+/**
+ * Loads must differ by this many busy sessions and by this share, so that a move is never worth reversing.
+ */
 const GAP_MIN = 1.5;
 const GAP_SHARE_MIN = 0.125;
 const MOVES_MAX = 1_024;
@@ -32,9 +34,9 @@ interface Coordinator {
 }
 
 /**
- * Plans the moves that give the `targets` equal loads, and all other replicas none. Each coordinator plans for the whole cluster and
- * advises only its own clients, so two coordinators do not fill the same gap. `senders` count as having a busy session even if none of
- * their batches has executed yet.
+ * Plans the moves that give the `targets` equal loads, and all other replicas none. Each coordinator plans
+ * for the whole cluster and advises only its own clients, so two coordinators do not fill the same gap.
+ * `senders` count as having a busy session even if none of their batches has executed yet.
  */
 export function planMoves(
   placements: readonly Placement[],

@@ -40,8 +40,8 @@ export interface EpochStateOptions {
   /** The roster, which shares its page of the state with the pending change. */
   readonly members: PagedState;
   /**
-   * Converts the service's data for the next epoch, when the last required member is ready. Must be deterministic. If it returns false,
-   * it has left the data unchanged, and the change is cancelled.
+   * Converts the service's data for the next epoch, when the last required member is ready. Must be
+   * deterministic. If it returns false, it has left the data unchanged, and the change is cancelled.
    */
   readonly convert?: ((change: Change) => boolean) | undefined;
   /** Returns null unless the change alters only the clients or the access rules. */
@@ -49,8 +49,9 @@ export interface EpochStateOptions {
 }
 
 /**
- * The replicated state of a change of epoch (docs/adr/epochs.md): the pending change, who is ready for it, and the slot in which the
- * epoch has ended. Until the first change is accepted, the page holds the roster alone, so the state's digest is as in earlier versions.
+ * The replicated state of a change of epoch (docs/adr/epochs.md): the pending change, who is ready for it,
+ * and the slot in which the epoch has ended. Until the first change is accepted, the page holds the roster
+ * alone, so the state's digest is as in earlier versions.
  */
 export class EpochState implements PagedState {
   readonly pageCount = 1;
@@ -95,7 +96,10 @@ export class EpochState implements PagedState {
     return this.#finalSlot !== null;
   }
 
-  /** What the pending change does to the clients; null if there is none, or if it alters more than clients and access rules. */
+  /**
+   * What the pending change does to the clients; null if there is none, or if it alters more than clients and
+   * access rules.
+   */
   get clientChange(): ClientChange | null {
     return (this.#pending && this.#options.clientChangeOf?.(this.#pending.change)) ?? null;
   }
@@ -104,7 +108,10 @@ export class EpochState implements PagedState {
     return this.#isOpening;
   }
 
-  /** Whether a checkpoint is due after the slot that is executing: after a change is accepted, at the end, and after an epoch's first slot. */
+  /**
+   * Whether a checkpoint is due after the slot that is executing: after a change is accepted, at the end, and
+   * after an epoch's first slot.
+   */
   get isCheckpointDue(): boolean {
     return this.#hasUncheckpointedChange || this.#isOpening;
   }
@@ -114,7 +121,10 @@ export class EpochState implements PagedState {
     this.#isOpening = false;
   }
 
-  /** Whether the request proposes a change that would be accepted now. Any other proposal executes as a malformed operation. */
+  /**
+   * Whether the request proposes a change that would be accepted now. Any other proposal executes as a
+   * malformed operation.
+   */
   accepts(request: Request): boolean {
     const { epoch, hash } = this.#options;
     const approved = changeOf(request);
@@ -145,8 +155,8 @@ export class EpochState implements PagedState {
   }
 
   /**
-   * Whether the request is a `Ready`, to which client limits and coordinators do not apply. Before a cluster's first change it is an
-   * ordinary request, as in earlier versions.
+   * Whether the request is a `Ready`, to which client limits and coordinators do not apply. Before a
+   * cluster's first change it is an ordinary request, as in earlier versions.
    */
   isReady(request: Request): boolean {
     return (this.#changeSerial > 0 || this.slotsBefore > 0) && readyOf(request) !== null;
@@ -181,7 +191,10 @@ export class EpochState implements PagedState {
     this.#setReadiness(this.#pending?.change.required.indexOf(hostKey) ?? -1, Readiness.Readmitted);
   }
 
-  /** Runs `restore`, which loads the final state of the previous epoch. That epoch's roster and change are left out. */
+  /**
+   * Runs `restore`, which loads the final state of the previous epoch. That epoch's roster and change are
+   * left out.
+   */
   enter(restore: () => void): void {
     this.#isEnteringEpoch = true;
     restore();
@@ -246,7 +259,10 @@ export class EpochState implements PagedState {
   }
 }
 
-/** A change of clients does not wait for particular members, so that no faulty member can keep a leaked key in force. */
+/**
+ * A change of clients does not wait for particular members, so that no faulty member can keep a leaked key in
+ * force.
+ */
 function areEnoughReady({ change, readiness }: PendingChange, clients: ClientChange | null): boolean {
   const ready = readiness.filter((each) => each === Readiness.Ready).length;
   if (clients === null || ready === readiness.length) return ready === readiness.length;

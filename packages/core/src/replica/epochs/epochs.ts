@@ -39,9 +39,10 @@ export interface EpochStatus {
 }
 
 /**
- * A member's part in a change of epoch (docs/adr/epochs.md). The driver is told of a pending change, checks the description, and
- * passes a signed `Ready` to {@link sayReady}. The last `Ready` in the order ends the epoch, and `EpochEnd` certifies the handover.
- * Guests are peers with ids from n on. A guest that the pending change adds may fetch the state. A former member gets no state.
+ * A member's part in a change of epoch (docs/adr/epochs.md). The driver is told of a pending change, checks
+ * the description, and passes a signed `Ready` to {@link sayReady}. The last `Ready` in the order ends the
+ * epoch, and `EpochEnd` certifies the handover. Guests are peers with ids from n on. A guest that the pending
+ * change adds may fetch the state. A former member gets no state.
  */
 export class Epochs {
   readonly #options: EpochsOptions;
@@ -51,7 +52,10 @@ export class Epochs {
   /** The digest of the pending change that was last reported to the driver. */
   #reportedChange: Digest | null = null;
   #readyRequest: Request | null = null;
-  /** The one stable checkpoint that former members are told of, so that retired keys cannot watch the progress. */
+  /**
+   * The one stable checkpoint that former members are told of, so that retired keys cannot watch the
+   * progress.
+   */
   #anchorForLeavers: Anchor | null = null;
 
   constructor(options: EpochsOptions) {
@@ -75,7 +79,10 @@ export class Epochs {
     this.#send(request);
   }
 
-  /** Whether a message is worth verifying. A guest's certificates never are, and neither are a former member's requests. */
+  /**
+   * Whether a message is worth verifying. A guest's certificates never are, and neither are a former member's
+   * requests.
+   */
   admits(from: ReplicaId, message: Message): boolean {
     if (from < this.#options.faults.n || message instanceof FetchAnchor || message instanceof FetchNodes)
       return true;
@@ -121,7 +128,9 @@ export class Epochs {
     if (this.#options.epoch.isOpening) this.#requestFirstSlot();
   }
 
-  /** Makes an idle epoch order its first slot. Members that have left wait for the checkpoint after that slot. */
+  /**
+   * Makes an idle epoch order its first slot. Members that have left wait for the checkpoint after that slot.
+   */
   #requestFirstSlot(): void {
     const { self, hostKeys, epoch } = this.#options;
     const hostKey = hostKeys?.[self];

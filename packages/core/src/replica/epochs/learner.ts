@@ -38,7 +38,10 @@ import { TreeCollecting } from "../state-transfer/tree-collecting.ts";
 import { TreeSnapshot } from "../state-transfer/tree-snapshot.ts";
 import { isTreeOnDisk, rootIn, savedTransfer, TREE_LEAVES } from "../tree-form.ts";
 
-/** A joining machine that has fetched this many checkpoints counts as caught up, even if the members write faster than it fetches. */
+/**
+ * A joining machine that has fetched this many checkpoints counts as caught up, even if the members write
+ * faster than it fetches.
+ */
 const TRANSFERS_MAX = 4;
 /** Status periods for which a joining machine waits for a newer checkpoint after a long transfer. */
 const IDLE_PERIODS_MAX = 5;

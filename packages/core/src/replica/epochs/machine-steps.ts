@@ -44,7 +44,9 @@ export class MachineSteps {
     else yield* this.enter(ownEpoch);
   }
 
-  /** Starts a run in the current epoch. `ownEpoch` is the newest epoch whose description names the machine. */
+  /**
+   * Starts a run in the current epoch. `ownEpoch` is the newest epoch whose description names the machine.
+   */
   *enter(ownEpoch: number): Procedure {
     const ports = this.#ports;
     const epoch = ports.currentEpoch();
@@ -63,7 +65,9 @@ export class MachineSteps {
   }
 }
 
-/** Whether a machine left before the previous epoch. No member needs to fetch the state from such a machine. */
+/**
+ * Whether a machine left before the previous epoch. No member needs to fetch the state from such a machine.
+ */
 export function isNoLongerNeeded(ownEpoch: number, currentEpoch: number): boolean {
   return ownEpoch < currentEpoch - 1;
 }

@@ -26,8 +26,8 @@ export function observerInEpoch(
 }
 
 /**
- * An observer that takes the slots of an epoch, and passes them on counted from the genesis. Slots after the epoch's end are left out,
- * because the next epoch uses their numbers.
+ * An observer that takes the slots of an epoch, and passes them on counted from the genesis. Slots after the
+ * epoch's end are left out, because the next epoch uses their numbers.
  */
 export function historyInEpoch(
   history: HistoryObserver | undefined,

@@ -18,8 +18,8 @@ const HEADER_BYTES = 12;
 /** The second size also holds the tag of the event's writer, times this number. No event is this large. */
 const TAG_FACTOR = 16_777_216;
 /**
- * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore also
- * `#shift` and `#restoreMark`. The first event or a restore creates the entry.
+ * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore
+ * also `#shift` and `#restoreMark`. The first event or a restore creates the entry.
  */
 const MARKS_KEY = new Uint8Array(0);
 /**
@@ -43,7 +43,10 @@ interface Header {
 
 const LOG_START: Mark = { count: 0, bytes: 0 };
 
-/** The events that commands have emitted, numbered from 1, in the state's tree. Old events are deleted as new ones come. */
+/**
+ * The events that commands have emitted, numbered from 1, in the state's tree. Old events are deleted as new
+ * ones come.
+ */
 export class EventLog implements DirectPart {
   readonly part: Part = Part.Events;
   readonly #retentionLimit: Mark;
@@ -102,7 +105,9 @@ export class EventLog implements DirectPart {
     return this.#restoreMark;
   }
 
-  /** The events that are kept for their writers after they have left the log; null if the log has no shares. */
+  /**
+   * The events that are kept for their writers after they have left the log; null if the log has no shares.
+   */
   get shares(): Pick<EventShares, "covers" | "after"> | null {
     return this.#shares;
   }
@@ -146,7 +151,9 @@ export class EventLog implements DirectPart {
     this.#writeMarks(present(this.#entries, "a restored state is a tree"));
   }
 
-  /** An event without a key gets no share, because no filter could tell it from the events of other writers. */
+  /**
+   * An event without a key gets no share, because no filter could tell it from the events of other writers.
+   */
   append(event: ServiceEvent, writer?: Digest): void {
     const entries = this.#entries;
     if (entries === null) return;
@@ -165,7 +172,10 @@ export class EventLog implements DirectPart {
     else this.#writeMarks(entries);
   }
 
-  /** Writes the marks and the newest group of events, which the log keeps in memory between checkpoints if it groups events. */
+  /**
+   * Writes the marks and the newest group of events, which the log keeps in memory between checkpoints if it
+   * groups events.
+   */
   flush(): void {
     if (!this.#hasUnwrittenMarks) return;
     this.#stored.flush();

@@ -15,7 +15,10 @@ export interface NumberedEvent extends ServiceEvent {
   readonly number: number;
 }
 
-/** Asks for the events after the one with this number. Null asks for the {@link LogFacts} and the number of the newest event. */
+/**
+ * Asks for the events after the one with this number. Null asks for the {@link LogFacts} and the number of
+ * the newest event.
+ */
 export interface EventRequest {
   readonly filter: EventFilter;
   readonly after: number | null;

@@ -14,9 +14,10 @@ const HEAD_BYTES = 3;
 const GROUP = 0xff;
 
 /**
- * The numbered records of the event log, as entries of the state tree. The tree places entries by their digests, so every new entry changes
- * a page of its own, which must be read, hashed and written. With `groups`, short records therefore share entries, and a
- * group is written when the next group begins or at `flush`.
+ * The numbered records of the event log, as entries of the state tree. The tree places entries by their
+ * digests, so every new entry changes a page of its own, which must be read, hashed and written. With
+ * `groups`, short records therefore share entries, and a group is written when the next group begins or at
+ * `flush`.
  */
 export class EventRecords {
   readonly #entries: Omit<Entries, "entries">;

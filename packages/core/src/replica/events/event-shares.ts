@@ -8,7 +8,10 @@ import { type Amount, type KeptEvent, WriterShare } from "./writer-share.ts";
 
 /** The limits of {@link EventShares}. State digests depend on them. */
 export const EVENT_SHARES = {
-  /** The maximum number of identities with a share. A further identity takes over the share that was assigned first. */
+  /**
+   * The maximum number of identities with a share. A further identity takes over the share that was assigned
+   * first.
+   */
   writersMax: 64,
   /** A share is the retention of events divided by this number. */
   perRetention: 256,
@@ -17,8 +20,9 @@ export const EVENT_SHARES = {
 const HEAD_KEY = Uint8Array.of(0);
 
 /**
- * Keeps the newest events of each identity when the events of others push them out of the log (docs/adr/work-limits.md). A reader
- * can continue from before the log's start, unless an event that may pass the reader's filter was deleted.
+ * Keeps the newest events of each identity when the events of others push them out of the log
+ * (docs/adr/work-limits.md). A reader can continue from before the log's start, unless an event that may pass
+ * the reader's filter was deleted.
  */
 export class EventShares {
   readonly #entries: Entries;
@@ -66,7 +70,10 @@ export class EventShares {
     this.#floor = number;
   }
 
-  /** Whether the shares have every event that has left the log, passes the filter, and has a number above `after`. */
+  /**
+   * Whether the shares have every event that has left the log, passes the filter, and has a number above
+   * `after`.
+   */
   covers(filter: EventFilter, after: number): boolean {
     return after >= this.#floor && !this.#shares.some(({ lost }) => lost.affects(filter, after));
   }

@@ -137,12 +137,18 @@ export class EventSource implements ReadSource {
     return last - after <= PAGE_EVENTS_MAX && this.#log.bytesOf(after, last) <= PAGE_EVENT_BYTES_MAX;
   }
 
-  /** A replica that is ahead may ask for a long page of events that have left its log, and will leave this log too. */
+  /**
+   * A replica that is ahead may ask for a long page of events that have left its log, and will leave this log
+   * too.
+   */
   #refusalOfLongPage(last: number): "later" | "unknown" {
     return this.#log.shares !== null && last <= this.#log.expired ? "later" : "unknown";
   }
 
-  /** Reads events that have left the log, up to `end` or a full page. Null if an event that may pass the filter was deleted. */
+  /**
+   * Reads events that have left the log, up to `end` or a full page. Null if an event that may pass the
+   * filter was deleted.
+   */
   #readShares(filter: EventFilter, after: number, end: number): KeptPage | null {
     const { shares } = this.#log;
     if (shares?.covers(filter, after) !== true) return null;

@@ -22,7 +22,9 @@ export interface KeptEvent {
 /** A record begins with the event's number and length. */
 const HEADER_BYTES = 10;
 
-/** The newest events of one identity that have left the log, and a summary of the identity's deleted events. */
+/**
+ * The newest events of one identity that have left the log, and a summary of the identity's deleted events.
+ */
 export class WriterShare {
   /** Marks the identity's events in the log. At least 1. */
   readonly tag: number;
@@ -61,7 +63,9 @@ export class WriterShare {
     this.lost.read(input);
   }
 
-  /** Takes an event that leaves the log. The event is kept unless newer events of the identity fill the share. */
+  /**
+   * Takes an event that leaves the log. The event is kept unless newer events of the identity fill the share.
+   */
   take({ number, encoded }: KeptEvent): void {
     const { count, bytes } = this.#limit;
     const isKept = this.inLog.count <= count && this.inLog.bytes <= bytes;

@@ -10,7 +10,10 @@ interface Expiry {
   readonly group: number;
 }
 
-/** A binary heap with one entry of the state tree for each item, so that it takes no memory and no time at a restart. */
+/**
+ * A binary heap with one entry of the state tree for each item, so that it takes no memory and no time at a
+ * restart.
+ */
 export class ExpiryHeap {
   readonly #entries: Entries;
   #size: number;

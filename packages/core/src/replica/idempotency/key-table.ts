@@ -18,7 +18,10 @@ const GROUP_COST = 8;
 const DATED_PER_ROUND_MAX = 256;
 /** The most groups that are read to find out when an identity has room again. */
 const FORECAST_GROUPS_MAX = 16;
-/** A group is closed, dated and deleted at whole seconds, so its keys stay up to this much longer than they ask for. */
+/**
+ * A group is closed, dated and deleted at whole seconds, so its keys stay up to this much longer than they
+ * ask for.
+ */
 const DELAY_SECONDS = 3;
 
 /** The number and the size of the idempotency keys of all identities. */
@@ -30,10 +33,12 @@ export interface KeyUsage {
 }
 
 /**
- * The records of idempotency keys, in the state tree (docs/adr/idempotency-keys.md). Memory holds only counters.
+ * The records of idempotency keys, in the state tree (docs/adr/idempotency-keys.md). Memory holds only
+ * counters.
  *
- * A command with a key does not wait for the agreed time. Its key joins a group, which one round of the agreed time closes. A later
- * round, whose readings are therefore newer than all keys of the group, sets the time at which the group expires.
+ * A command with a key does not wait for the agreed time. Its key joins a group, which one round of the
+ * agreed time closes. A later round, whose readings are therefore newer than all keys of the group, sets the
+ * time at which the group expires.
  */
 export class KeyTable implements DirectPart {
   readonly part: Part = Part.Idempotency;
@@ -106,12 +111,18 @@ export class KeyTable implements DirectPart {
     this.#bytes += bytes;
   }
 
-  /** Whether the identity may add a key. The size of an outcome is not known in advance, so the last record can exceed the share. */
+  /**
+   * Whether the identity may add a key. The size of an outcome is not known in advance, so the last record
+   * can exceed the share.
+   */
   hasRoom(identity: Digest): boolean {
     return this.#bytes < this.#shareBytes || this.#excessOf(identity) < 0;
   }
 
-  /** After how many seconds enough keys have expired for an identity that has no room, unless other identities take that room. */
+  /**
+   * After how many seconds enough keys have expired for an identity that has no room, unless other identities
+   * take that room.
+   */
   secondsUntilRoom(identity: Digest, now: number): number {
     const { groups } = this.#open;
     const { first, last } = groups.accountOf(identity);
@@ -138,7 +149,10 @@ export class KeyTable implements DirectPart {
     return Math.min(this.#earliestExpiry, hasBacklog ? now : nextSecond(now));
   }
 
-  /** To be called when a round has agreed on a time. Dates and closes groups, and deletes a bounded number of expired keys. */
+  /**
+   * To be called when a round has agreed on a time. Dates and closes groups, and deletes a bounded number of
+   * expired keys.
+   */
   advance(now: number): void {
     if (this.#keys === 0) return;
     const { groups, heap } = this.#open;

@@ -15,12 +15,17 @@ export interface OwnedKey {
 
 /** A command that executes at most once for its key. */
 export interface KeyedCommand {
-  /** A digest of the idempotency key and of a secret, so that other clients cannot name the key in `former`. */
+  /**
+   * A digest of the idempotency key and of a secret, so that other clients cannot name the key in `former`.
+   */
   readonly key: Uint8Array;
   /** The same idempotency key under the identities that the caller had before. */
   readonly former: readonly OwnedKey[];
   readonly keepSeconds: number;
-  /** The agreed time after which this attempt does not execute. A replica could otherwise withhold it until its key has expired. */
+  /**
+   * The agreed time after which this attempt does not execute. A replica could otherwise withhold it until
+   * its key has expired.
+   */
   readonly notAfter: number;
   /** A digest of the caller's request. A repeat must have the same fingerprint and the same body. */
   readonly fingerprint: Uint8Array;

@@ -15,7 +15,10 @@ import { isTemporaryRefusal } from "./temporary-outcome.ts";
 /** The store's answer to a request that it has not executed, because it is still building its index. */
 const INDEXING = encodeResult({ type: "indexing" });
 
-/** The text of the outcome `KeyReused` if a former identity has got the receipt. No receipt may name another caller for that call. */
+/**
+ * The text of the outcome `KeyReused` if a former identity has got the receipt. No receipt may name another
+ * caller for that call.
+ */
 export const FORMER_RECEIPT = "a former identity has the receipt";
 
 const DISKS_FULL: Outcome = {
@@ -36,7 +39,10 @@ export function isKeyRefusal(outcome: Outcome): boolean {
   return !outcome.ok && outcome.code >= OutcomeCode.KeyReused && outcome.code <= OutcomeCode.AttemptTooOld;
 }
 
-/** Executes a command with an idempotency key unless the key has a record, and records the outcome in the same step. */
+/**
+ * Executes a command with an idempotency key unless the key has a record, and records the outcome in the same
+ * step.
+ */
 export class KeyedRunner {
   readonly #table: KeyTable;
   readonly #time: Time;
@@ -49,8 +55,8 @@ export class KeyedRunner {
   }
 
   /**
-   * Runs an operation for which {@link isKeyed} holds. `execute` gets the operation without its key. Both return null if the
-   * operation must wait for the agreed time.
+   * Runs an operation for which {@link isKeyed} holds. `execute` gets the operation without its key. Both
+   * return null if the operation must wait for the agreed time.
    */
   run(
     operation: Uint8Array,

@@ -1,8 +1,14 @@
 /** Limits on idempotency keys. They affect results, so they must be equal at all replicas. */
 export const KEY_LIMITS = {
-  /** The maximum size of one identity's keys and outcomes: 2 GiB. All identities together have twice that room. */
+  /**
+   * The maximum size of one identity's keys and outcomes: 2 GiB. All identities together have twice that
+   * room.
+   */
   shareBytesMax: 2_147_483_648,
-  /** While the disks are nearly full, all keys together may still grow to 16 MiB, for the commands that delete data. */
+  /**
+   * While the disks are nearly full, all keys together may still grow to 16 MiB, for the commands that delete
+   * data.
+   */
   bytesOnFullDisksMax: 16_777_216,
   /** What a key counts in addition to its outcome. */
   keyBytes: 128,

@@ -3,11 +3,17 @@ import { readFailure } from "../../service/failure-details.ts";
 import { readRefusal } from "../../service/key-value/refusal.ts";
 import { type Outcome, OutcomeCode } from "../../wire/reply.ts";
 
-/** The texts with which replicas refuse a command that finds no room among the deferred requests or the scheduled commands. */
+/**
+ * The texts with which replicas refuse a command that finds no room among the deferred requests or the
+ * scheduled commands.
+ */
 const NO_ROOM =
   /^(too many requests wait for the agreed time|this client has used up its share of the scheduled commands)/;
 
-/** Whether the command had no effect, for a reason that can pass while the command stays the same. A repeat then executes the command. */
+/**
+ * Whether the command had no effect, for a reason that can pass while the command stays the same. A repeat
+ * then executes the command.
+ */
 export function isTemporaryRefusal(outcome: Outcome): boolean {
   if (outcome.ok) return false;
   // The later codes are refusals by the replicas, such as those of the quota and of the limits on work.

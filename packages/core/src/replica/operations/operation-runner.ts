@@ -45,7 +45,10 @@ const MALFORMED: Outcome = { ok: false, code: OutcomeCode.Malformed };
 /** What the next operation of a request waits for: the agreed time, or a turn of its identity. */
 export type Awaited = "time" | "turn";
 
-/** Passes operations to the service, and turns what the service returns or throws into outcomes that are equal at all replicas. */
+/**
+ * Passes operations to the service, and turns what the service returns or throws into outcomes that are equal
+ * at all replicas.
+ */
 export class OperationRunner {
   /** The work of the last call of `run`. `runOne` adds to the count. */
   readonly work: WorkMeter;
@@ -69,10 +72,10 @@ export class OperationRunner {
   }
 
   /**
-   * Runs the operations of one request that have no result in `results` yet, and appends their encoded outcomes. Stops before an
-   * operation that must wait for the agreed time, or once the work has reached `workMax`. Returns null if all have run.
-   * The results must fit into one reply, so an outcome that
-   * exceeds the remaining space is reduced to an error code.
+   * Runs the operations of one request that have no result in `results` yet, and appends their encoded
+   * outcomes. Stops before an operation that must wait for the agreed time, or once the work has reached
+   * `workMax`. Returns null if all have run. The results must fit into one reply, so an outcome that exceeds
+   * the remaining space is reduced to an error code.
    */
   run(
     operations: readonly Uint8Array[],
@@ -108,7 +111,10 @@ export class OperationRunner {
     return this.#lastEncoded;
   }
 
-  /** Runs one operation. Returns null if the operation must wait for the agreed time or a deletion; nothing has changed then. */
+  /**
+   * Runs one operation. Returns null if the operation must wait for the agreed time or a deletion; nothing
+   * has changed then.
+   */
   runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
     if (operation.length > this.#operationBytesMax) return MALFORMED;
     if (operation[0] === OperationKind.Read && rulesOf(this.#options.parameters).unkeptReads)
@@ -135,7 +141,9 @@ export class OperationRunner {
     );
   }
 
-  /** Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed. */
+  /**
+   * Runs a query outside the order. Returns null if the query has asked for the agreed time, an id or a seed.
+   */
   runUnordered(operation: Uint8Array, caller: Digest): Outcome | null {
     if (operation[0] !== OperationKind.Query) return MALFORMED;
     this.work.units = 0;

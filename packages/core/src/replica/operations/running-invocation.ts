@@ -31,7 +31,10 @@ export const NO_TIME = "this cluster has no agreed time";
 /** The circumstances of an operation: its caller, its position in the order, and the agreed time. */
 export interface Occasion {
   readonly caller: Digest;
-  /** The digest of the request, or a digest that only this scheduled command has. Null for a query outside the order. */
+  /**
+   * The digest of the request, or a digest that only this scheduled command has. Null for a query outside the
+   * order.
+   */
   readonly origin: Digest | null;
   readonly isScheduled: boolean;
   readonly seq: SequenceNumber;
@@ -132,8 +135,8 @@ export class RunningInvocation implements Invocation {
   }
 
   /**
-   * Passes the command's events and scheduled commands on if the command has returned and fits the quota, and drops them otherwise.
-   * Returns the outcome of a command that the quota refuses.
+   * Passes the command's events and scheduled commands on if the command has returned and fits the quota, and
+   * drops them otherwise. Returns the outcome of a command that the quota refuses.
    */
   endCommand(hasReturned: boolean): Outcome | null {
     const { quota } = this.#options;

@@ -8,7 +8,10 @@ export interface ScheduledCommand {
   readonly command: Uint8Array;
 }
 
-/** The room that one command needs: `count` commands of `bytes` bytes in total, less its caller's commands that it has cancelled. */
+/**
+ * The room that one command needs: `count` commands of `bytes` bytes in total, less its caller's commands
+ * that it has cancelled.
+ */
 export interface ScheduleDemand {
   readonly caller: Digest;
   readonly count: number;
@@ -35,7 +38,9 @@ export interface ScheduleSink {
   requestStep?(identity: Digest): void;
 }
 
-/** What one running command has scheduled and cancelled. The schedule does not change before {@link commit}. */
+/**
+ * What one running command has scheduled and cancelled. The schedule does not change before {@link commit}.
+ */
 export class ScheduleChanges {
   wantsStep = false;
   readonly #schedule: ScheduleSink;

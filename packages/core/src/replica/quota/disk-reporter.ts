@@ -2,7 +2,10 @@ import type { Digest } from "../../kernel/ids.ts";
 import { AMPLE } from "./disk-reports.ts";
 import type { StateQuota } from "./state-quota.ts";
 
-/** A replica reports a capacity while its disk has less room than this, 2 GiB, which takes many status periods to fill. */
+/**
+ * A replica reports a capacity while its disk has less room than this, 2 GiB, which takes many status periods
+ * to fill.
+ */
 const REPORTED_ROOM_MAX = 2_147_483_648;
 /** The state takes up to this many times its size on disk, because its pages are only partly filled. */
 const DISK_BYTES_PER_BYTE = 2;
@@ -24,7 +27,10 @@ export class DiskReporter {
     this.#host = host;
   }
 
-  /** To be called in each status period with the disk's free bytes above its reserve. Returns the report to submit, if one is due. */
+  /**
+   * To be called in each status period with the disk's free bytes above its reserve. Returns the report to
+   * submit, if one is due.
+   */
   tick(roomBytes: number): { readonly capacity: number; readonly repeats: number } | null {
     const executed = this.#quota.disks.capacityOf(this.#host);
     const capacity = this.#correction(executed, roomBytes);

@@ -5,7 +5,10 @@ import type { Writer } from "../../wire/writer.ts";
 /** The capacity of a disk that has ample room, or on which there is no report. */
 export const AMPLE: number = COUNTER_MAX;
 
-/** The newest report of each member on its disk's capacity, which is the size of state for which the disk has room. */
+/**
+ * The newest report of each member on its disk's capacity, which is the size of state for which the disk has
+ * room.
+ */
 export class DiskReports {
   readonly #hostKeys: readonly Digest[];
   readonly #oneCorrect: number;

@@ -54,7 +54,10 @@ export class Journal {
     });
   }
 
-  /** The changes of users' data. Indexes, leases and the store's history are left out, because a deletion or a read may grow them. */
+  /**
+   * The changes of users' data. Indexes, leases and the store's history are left out, because a deletion or a
+   * read may grow them.
+   */
   dataChanges(kind: MapKind): EntryChange[] {
     return [...this.#changes.values()].filter(({ key }) => isData(key, kind));
   }

@@ -4,11 +4,16 @@ import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { EntryChange } from "./journal.ts";
 
-/** The first byte of a key: the owner of an entry, the usage of an identity, or the usage of all identities. */
+/**
+ * The first byte of a key: the owner of an entry, the usage of an identity, or the usage of all identities.
+ */
 const Kind = { Owner: 1, Usage: 2, Total: 3 } as const;
 const TOTAL_KEY = Uint8Array.of(Kind.Total);
 
-/** Records which identity with a share created or enlarged each entry last, so that the identity gets the room back whoever deletes the entry. */
+/**
+ * Records which identity with a share created or enlarged each entry last, so that the identity gets the room
+ * back whoever deletes the entry.
+ */
 export class Owners {
   readonly #records: Entries;
 

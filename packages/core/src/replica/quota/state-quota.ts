@@ -23,7 +23,10 @@ import { Owners } from "./owners.ts";
 
 /** These limits decide results, so a change needs a feature level. */
 export const QUOTA_LIMITS = {
-  /** While the state has this much room, 8 MiB, commands run without a journal. One larger command can therefore exceed the quota. */
+  /**
+   * While the state has this much room, 8 MiB, commands run without a journal. One larger command can
+   * therefore exceed the quota.
+   */
   uncheckedRoomBytes: 8_388_608,
   /** A scheduled command that finds no room runs again after this time. */
   retryMillis: 10_000,
@@ -41,7 +44,9 @@ export interface QuotaStatus {
   /** The size that counts against the quota. */
   readonly bytes: number;
   readonly quotaBytes: number | null;
-  /** By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room. */
+  /**
+   * By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room.
+   */
   readonly diskRoomBytes: number | null;
   /** The identities that have a share of their own. */
   readonly shares: readonly { readonly id: string; readonly bytes: number; readonly shareBytes: number }[];
@@ -64,15 +69,19 @@ interface WatchedEntries extends Entries {
 }
 
 /**
- * Refuses commands that grow the state beyond its quota, their caller's share or the room on the disks (docs/adr/quota.md). Near a limit,
- * the writes of a command to the tree are noted in a `Journal`, and undone if they do not fit. A state of pages asks before it commits.
+ * Refuses commands that grow the state beyond its quota, their caller's share or the room on the disks
+ * (docs/adr/quota.md). Near a limit, the writes of a command to the tree are noted in a `Journal`, and undone
+ * if they do not fit. A state of pages asks before it commits.
  */
 export class StateQuota implements DirectPart {
   readonly part: Part = Part.Quota;
   readonly disks: DiskReports;
   /** Whether commands must run between {@link begin} and {@link commit} or {@link abort}. */
   isActive = false;
-  /** Whether full disks have refused a command of the running entry. `CheckpointWork` resets it after each entry. */
+  /**
+   * Whether full disks have refused a command of the running entry. `CheckpointWork` resets it after each
+   * entry.
+   */
   hasDiskRefusal = false;
   /** Whether the service keeps its state in pages of its own, and not in the tree. */
   readonly isPaged: boolean;
@@ -86,10 +95,16 @@ export class StateQuota implements DirectPart {
   #records: Entries | null = null;
   /** Null if no identity has a share or owns an entry. */
   #owners: Owners | null = null;
-  /** The size of a state of pages, as measured once and then changed by each command; null while nothing limits the state. */
+  /**
+   * The size of a state of pages, as measured once and then changed by each command; null while nothing
+   * limits the state.
+   */
   #pagedBytes: number | null = null;
   #journal: Journal | null = null;
-  /** Whether the running command began near a limit. This decides, and not the journal, which replicas may keep for former owners. */
+  /**
+   * Whether the running command began near a limit. This decides, and not the journal, which replicas may
+   * keep for former owners.
+   */
   #wasNearLimit = false;
   /** What the running command has reserved, and why it could not. */
   #reservedBytes = 0;
@@ -129,7 +144,10 @@ export class StateQuota implements DirectPart {
     };
   }
 
-  /** Equal at all replicas. Undefined while the state is not a tree, and for pages, which reach the tree only at checkpoints. */
+  /**
+   * Equal at all replicas. Undefined while the state is not a tree, and for pages, which reach the tree only
+   * at checkpoints.
+   */
   get size(): StateSize | undefined {
     const { status } = this;
     if (status === undefined || this.isPaged) return undefined;
@@ -137,7 +155,10 @@ export class StateQuota implements DirectPart {
     return { storedBytes: this.storedBytes, countedBytes, quotaBytes, diskRoomBytes };
   }
 
-  /** The size that counts against the capacity of the disks: the service's state with its history, the idempotency keys, and the events. */
+  /**
+   * The size that counts against the capacity of the disks: the service's state with its history, the
+   * idempotency keys, and the events.
+   */
   get storedBytes(): number {
     const { events } = this.#options;
     return (
@@ -234,7 +255,10 @@ export class StateQuota implements DirectPart {
     return this.#refusal === null ? null : this.#refuse(this.#refusal);
   }
 
-  /** To be called after a command has returned. If its writes do not fit, undoes them and returns the command's outcome. */
+  /**
+   * To be called after a command has returned. If its writes do not fit, undoes them and returns the
+   * command's outcome.
+   */
   commit(caller: Digest, eventBytes: number): Outcome | null {
     if (this.#pagedBytes !== null) this.#pagedBytes = Math.max(0, this.#pagedBytes + this.#reservedBytes);
     const journal = this.#journal;
@@ -252,7 +276,10 @@ export class StateQuota implements DirectPart {
     return this.#refuse(reason);
   }
 
-  /** To be called after each entry. Compacts the store's history to its retention, and frees a part of what is compacted. */
+  /**
+   * To be called after each entry. Compacts the store's history to its retention, and frees a part of what is
+   * compacted.
+   */
   trimHistory(): void {
     const draft = this.#storeDraft();
     if (draft?.history) draft.trimHistory(this.#retentionOf(draft.history));
@@ -313,7 +340,10 @@ export class StateQuota implements DirectPart {
     return this.#lackOfRoom(growth, isExempt ? 0 : eventBytes, 0);
   }
 
-  /** Why the data cannot grow by `growth` bytes, of which `unwritten` are not in the state yet; null if it can. */
+  /**
+   * Why the data cannot grow by `growth` bytes, of which `unwritten` are not in the state yet; null if it
+   * can.
+   */
   #lackOfRoom(growth: number, eventBytes: number, unwritten: number): string | null {
     // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
     const keepsHistory =

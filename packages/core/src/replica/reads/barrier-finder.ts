@@ -33,10 +33,10 @@ interface Search {
 }
 
 /**
- * Finds barriers by a poll or by an ordered operation, whichever is faster (docs/adr/ordered-reads.md). At first
- * both start together. If the poll wins, later polls run alone for as long as that operation took. A poll that
- * needs longer gets an operation beside it, and from then on both start together again. A faulty member can
- * therefore delay a read by no more than the duration of one ordered barrier.
+ * Finds barriers by a poll or by an ordered operation, whichever is faster (docs/adr/ordered-reads.md). At
+ * first both start together. If the poll wins, later polls run alone for as long as that operation took. A
+ * poll that needs longer gets an operation beside it, and from then on both start together again. A faulty
+ * member can therefore delay a read by no more than the duration of one ordered barrier.
  */
 export class BarrierFinder {
   readonly #options: BarrierFinderOptions;
@@ -54,7 +54,10 @@ export class BarrierFinder {
     return this.#pollingMillisLeft > 0;
   }
 
-  /** Calls `found` with a barrier, and then `ended` when no operation is in flight. Call it again only after that. */
+  /**
+   * Calls `found` with a barrier, and then `ended` when no operation is in flight. Call it again only after
+   * that.
+   */
   find(found: OnOrdered, ended: () => void): void {
     const polls = this.#options.source()?.polls;
     const search: Search = { polls, found, ended, isFound: false, isOrdering: false };

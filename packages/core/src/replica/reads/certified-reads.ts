@@ -20,9 +20,10 @@ export interface CertifiedReadsOptions extends ReadCollectorOptions {
 }
 
 /**
- * Answers clients' reads with a certificate of f + 1 replicas and without a slot (docs/adr/certified-reads.md). `WaitingReads` turns
- * requests into questions, `ReadCollector` has the answers certified, and `ReadSigner` signs for the collectors of the peers.
- * Without readers there is no timer and no message.
+ * Answers clients' reads with a certificate of f + 1 replicas and without a slot
+ * (docs/adr/certified-reads.md). `WaitingReads` turns requests into questions, `ReadCollector` has the
+ * answers certified, and `ReadSigner` signs for the collectors of the peers. Without readers there is no
+ * timer and no message.
  */
 export class CertifiedReads {
   readonly #options: CertifiedReadsOptions;

@@ -29,11 +29,13 @@ interface OpenPoll {
 
 /**
  * Finds a barrier for reads without a slot (docs/adr/ordered-reads.md). An entry that a caller has seen was
- * executed by a correct member, and that member may be any. A poll therefore asks all peers, and ends when this
- * replica has executed the latest entry that they name. A peer that is silent or lies keeps a poll from ending.
+ * executed by a correct member, and that member may be any. A poll therefore asks all peers, and ends when
+ * this replica has executed the latest entry that they name. A peer that is silent or lies keeps a poll from
+ * ending.
  *
  * A member that restarts forgets what it has executed. A run's answers therefore count only after an ordered
- * barrier that was submitted when the run had begun: that barrier follows all entries of the member's earlier runs.
+ * barrier that was submitted when the run had begun: that barrier follows all entries of the member's earlier
+ * runs.
  */
 export class Polls {
   readonly #options: PollsOptions;
@@ -56,7 +58,9 @@ export class Polls {
     this.proceed();
   }
 
-  /** Called when an ordered barrier is submitted. Returns the function that must get the barrier's position. */
+  /**
+   * Called when an ordered barrier is submitted. Returns the function that must get the barrier's position.
+   */
   onOrdering(): (position: OrderPosition) => void {
     const runs = new Map(this.#seenRuns);
     return (position) => {

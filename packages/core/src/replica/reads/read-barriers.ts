@@ -9,9 +9,9 @@ export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
 }
 
 /**
- * Gives each read a barrier: the position of a poll or an operation that began after the read arrived. Whatever
- * was answered before the read arrived is therefore no later than the barrier. All waiting reads share the next
- * barrier. While barriers need a slot, a write of the same client serves as one.
+ * Gives each read a barrier: the position of a poll or an operation that began after the read arrived.
+ * Whatever was answered before the read arrived is therefore no later than the barrier. All waiting reads
+ * share the next barrier. While barriers need a slot, a write of the same client serves as one.
  */
 export class ReadBarriers<Read> {
   readonly #options: ReadBarriersOptions<Read>;

@@ -1,7 +1,9 @@
 import type { Micros } from "../../kernel/ids.ts";
 import type { ReadSource } from "./read-source.ts";
 
-/** The period of the timer that renews budgets and ends waits. The timer runs only while reads are under way. */
+/**
+ * The period of the timer that renews budgets and ends waits. The timer runs only while reads are under way.
+ */
 export const TICK_MICROS: Micros = 50_000;
 
 /** A unit of work is about a quarter of a millisecond. A signature costs four units. */

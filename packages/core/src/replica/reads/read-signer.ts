@@ -19,7 +19,9 @@ const PEER_UNITS_PER_TICK = 192;
  */
 const WAITING_PER_PEER_MAX = 128;
 const WAITING_TICKS_MAX = 40;
-/** The cost of a question without an answer. A source may have walked through a whole page to find that out. */
+/**
+ * The cost of a question without an answer. A source may have walked through a whole page to find that out.
+ */
 const UNANSWERABLE_UNITS = 32;
 const SHARES_KEPT = 1_024;
 

@@ -5,9 +5,9 @@ export const ReadTopic = { Events: 1, History: 2, Description: 3 } as const;
 export type ReadTopic = (typeof ReadTopic)[keyof typeof ReadTopic];
 
 /**
- * Answers questions about the past, such as "which are the events 7 to 9?". Every correct replica that can answer a question gives the
- * same answer, at any time. So f + 1 signatures over question and answer prove the answer, and need no slot. All methods throw
- * `DecodeError` for malformed input.
+ * Answers questions about the past, such as "which are the events 7 to 9?". Every correct replica that can
+ * answer a question gives the same answer, at any time. So f + 1 signatures over question and answer prove
+ * the answer, and need no slot. All methods throw `DecodeError` for malformed input.
  */
 export interface ReadSource {
   readonly topic: ReadTopic;

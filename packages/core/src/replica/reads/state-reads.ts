@@ -6,9 +6,15 @@ import type { QuerySource, StateAnswer, StateQuery } from "./state-queries.ts";
 
 /** The period of {@link StateReads.tick}. */
 export const READ_TICK_MILLIS = 50;
-/** How long a linearizable read waits for the replica to execute its barrier, before the read is ordered itself. */
+/**
+ * How long a linearizable read waits for the replica to execute its barrier, before the read is ordered
+ * itself.
+ */
 export const LAG_MILLIS_MAX = 250;
-/** How long a local read without a token waits for a replica that does not serve. A change of epoch takes less. */
+/**
+ * How long a local read without a token waits for a replica that does not serve. A change of epoch takes
+ * less.
+ */
 export const OUTAGE_MILLIS_MAX = 1_000;
 
 /** How a read has ended. */
@@ -58,9 +64,9 @@ interface PendingRead extends StateQuery {
 }
 
 /**
- * The reads of a gateway (docs/adr/ordered-reads.md). A linearizable read waits for a barrier, and then for the
- * replica to execute that barrier. A local read waits only for the position in its token. The reads outlast
- * the replica of an epoch.
+ * The reads of a gateway (docs/adr/ordered-reads.md). A linearizable read waits for a barrier, and then for
+ * the replica to execute that barrier. A local read waits only for the position in its token. The reads
+ * outlast the replica of an epoch.
  */
 export class StateReads {
   readonly barriers: ReadBarriers<PendingRead>;

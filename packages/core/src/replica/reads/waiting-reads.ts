@@ -163,7 +163,10 @@ export class WaitingReads {
     this.#clientBudget.spend(payer.client, units);
   }
 
-  /** Any reader with a budget pays. Otherwise a client could stop the reads of others by asking the same first. */
+  /**
+   * Any reader with a budget pays. Otherwise a client could stop the reads of others by asking the same
+   * first.
+   */
   #payerAmong(reads: Iterable<ClientRead>): ClientRead | undefined {
     for (const read of reads) if (this.#clientBudget.allows(read.client)) return read;
     return undefined;

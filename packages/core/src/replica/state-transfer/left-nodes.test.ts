@@ -34,7 +34,10 @@ class Source {
   }
 }
 
-/** Fetches a state onto a disk in a new life, until so many bytes have come. Returns how many did, and the root if all is there. */
+/**
+ * Fetches a state onto a disk in a new life, until so many bytes have come. Returns how many did, and the
+ * root if all is there.
+ */
 function fetch(disk: ModelDisk, source: Source, root: Branch, most = Number.POSITIVE_INFINITY) {
   const nodes = new HotNodes(digestOf, disk);
   const ids = [...disk.nodes.keys()].sort((a, b) => a - b);

@@ -1,9 +1,15 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
 
-/** The most unfinished answers to one peer. A correct peer waits for two, and has given up on its earlier requests. */
+/**
+ * The most unfinished answers to one peer. A correct peer waits for two, and has given up on its earlier
+ * requests.
+ */
 export const PENDING_ANSWERS_MAX = 8;
 
-/** An answer whose data is read in slices. Each call of `next` reads one slice, and the last call sends the answer. */
+/**
+ * An answer whose data is read in slices. Each call of `next` reads one slice, and the last call sends the
+ * answer.
+ */
 export type Answering = Iterator<void, void>;
 
 /** The unfinished answers to peers that fetch a state. Commands execute between their slices. */

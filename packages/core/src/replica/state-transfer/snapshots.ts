@@ -124,7 +124,10 @@ export class Snapshots {
     this.#pendingAnswers?.proceed();
   }
 
-  /** Runs the slices of an answer. Declines the request if its checkpoint is dropped meanwhile, as the disk then deletes the nodes. */
+  /**
+   * Runs the slices of an answer. Declines the request if its checkpoint is dropped meanwhile, as the disk
+   * then deletes the nodes.
+   */
   *#whileSaved(from: ReplicaId, request: Request, slices: Iterator<void, boolean>): Answering {
     const held = this.#saved.get(request.seq);
     let slice = slices.next();

@@ -2,21 +2,30 @@ import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Anchor } from "../../wire/anchor.ts";
 
-/** A replica that is behind and executes no slot, or waits for the links to carry old slots, for this many status periods starts a state transfer. */
+/**
+ * A replica that is behind and executes no slot, or waits for the links to carry old slots, for this many
+ * status periods starts a state transfer.
+ */
 const STALLED_PERIODS = 3;
 /**
- * For this many status periods after a transfer, one stalled period on idle links triggers the next transfer: the slots
- * after the installed state may also be gone from the peers' logs.
+ * For this many status periods after a transfer, one stalled period on idle links triggers the next transfer:
+ * the slots after the installed state may also be gone from the peers' logs.
  */
 const RECENT_PERIODS = 30;
 /**
- * On busy links, a replica waits this many status periods for the next checkpoint. It has the batches after that checkpoint, whereas
- * those after an earlier one may need a second transfer.
+ * On busy links, a replica waits this many status periods for the next checkpoint. It has the batches after
+ * that checkpoint, whereas those after an earlier one may need a second transfer.
  */
 const NEXT_CHECKPOINT_PERIODS = 10;
-/** A replay is given up only if it would fill this replica's link for this many seconds. Unlike a transfer, it keeps the history whole. */
+/**
+ * A replay is given up only if it would fill this replica's link for this many seconds. Unlike a transfer, it
+ * keeps the history whole.
+ */
 const REPLAY_SECONDS_MAX = 2;
-/** After that, the next checkpoint is awaited while new values take this share of the link, for at most this many status periods. */
+/**
+ * After that, the next checkpoint is awaited while new values take this share of the link, for at most this
+ * many status periods.
+ */
 const PAUSE = { loadMin: 1 / 3, periodsMax: 30 };
 
 type Measurements = Pick<
@@ -43,7 +52,9 @@ export class TransferTrigger {
   #behindPeriods = 0;
   readonly #transit: Measurements;
   #periodsSinceTransfer: number = RECENT_PERIODS;
-  /** The stable checkpoint at which the replay was last given up, the link's rate then, and the periods since. */
+  /**
+   * The stable checkpoint at which the replay was last given up, the link's rate then, and the periods since.
+   */
   #givenUp: { readonly seq: SequenceNumber; readonly rate: number; periods: number } | null = null;
   /** Whether the replay has stopped, because the state of the next checkpoint costs fewer bytes. */
   isReplayPaused = false;
@@ -83,8 +94,8 @@ export class TransferTrigger {
   }
 
   /**
-   * Gives up a replay that has more bytes than the local state, at most once for each checkpoint. A faulty leader can feign a gap, so a
-   * stable checkpoint must have shown that this replica is behind.
+   * Gives up a replay that has more bytes than the local state, at most once for each checkpoint. A faulty
+   * leader can feign a gap, so a stable checkpoint must have shown that this replica is behind.
    */
   weigh(executed: SequenceNumber, stable: SequenceNumber, stateBytes: number): void {
     const wasBehind = stable > executed || this.#periodsSinceTransfer < RECENT_PERIODS;

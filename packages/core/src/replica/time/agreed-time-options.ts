@@ -11,12 +11,18 @@ export interface AgreedTimeOptions {
   readonly hash: Hash;
   /** The public host key of each replica, indexed by replica id. Empty in a cluster without agreed time. */
   readonly hostKeys: readonly Digest[];
-  /** Whether the service needs the time only for leases. From feature level 4, such a service reads and schedules by the elapsed time. */
+  /**
+   * Whether the service needs the time only for leases. From feature level 4, such a service reads and
+   * schedules by the elapsed time.
+   */
   readonly isForLeases: boolean;
   /** The idempotency keys, which expire in rounds. */
   readonly keys?: KeyTable | undefined;
   /** Absent below feature level 5. */
   readonly turns?: WorkTurns | undefined;
-  /** Whether the service has background work, of which each round runs one step (docs/adr/background-steps.md). */
+  /**
+   * Whether the service has background work, of which each round runs one step
+   * (docs/adr/background-steps.md).
+   */
   readonly hasBackgroundWork?: (() => boolean) | undefined;
 }

@@ -57,7 +57,10 @@ export class AgreedTime implements DirectPart {
    * its clock for this round yet, so further requests of the entry can join the round.
    */
   #isRoundNew = false;
-  /** Whether a deferred request has begun the current round, and so has discarded the readings of the round before. */
+  /**
+   * Whether a deferred request has begun the current round, and so has discarded the readings of the round
+   * before.
+   */
   #isRoundRestarted = false;
   #hasNewReading = false;
   #lastAgreement = { round: 0, clock: 0 };
@@ -88,7 +91,10 @@ export class AgreedTime implements DirectPart {
     return this.hasElapsedTime ? (this.leaseTime ?? this.elapsed).now : this.#now;
   }
 
-  /** The last round whose end this replica has executed, and the clock on which that round has agreed. It is not replicated. */
+  /**
+   * The last round whose end this replica has executed, and the clock on which that round has agreed. It is
+   * not replicated.
+   */
   get lastAgreement(): { readonly round: number; readonly clock: number } {
     return this.#lastAgreement;
   }
@@ -126,7 +132,10 @@ export class AgreedTime implements DirectPart {
     return this.commands.pending ?? undefined;
   }
 
-  /** Whether a request, a scheduled command, an idempotency key or a background step waits for the end of a round. */
+  /**
+   * Whether a request, a scheduled command, an idempotency key or a background step waits for the end of a
+   * round.
+   */
   get isAwaited(): boolean {
     return this.#deferred.size > 0 || this.#hasTimedWork || this.hasBackgroundWork || this.isDeleting;
   }
@@ -155,7 +164,10 @@ export class AgreedTime implements DirectPart {
     return this.#nextDueTime <= this.serviceTime;
   }
 
-  /** Whether the time and the requests that read it wait for due commands. Renewals must not wait while many other leases expire. */
+  /**
+   * Whether the time and the requests that read it wait for due commands. Renewals must not wait while many
+   * other leases expire.
+   */
   get awaitsDueCommands(): boolean {
     return this.leaseTime === undefined && this.hasDueCommand;
   }
@@ -174,7 +186,10 @@ export class AgreedTime implements DirectPart {
     return this.commands.pending?.due ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Whether the request is a reading under a replica's host key. Client limits and coordinators do not apply to such a request. */
+  /**
+   * Whether the request is a reading under a replica's host key. Client limits and coordinators do not apply
+   * to such a request.
+   */
   isReading(request: Request): boolean {
     const reading = readingOf(request);
     if (reading === null || (reading.elapsed !== undefined && !this.hasElapsedTime)) return false;
@@ -189,7 +204,10 @@ export class AgreedTime implements DirectPart {
     return this.#timestamps.size === 0 ? 0 : (this.#timestamps.get(this.#options.hostKeys.indexOf(key)) ?? 0);
   }
 
-  /** How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and infinite if none waits. */
+  /**
+   * How long it takes until a command needs a reading of this clock: at most 0 if one needs it now, and
+   * infinite if none waits.
+   */
   millisUntilWanted(
     { clock, offset }: CountedReading,
     isAsked: boolean = this.#deferred.size > 0 || this.isDeleting,
@@ -271,7 +289,10 @@ export class AgreedTime implements DirectPart {
     return agreementOf(this.#readings.values(), { needed, toleranceMillis, offset: this.elapsed.offset });
   }
 
-  /** Lets a restored cluster take its time from its own clocks, even if the time of its export was ahead. Leases keep their elapsed time. */
+  /**
+   * Lets a restored cluster take its time from its own clocks, even if the time of its export was ahead.
+   * Leases keep their elapsed time.
+   */
   forgetAgreedTime(): void {
     this.#now = 0;
     this.#agreedRound = 0;
@@ -326,7 +347,10 @@ export class AgreedTime implements DirectPart {
     return new DeferredRequests(hash, parameters.pipeline, rulesOf(parameters).clientShares);
   }
 
-  /** Ends a round that only turns or a background step wait for, so that these also run while the clocks disagree. */
+  /**
+   * Ends a round that only turns or a background step wait for, so that these also run while the clocks
+   * disagree.
+   */
   #endRoundWithoutTime(): boolean {
     const hasTurns = (this.turns?.waiting.size ?? 0) > 0 || this.isDeleting;
     if (this.#readings.size < this.readingsNeeded || !(hasTurns || this.hasBackgroundWork)) return false;

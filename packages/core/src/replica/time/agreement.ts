@@ -2,7 +2,10 @@
 export interface CountedReading {
   /** Milliseconds since 1970. */
   readonly clock: number;
-  /** The clock minus the replica's elapsed time: the sum of the steps of the clocks, as the replica knows them. */
+  /**
+   * The clock minus the replica's elapsed time: the sum of the steps of the clocks, as the replica knows
+   * them.
+   */
   readonly offset: number;
 }
 
@@ -16,8 +19,9 @@ export interface AgreementRule {
 }
 
 /**
- * The clock and the offset on which enough readings agree (docs/adr/agreed-time.md). The clock is the lowest of the highest such group.
- * Returns "offsets differ" if enough clocks agree but their offsets do not, and null if too few clocks agree.
+ * The clock and the offset on which enough readings agree (docs/adr/agreed-time.md). The clock is the lowest
+ * of the highest such group. Returns "offsets differ" if enough clocks agree but their offsets do not, and
+ * null if too few clocks agree.
  */
 export function agreementOf(
   readings: Iterable<CountedReading>,
@@ -37,8 +41,9 @@ export function agreementOf(
 }
 
 /**
- * Finds enough offsets within the tolerance, and returns the value in their range that is nearest to the present offset. The offset
- * therefore changes only as far as a correct replica asks, and a faulty replica cannot shift it a little in every round.
+ * Finds enough offsets within the tolerance, and returns the value in their range that is nearest to the
+ * present offset. The offset therefore changes only as far as a correct replica asks, and a faulty replica
+ * cannot shift it a little in every round.
  */
 function agreedOffset(group: readonly CountedReading[], rule: AgreementRule): number | null {
   const ascending = group.map(({ offset }) => offset).sort((a, b) => a - b);

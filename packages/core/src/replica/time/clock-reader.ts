@@ -20,21 +20,31 @@ const FIRST_PERIOD_MILLIS = 1_000;
  * is then suspected before the next reading replaces that one.
  */
 const SUSPICION_DELAYS = 4;
-/** After this many readings of one round, a replica gives up an offset that too few others share. A censoring primary is replaced earlier. */
+/**
+ * After this many readings of one round, a replica gives up an offset that too few others share. A censoring
+ * primary is replaced earlier.
+ */
 const OFFSET_READINGS_MAX = 3;
 /**
- * The timestamps of readings begin at the epoch's number times this value. A signature stays valid in later epochs, so a primary could
- * otherwise replace each new reading, unnoticed, by one of an earlier epoch with the same timestamp.
+ * The timestamps of readings begin at the epoch's number times this value. A signature stays valid in later
+ * epochs, so a primary could otherwise replace each new reading, unnoticed, by one of an earlier epoch with
+ * the same timestamp.
  */
 const TIMESTAMPS_PER_EPOCH = 4_294_967_296;
 
 /** The clocks and the callbacks that a driver gives a replica for the agreed time. */
 export interface ClockOptions {
-  /** Milliseconds since 1970 on this machine. Called in every status period, and while commands wait for the time. */
+  /**
+   * Milliseconds since 1970 on this machine. Called in every status period, and while commands wait for the
+   * time.
+   */
   readonly clock?: (() => number) | undefined;
   /** Milliseconds on a clock that nobody sets. Without it, the replica notices no steps of `clock`. */
   readonly monotonicClock?: (() => number) | undefined;
-  /** The free bytes of this replica's disk above its reserve, or null if unknown. Reports on the disk travel as readings. */
+  /**
+   * The free bytes of this replica's disk above its reserve, or null if unknown. Reports on the disk travel
+   * as readings.
+   */
   readonly diskRoom?: (() => number | null) | undefined;
   /** Called when `aheadMillis` or `jumpMillis` of the status has become 0, or has ceased to be 0. */
   readonly onTimeStatus?: ((status: TimeStatus) => void) | undefined;
@@ -73,19 +83,25 @@ export interface TimeStatus {
   /** Whether commands wait because too few clocks lie within the tolerance. */
   readonly clocksDisagree: boolean;
   /**
-   * How far the agreed time is ahead of this replica's clock; 0 up to twice the tolerance. The agreed time stands still while it is ahead
-   * of the clocks. Absent before version 0.4.0.
+   * How far the agreed time is ahead of this replica's clock; 0 up to twice the tolerance. The agreed time
+   * stands still while it is ahead of the clocks. Absent before version 0.4.0.
    */
   readonly aheadMillis?: number;
-  /** How far this replica's clock has jumped ahead, while the replica ignores the jump; otherwise 0. Absent before version 0.4.0. */
+  /**
+   * How far this replica's clock has jumped ahead, while the replica ignores the jump; otherwise 0. Absent
+   * before version 0.4.0.
+   */
   readonly jumpMillis?: number;
-  /** By how much outages have extended leases since the genesis. Present for the key-value store from feature level 5. */
+  /**
+   * By how much outages have extended leases since the genesis. Present for the key-value store from feature
+   * level 5.
+   */
   readonly leaseExtensionMillis?: number;
 }
 
 /**
- * Submits readings of this replica's clock while requests, scheduled commands or background steps wait for a round
- * (docs/adr/agreed-time.md).
+ * Submits readings of this replica's clock while requests, scheduled commands or background steps wait for a
+ * round (docs/adr/agreed-time.md).
  */
 export class ClockReader {
   readonly #options: ClockReaderOptions;
@@ -102,9 +118,14 @@ export class ClockReader {
   #timestamp = 0;
   #isTimerSet = false;
   #disagreedRound = 0;
-  /** The last round in which clocks have agreed but offsets have not. A peer's next reading can hide that state before this replica reads. */
+  /**
+   * The last round in which clocks have agreed but offsets have not. A peer's next reading can hide that
+   * state before this replica reads.
+   */
   #offsetsDifferedRound = 0;
-  /** This replica's clock minus its elapsed time; null until the replica first reads its clock or sees a step. */
+  /**
+   * This replica's clock minus its elapsed time; null until the replica first reads its clock or sees a step.
+   */
   #offset: number | null = null;
   /** The newest reading, until its round has ended. */
   #lastReading: (CountedReading & { readonly round: number }) | null = null;
@@ -139,7 +160,10 @@ export class ClockReader {
     };
   }
 
-  /** To be called in every status period. Submits a report on the disk and a reading of the clock, if they are due. */
+  /**
+   * To be called in every status period. Submits a report on the disk and a reading of the clock, if they are
+   * due.
+   */
   renew(): void {
     const { diskRoom, isBehind } = this.#options;
     const room = diskRoom?.() ?? null;
@@ -206,7 +230,10 @@ export class ClockReader {
     this.#pausedMillis = time.isDeleting ? Number.POSITIVE_INFINITY : pausedMillis;
   }
 
-  /** If a round has agreed with this replica's reading, adopts the round's offset, and keeps only the steps since that reading. */
+  /**
+   * If a round has agreed with this replica's reading, adopts the round's offset, and keeps only the steps
+   * since that reading.
+   */
   #learnFromRound(clock: LocalClock): void {
     const { lastAgreement, elapsed, toleranceMillis } = this.#time;
     const reading = this.#lastReading;

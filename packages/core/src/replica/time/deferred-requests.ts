@@ -9,11 +9,15 @@ import { Writer } from "../../wire/writer.ts";
 import { fits, TIME_LIMITS } from "./limits.ts";
 
 /**
- * An ordered request that waits for the agreed time, for its identity's turn, or for an earlier request of its client.
+ * An ordered request that waits for the agreed time, for its identity's turn, or for an earlier request of
+ * its client.
  */
 export interface Deferred {
   readonly request: Request;
-  /** The first round that began after the request was ordered. The request may use the time of this round or a later one. */
+  /**
+   * The first round that began after the request was ordered. The request may use the time of this round or a
+   * later one.
+   */
   readonly round: number;
   /** The results of the operations that have run. */
   results: readonly Uint8Array[];
@@ -24,7 +28,10 @@ export interface Deferred {
   needsTime: boolean;
 }
 
-/** An identity that is alone is crowded at a quarter of its share. The rest is for results and for accepted requests. */
+/**
+ * An identity that is alone is crowded at a quarter of its share. The rest is for results and for accepted
+ * requests.
+ */
 const CROWDED_FACTOR = 7;
 const NO_REQUESTS: readonly Deferred[] = [];
 
@@ -59,7 +66,9 @@ export class DeferredRequests {
     return this.#requests.size === 0 ? NO_REQUESTS : (this.#byClient.get(client) ?? NO_REQUESTS);
   }
 
-  /** The requests of all sessions of an identity, oldest first. Requests may be removed during the iteration. */
+  /**
+   * The requests of all sessions of an identity, oldest first. Requests may be removed during the iteration.
+   */
   ofIdentity(identity: Digest): Iterable<Deferred> {
     return this.#usage.get(identity)?.requests ?? NO_REQUESTS;
   }
@@ -70,7 +79,10 @@ export class DeferredRequests {
     return undefined;
   }
 
-  /** Whether an identity uses so much of its share that replicas should accept no more of its requests for now. */
+  /**
+   * Whether an identity uses so much of its share that replicas should accept no more of its requests for
+   * now.
+   */
   isCrowded(identity: Digest): boolean {
     const usage = this.#usage.get(identity);
     if (usage === undefined) return false;

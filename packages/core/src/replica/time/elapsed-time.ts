@@ -2,8 +2,9 @@ import type { CountedReading } from "./agreement.ts";
 import { withinRange } from "./local-clock.ts";
 
 /**
- * The replicated time by which leases expire: the agreed clock minus the agreed offset, which is the sum of the clocks' steps
- * (docs/adr/agreed-time.md). It equals the agreed time until the clocks step, and it never goes back.
+ * The replicated time by which leases expire: the agreed clock minus the agreed offset, which is the sum of
+ * the clocks' steps (docs/adr/agreed-time.md). It equals the agreed time until the clocks step, and it never
+ * goes back.
  */
 export class ElapsedTime {
   readonly #toleranceMillis: number;
@@ -23,8 +24,8 @@ export class ElapsedTime {
   }
 
   /**
-   * Whether a value is so far behind that the clocks must have been set back. Correct clocks may differ by the tolerance, and a faulty
-   * replica can lower the agreed clock by the tolerance again.
+   * Whether a value is so far behind that the clocks must have been set back. Correct clocks may differ by
+   * the tolerance, and a faulty replica can lower the agreed clock by the tolerance again.
    */
   isSetBack(elapsed: number): boolean {
     return elapsed < this.#now - 2 * this.#toleranceMillis;

@@ -8,12 +8,15 @@ const INTERVAL_MILLIS_MIN = 1_000;
 const INTERVAL_MILLIS_MAX = 10_000;
 /** A round may be this late, or twice the clocks' tolerance, before its delay counts as an outage. */
 const DELAY_MILLIS_MAX = 2_000;
-/** After an outage, the time stands still for as long again, up to this limit, so that clients can reconnect. */
+/**
+ * After an outage, the time stands still for as long again, up to this limit, so that clients can reconnect.
+ */
 const GRACE_MILLIS_MAX = 10_000;
 
 /**
- * The replicated time by which leases expire from feature level 5: the elapsed time without outages (docs/adr/leases.md). While leases
- * exist, rounds take place at intervals, and a late round shows an outage. `due` is the time of the first scheduled check, or infinite.
+ * The replicated time by which leases expire from feature level 5: the elapsed time without outages
+ * (docs/adr/leases.md). While leases exist, rounds take place at intervals, and a late round shows an outage.
+ * `due` is the time of the first scheduled check, or infinite.
  */
 export class LeaseTime {
   readonly #delayMillisMax: number;
@@ -42,7 +45,10 @@ export class LeaseTime {
     return this.#now + Math.min(Math.max(interval, INTERVAL_MILLIS_MIN), INTERVAL_MILLIS_MAX);
   }
 
-  /** Applies the elapsed time of a round. A late round still advances the time by its interval, so delays cannot stop the time. */
+  /**
+   * Applies the elapsed time of a round. A late round still advances the time by its interval, so delays
+   * cannot stop the time.
+   */
   advance(elapsed: number, due: number): void {
     const expected = Math.max(this.nextRound(due), this.#now + this.#allowedMillis);
     const delay = elapsed - this.#pausedMillis - expected;
@@ -70,7 +76,10 @@ export class LeaseTime {
     out.u48(this.#now).u48(this.#pausedMillis).u48(this.#allowedMillis);
   }
 
-  /** A record of a lower feature level has ended. That level had no rounds at intervals, so the first round is never late. */
+  /**
+   * A record of a lower feature level has ended. That level had no rounds at intervals, so the first round is
+   * never late.
+   */
   read(input: Reader, elapsed: number): void {
     [this.#now, this.#pausedMillis, this.#allowedMillis] =
       input.remaining === 0 ? [elapsed, 0, COUNTER_MAX] : [input.u48(), input.u48(), input.u48()];

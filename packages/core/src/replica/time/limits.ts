@@ -27,8 +27,9 @@ export interface Usage {
 }
 
 /**
- * Whether the usage is within a limit for one client. Without shares, below feature level 4, the limit also applies to all clients
- * together. With shares the cluster has twice that room, so whatever fits without shares also fits with them.
+ * Whether the usage is within a limit for one client. Without shares, below feature level 4, the limit also
+ * applies to all clients together. With shares the cluster has twice that room, so whatever fits without
+ * shares also fits with them.
  */
 export function fits({ own, total }: Usage, limit: number, hasShares: boolean): boolean {
   return hasShares ? isWithinShare(own, total, 2 * limit) : total <= limit;

@@ -1,11 +1,17 @@
 import { COUNTER_MAX } from "../../kernel/ids.ts";
 
-/** When a replica believes its machine's clock. These limits affect only readings, so replicas need not agree on them. */
+/**
+ * When a replica believes its machine's clock. These limits affect only readings, so replicas need not agree
+ * on them.
+ */
 export const CLOCK_LIMITS = {
   /** A jump ahead of more than this is ignored until it has lasted for `jumpWaitMillis`. */
   jumpMillisMax: 10_000,
   jumpWaitMillis: 60_000,
-  /** After a start, a clock that is further ahead of the agreed time is not read until it has run for `startWaitMillis`. */
+  /**
+   * After a start, a clock that is further ahead of the agreed time is not read until it has run for
+   * `startWaitMillis`.
+   */
   startLeadMillisMax: 3_600_000,
   startWaitMillis: 5_000,
 } as const;
@@ -14,9 +20,9 @@ export const CLOCK_LIMITS = {
 const STEP_MILLIS_MIN = 250;
 
 /**
- * The clock from which a replica takes its readings. It compares the machine's clock with a monotonic clock, which nobody sets, and so
- * notices steps. It follows every step at once, except for a large jump ahead: the agreed time could not return from such a jump.
- * A *lead* is the machine's clock minus the monotonic clock.
+ * The clock from which a replica takes its readings. It compares the machine's clock with a monotonic clock,
+ * which nobody sets, and so notices steps. It follows every step at once, except for a large jump ahead: the
+ * agreed time could not return from such a jump. A *lead* is the machine's clock minus the monotonic clock.
  */
 export class LocalClock {
   readonly #clock: () => number;
@@ -61,7 +67,10 @@ export class LocalClock {
     this.#isUsable = true;
   }
 
-  /** Reads the clocks. `agreed` is the agreed time. Returns by how much {@link now} has stepped since the last sample. */
+  /**
+   * Reads the clocks. `agreed` is the agreed time. Returns by how much {@link now} has stepped since the last
+   * sample.
+   */
   sample(agreed: number): number {
     const shown = withinRange(this.#clock());
     this.#now = shown;
@@ -83,8 +92,9 @@ export class LocalClock {
   }
 
   /**
-   * A step back before the first agreement may correct a clock that was ahead from the start, and that the cluster has never followed.
-   * If it were reported, the elapsed time would move ahead and leases would end early.
+   * A step back before the first agreement may correct a clock that was ahead from the start, and that the
+   * cluster has never followed. If it were reported, the elapsed time would move ahead and leases would end
+   * early.
    */
   #reportable(step: number): number {
     const before = this.#unconfirmedSteps;

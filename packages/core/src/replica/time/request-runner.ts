@@ -74,9 +74,9 @@ const DELETION_STEP = Uint8Array.of(OperationKind.Command, DELETION_STEP_TAG);
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
 /**
- * Runs requests, and defers those that need the agreed time or have used their turn (docs/adr/work-limits.md).
- * When a round of clock readings ends, this class
- * runs the scheduled commands that are due, and then the deferred requests.
+ * Runs requests, and defers those that need the agreed time or have used their turn
+ * (docs/adr/work-limits.md). When a round of clock readings ends, this class runs the scheduled commands that
+ * are due, and then the deferred requests.
  */
 export class RequestRunner {
   readonly #options: RequestRunnerOptions;
@@ -159,8 +159,8 @@ export class RequestRunner {
   }
 
   /**
-   * Runs a background step, the due scheduled commands and then the deferred requests, so a request sees the effects of all
-   * commands that were due at its time. Only checks of leases may be left for later rounds.
+   * Runs a background step, the due scheduled commands and then the deferred requests, so a request sees the
+   * effects of all commands that were due at its time. Only checks of leases may be left for later rounds.
    */
   #endRound(time: AgreedTime, entry: RunningEntry): void {
     if (time.hasBackgroundWork) {
@@ -179,8 +179,9 @@ export class RequestRunner {
   }
 
   /**
-   * Ends the last entry of an epoch. The waiting operations of removed keys fail without running.
-   * Their requests still get a reply, so that the operations that have run cannot run again if the key is admitted again.
+   * Ends the last entry of an epoch. The waiting operations of removed keys fail without running. Their
+   * requests still get a reply, so that the operations that have run cannot run again if the key is admitted
+   * again.
    */
   #endEpoch(change: ClientChange | null, entry: RunningEntry): void {
     const { time } = this.#options;
@@ -219,7 +220,10 @@ export class RequestRunner {
     }
   }
 
-  /** Continues a deferred request as far as possible. Returns false if the request waits for an earlier one of its client. */
+  /**
+   * Continues a deferred request as far as possible. Returns false if the request waits for an earlier one of
+   * its client.
+   */
   #resume(time: AgreedTime, deferred: Deferred, entry: RunningEntry): boolean {
     const { request } = deferred;
     if (time.deferred.of(request.client)[0] !== deferred) return false;
@@ -247,7 +251,10 @@ export class RequestRunner {
       results.push(OVERLOADED_OUTCOME);
   }
 
-  /** Runs the operations that have no result yet, within the allowance of their identity. Returns null if all have run. */
+  /**
+   * Runs the operations that have no result yet, within the allowance of their identity. Returns null if all
+   * have run.
+   */
   #runOperations(
     { request, results, freeWork = 0 }: RunningRequest,
     { delivery }: RunningEntry,

@@ -141,7 +141,10 @@ export class Schedule implements PendingCommands {
     for (const [key, value] of changed) this.#entries.put(key, value);
   }
 
-  /** Replaces each command for which `replace` returns another, and makes that one due by `at`. Returns their number. */
+  /**
+   * Replaces each command for which `replace` returns another, and makes that one due by `at`. Returns their
+   * number.
+   */
   bringForward(at: number, replace: (scheduled: ScheduledCommand) => Uint8Array | null): number {
     let count = 0;
     for (const place of this.#heap.toSorted((a, b) => a.number - b.number)) {

@@ -3,15 +3,19 @@ const PAUSE_SHARE = 0.5;
 const PAUSE_MILLIS_MAX = 250;
 
 /**
- * Spaces the readings that only background steps need. Without pauses, the f + 1 fastest replicas would run one step after another, and
- * a slower replica would fall behind for the whole conversion. The pauses are local, and change only when the steps run.
+ * Spaces the readings that only background steps need. Without pauses, the f + 1 fastest replicas would run
+ * one step after another, and a slower replica would fall behind for the whole conversion. The pauses are
+ * local, and change only when the steps run.
  */
 export class StepPace {
   #round = 0;
   /** When the pause before this replica's reading of the round ends; null before the first round. */
   #pauseEnd: number | null = null;
 
-  /** How long this replica should wait before it submits a reading for the round; at most 0 if it should not wait. */
+  /**
+   * How long this replica should wait before it submits a reading for the round; at most 0 if it should not
+   * wait.
+   */
   millisUntilReading(round: number, now: number): number {
     if (round !== this.#round) {
       // The first pause is the longest, because clients connect to a new epoch at that moment.

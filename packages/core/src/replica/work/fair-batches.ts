@@ -1,7 +1,10 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/request.ts";
 
-/** Orders requests so that identities get equal numbers of bytes in turn, and so do the sessions of an identity. A session keeps its order. */
+/**
+ * Orders requests so that identities get equal numbers of bytes in turn, and so do the sessions of an
+ * identity. A session keeps its order.
+ */
 export function inTurns(requests: readonly Request[]): Request[] {
   return inTurnsOf(inTurnsOf(requests, "client"), "identity");
 }

@@ -1,4 +1,7 @@
-/** Limits in units of work, which are about microseconds. They decide when operations run, so a change needs a feature level. */
+/**
+ * Limits in units of work, which are about microseconds. They decide when operations run, so a change needs a
+ * feature level.
+ */
 export const WORK_LIMITS = {
   /** An identity begins no operation while its debt is this high. The end of a round repays this much. */
   identityMax: 40_000,
@@ -6,13 +9,19 @@ export const WORK_LIMITS = {
   totalMax: 120_000,
   /** Each entry repays this much of every debt, so that a light load needs no rounds. */
   perEntry: 4_000,
-  /** A new request has one unit free for this many of its bytes, because sending and logging them has already slowed the client. */
+  /**
+   * A new request has one unit free for this many of its bytes, because sending and logging them has already
+   * slowed the client.
+   */
   freeBytesPerUnit: 32,
   /** An identity's debt is cut off here. */
   debtMax: 1_000_000,
   /** No further scheduled command begins in an entry after this much work of scheduled commands. */
   scheduledMax: 120_000,
-  /** Only this much of a round's checks of leases becomes debt, so that their owner still gets turns to renew its other leases. */
+  /**
+   * Only this much of a round's checks of leases becomes debt, so that their owner still gets turns to renew
+   * its other leases.
+   */
   expiryDebtMax: 20_000,
   /** The most debt for a round's steps of a deletion. The rest of the turn is for reads and renewals. */
   deletionStepMax: 30_000,

@@ -7,9 +7,10 @@ import { type DirectPart, Part } from "../tree-parts.ts";
 import { WORK_LIMITS } from "./limits.ts";
 
 /**
- * The replicated state that bounds work (docs/adr/work-limits.md): the recent work of each identity, called its debt, and the
- * identities whose deferred requests wait for a turn. Rounds of clock readings repay debts. A round cannot end before a correct
- * replica has executed the end of the round before, so no coordinator can order work faster than that replica executes it.
+ * The replicated state that bounds work (docs/adr/work-limits.md): the recent work of each identity, called
+ * its debt, and the identities whose deferred requests wait for a turn. Rounds of clock readings repay debts.
+ * A round cannot end before a correct replica has executed the end of the round before, so no coordinator can
+ * order work faster than that replica executes it.
  */
 export class WorkTurns implements DirectPart {
   readonly part: Part = Part.Work;
@@ -58,7 +59,10 @@ export class WorkTurns implements DirectPart {
     }
   }
 
-  /** Divides the available work equally among the waiting identities. `run` adds an identity that has more to do to `waiting` again. */
+  /**
+   * Divides the available work equally among the waiting identities. `run` adds an identity that has more to
+   * do to `waiting` again.
+   */
   giveTurns(run: (identity: Digest) => void): void {
     const share = Math.ceil((WORK_LIMITS.totalMax - this.#totalDebt) / this.waiting.size);
     for (const identity of [...this.waiting]) {

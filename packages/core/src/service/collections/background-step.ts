@@ -11,8 +11,9 @@ import type { Storage, Table } from "./table.ts";
 const VISIT_BYTES = 32;
 
 /**
- * One step of the background work: brings outdated entries of one collection up to date, or else deletes nodes of a dropped index. The
- * step is bounded by counts and bytes, so every replica does the same (docs/adr/background-steps.md).
+ * One step of the background work: brings outdated entries of one collection up to date, or else deletes
+ * nodes of a dropped index. The step is bounded by counts and bytes, so every replica does the same
+ * (docs/adr/background-steps.md).
  */
 export class BackgroundStep {
   readonly #storage: Storage;
@@ -65,7 +66,10 @@ export class BackgroundStep {
     return null;
   }
 
-  /** Neighbouring keys lie in different pages, so only this order writes each page once. It also reads the pages of other collections. */
+  /**
+   * Neighbouring keys lie in different pages, so only this order writes each page once. It also reads the
+   * pages of other collections.
+   */
   #inPageOrder(table: Table, layout: Layout, tree: TreeView): Cursor | null {
     let position: Uint8Array | null = Uint8Array.from(layout.cursor?.page ?? []);
     while (position !== null && !this.#isOver) {
@@ -75,7 +79,10 @@ export class BackgroundStep {
     return position && { page: [...position] };
   }
 
-  /** Returns false if the step is over before the page's end. The next step then skips the entries that this one has visited. */
+  /**
+   * Returns false if the step is over before the page's end. The next step then skips the entries that this
+   * one has visited.
+   */
   #visitPage(table: Table, layout: Layout, entries: readonly Entry[]): boolean {
     const prefix = encodeUtf8(table.prefix);
     for (const { key, value } of entries) {

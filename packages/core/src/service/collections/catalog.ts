@@ -18,7 +18,10 @@ export interface IndexRecord {
   isComplete: boolean;
 }
 
-/** Where the next step continues: at a key, or at a position in the state's pages. Empty before the first step. */
+/**
+ * Where the next step continues: at a key, or at a position in the state's pages. Empty before the first
+ * step.
+ */
 export interface Cursor {
   readonly key?: string;
   readonly page?: readonly number[];
@@ -28,19 +31,28 @@ export interface Cursor {
 interface ConversionRecord {
   readonly generation: number;
   readonly version: string;
-  /** If present, no function runs. An entry that has failed gets the value that it had before the conversion of the version named here. */
+  /**
+   * If present, no function runs. An entry that has failed gets the value that it had before the conversion
+   * of the version named here.
+   */
   readonly undoes?: string;
 }
 
 /** The record of a collection that has, or once had, indexes or conversions. */
 export interface Layout {
   readonly name: string;
-  /** Grows with each upgrade that converts the entries or adds an index. An entry of an earlier generation is *outdated*. */
+  /**
+   * Grows with each upgrade that converts the entries or adds an index. An entry of an earlier generation is
+   * *outdated*.
+   */
   generation: number;
   /** An entry needs each of these conversions whose generation is above its own. */
   conversions: ConversionRecord[];
   indexes: IndexRecord[];
-  /** The number of entries when the generation began, how many of them are still outdated, and how many of those have failed. */
+  /**
+   * The number of entries when the generation began, how many of them are still outdated, and how many of
+   * those have failed.
+   */
   total: number;
   remaining: number;
   failed: number;
@@ -66,9 +78,10 @@ export interface LayoutUpgrade {
 }
 
 /**
- * The stored record of generations, indexes and background work. A service that has never declared an index or a conversion stores none.
- * Whenever the record is read from the state, it is fitted to the declarations, so no lookup uses an index that the state lacks. The
- * fitted record is stored with the next write that depends on it.
+ * The stored record of generations, indexes and background work. A service that has never declared an index
+ * or a conversion stores none. Whenever the record is read from the state, it is fitted to the declarations,
+ * so no lookup uses an index that the state lacks. The fitted record is stored with the next write that
+ * depends on it.
  */
 export class Catalog {
   readonly #changes: CollectionChanges;
@@ -127,7 +140,9 @@ export class Catalog {
     this.#record.layouts.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Stores the record when the running command succeeds, with the changes that are made in place until then. */
+  /**
+   * Stores the record when the running command succeeds, with the changes that are made in place until then.
+   */
   save(): void {
     this.#changes.write(CATALOG_NAME, this.#record);
     this.#isUnsaved = false;
@@ -175,7 +190,10 @@ export class Catalog {
     layout.cursor = {};
   }
 
-  /** A key function cannot be compared with another, so an upgrade keeps an index only if both versions declare the same object. */
+  /**
+   * A key function cannot be compared with another, so an upgrade keeps an index only if both versions
+   * declare the same object.
+   */
   #fitIndexes(
     layout: Layout,
     { indexes }: CollectionRules,

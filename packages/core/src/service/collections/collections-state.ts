@@ -18,7 +18,9 @@ import { type Storage, Table } from "./table.ts";
 export interface CollectionsOptions<State> {
   /** Fills the collections. */
   readonly initial?: ((collections: State) => void) | undefined;
-  /** In a conversion between versions: the map that stores the collections in place of the state's own map. */
+  /**
+   * In a conversion between versions: the map that stores the collections in place of the state's own map.
+   */
   readonly entries?: EntryMap;
   /** In a conversion between versions: the upgrade to the version whose rules this state has. */
   readonly upgrade?: LayoutUpgrade;
@@ -89,7 +91,10 @@ export class CollectionsState<State> implements HeldState<State> {
     return run(this.#collections);
   }
 
-  /** Runs `convert` as a command, and begins the background work of the upgrade. Throws if that work would fail for a whole sample. */
+  /**
+   * Runs `convert` as a command, and begins the background work of the upgrade. Throws if that work would
+   * fail for a whole sample.
+   */
   upgrade(convert: (collections: State) => void): void {
     const { catalog } = this.#storage;
     this.change((collections) => {

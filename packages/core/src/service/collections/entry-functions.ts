@@ -32,8 +32,8 @@ export function freeze<Value extends Json | undefined>(value: Value): Value {
 }
 
 /**
- * The JSON of an entry in the running version. Each conversion gets a decoded copy, so the result does not depend on whether the
- * entry was stored between two versions. Throws {@link conversionFailed}.
+ * The JSON of an entry in the running version. Each conversion gets a decoded copy, so the result does not
+ * depend on whether the entry was stored between two versions. Throws {@link conversionFailed}.
  */
 export function convertEntry(
   layout: Layout,

@@ -17,7 +17,10 @@ export const indexKeyFailed: RefusalKind<OfIndex> = refusal("INDEX_KEY_FAILED");
 /** An entry cannot be read, because its conversion fails. */
 export const conversionFailed: RefusalKind<Pick<OfIndex, "collection">> = refusal("CONVERSION_FAILED");
 
-/** By the code of a refusal: after how many milliseconds a scheduled command runs again. Failed entries wait for a repair. */
+/**
+ * By the code of a refusal: after how many milliseconds a scheduled command runs again. Failed entries wait
+ * for a repair.
+ */
 const RETRY_MILLIS: ReadonlyMap<string | undefined, number> = new Map([
   [indexBuilding.code, 1_000],
   [indexIncomplete.code, 60_000],
@@ -25,14 +28,17 @@ const RETRY_MILLIS: ReadonlyMap<string | undefined, number> = new Map([
 ]);
 
 /**
- * After how long a scheduled command with this outcome runs again; undefined if it does not. No client could repeat such a command, so
- * it would otherwise be lost because of an unfinished conversion.
+ * After how long a scheduled command with this outcome runs again; undefined if it does not. No client could
+ * repeat such a command, so it would otherwise be lost because of an unfinished conversion.
  */
 export function retryMillisOf(outcome: Outcome): number | undefined {
   return outcome.ok ? undefined : RETRY_MILLIS.get(readFailure(outcome.text ?? "").refusal?.code);
 }
 
-/** The text of what a user's function has thrown: equal at all replicas, short, and without control characters. */
+/**
+ * The text of what a user's function has thrown: equal at all replicas, short, and without control
+ * characters.
+ */
 export function causeOf(error: unknown): string {
   const text = [...failureText(error)].slice(0, CAUSE_LENGTH_MAX).join("");
   return text.replaceAll(/\p{Cc}/gu, " ") || "the function threw a value that has no text";

@@ -7,7 +7,10 @@ const END = " ";
 const SIGN_BIT = 0x8000_0000;
 const NUMBER_BYTES = new DataView(new ArrayBuffer(8));
 
-/** Encodes the parts of a key, or the first parts of one. Throws an error that names the cause if `key` is no valid key. */
+/**
+ * Encodes the parts of a key, or the first parts of one. Throws an error that names the cause if `key` is no
+ * valid key.
+ */
 export function encodeIndexKey(key: unknown): string {
   const parts = Array.isArray(key) ? Array.from(key) : [key];
   if (parts.length === 0) throw new Error("a key that is a list needs at least one part");
@@ -50,12 +53,17 @@ function encodePart(part: unknown): string {
   throw new Error(`a key is a text, a number, a boolean or a list of these, and not ${given}`);
 }
 
-/** Replaces each character up to `!` by `!` and a letter, so that the space after a part precedes every character. */
+/**
+ * Replaces each character up to `!` by `!` and a letter, so that the space after a part precedes every
+ * character.
+ */
 function escaped(text: string): string {
   return text.replaceAll(/[^"-\uffff]/g, (each) => `!${String.fromCharCode(each.charCodeAt(0) + 0x5d)}`);
 }
 
-/** The bits of a number in hexadecimal, changed so that they are ordered as the numbers are. -0 counts as 0. */
+/**
+ * The bits of a number in hexadecimal, changed so that they are ordered as the numbers are. -0 counts as 0.
+ */
 function encodeNumber(value: number): string {
   NUMBER_BYTES.setFloat64(0, value + 0);
   const [high, low] = [NUMBER_BYTES.getUint32(0), NUMBER_BYTES.getUint32(4)];

@@ -14,7 +14,10 @@ export interface EntryConversion {
 /** How a version that `revertTo` has made takes back conversions of a collection. */
 export interface Reversion {
   readonly version: string;
-  /** The version whose conversion gets the values as the earlier rules read them; null if that is not certain for any. */
+  /**
+   * The version whose conversion gets the values as the earlier rules read them; null if that is not certain
+   * for any.
+   */
   readonly undoes: string | null;
 }
 
@@ -42,7 +45,10 @@ interface Declarations {
   readonly repairEach?: unknown;
 }
 
-/** Reads the rules from a definition. `before` has the previous version's rules. Throws a TypeError for a mistake in the definition. */
+/**
+ * Reads the rules from a definition. `before` has the previous version's rules. Throws a TypeError for a
+ * mistake in the definition.
+ */
 export function layoutRulesOf(definition: Declarations, before: LayoutRules | undefined): LayoutRules {
   const converts = entryFunctionsOf(definition, "convertEach", before);
   const repairs = entryFunctionsOf(definition, "repairEach", before);

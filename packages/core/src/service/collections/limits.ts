@@ -1,4 +1,7 @@
-/** Limits of indexes, pages and background steps. They affect results and state digests, so a change needs a new feature level. */
+/**
+ * Limits of indexes, pages and background steps. They affect results and state digests, so a change needs a
+ * new feature level.
+ */
 export const COLLECTION_LIMITS = {
   /** The most indexes of one collection. */
   indexesMax: 16,
@@ -9,15 +12,24 @@ export const COLLECTION_LIMITS = {
   pageEntriesMax: 1_000,
   /** A page ends before the entry with which its keys and values would exceed this size: 128 KiB. */
   pageBytesMax: 131_072,
-  /** The most entries that one step converts. An entry counts `indexWeight` more for each index of its collection. */
+  /**
+   * The most entries that one step converts. An entry counts `indexWeight` more for each index of its
+   * collection.
+   */
   stepEntriesMax: 1_000,
   indexWeight: 3,
   /** A step ends when it has read and written this much: 1 MiB. */
   stepBytesMax: 1_048_576,
   /** The most nodes of dropped indexes that one step deletes. */
   stepNodesMax: 500,
-  /** Steps visit a collection of up to this many entries in the order of its keys, and a larger one in the order of the state's pages. */
+  /**
+   * Steps visit a collection of up to this many entries in the order of its keys, and a larger one in the
+   * order of the state's pages.
+   */
   keyOrderEntriesMax: 10_000,
-  /** An upgrade is refused if a conversion or a new index fails for all of this many first entries of a collection. */
+  /**
+   * An upgrade is refused if a conversion or a new index fails for all of this many first entries of a
+   * collection.
+   */
   sampleEntries: 16,
 } as const;

@@ -11,8 +11,9 @@ const REMEDY = "pass the next of a page of the same range, or begin again withou
 type ErrorOf = (message: string) => Error;
 
 /**
- * The cursor after a row. Its checksum finds mistakes, and is no protection: any cursor yields only rows of the range. The values of
- * `from` and `to` are left out, because a bound such as the present time moves from page to page.
+ * The cursor after a row. Its checksum finds mistakes, and is no protection: any cursor yields only rows of
+ * the range. The values of `from` and `to` are left out, because a bound such as the present time moves from
+ * page to page.
  */
 export function cursorOf(
   index: string,

@@ -56,7 +56,9 @@ export function checkProgram(tables: Iterable<Table>): void {
   }
 }
 
-/** Throws if the first entries of a collection are all outdated, and none of them can be brought up to date. */
+/**
+ * Throws if the first entries of a collection are all outdated, and none of them can be brought up to date.
+ */
 export function checkSample(table: Table, layout: Layout): void {
   const failures: Error[] = [];
   for (const [key, entry] of table.entriesFrom("")) {
@@ -70,7 +72,10 @@ export function checkSample(table: Table, layout: Layout): void {
   throw withOriginal(new Error(first.message + more), first);
 }
 
-/** Throws if `version` takes back a conversion, has no `repairEach`, and still cannot read one of the first failed entries. */
+/**
+ * Throws if `version` takes back a conversion, has no `repairEach`, and still cannot read one of the first
+ * failed entries.
+ */
 export function checkReversion(table: Table, version: string): void {
   const { name, layout, rules } = table;
   if (rules.reversion?.version !== version || rules.conversions.get(version)?.repair || !layout?.failed)

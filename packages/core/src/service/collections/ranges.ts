@@ -82,7 +82,9 @@ export function* firstOf(keys: Iterable<string>, limit: number): Generator<strin
   }
 }
 
-/** Makes a page of the first positions of a range. A position is a key of a collection, or a row of an index. */
+/**
+ * Makes a page of the first positions of a range. A position is a key of a collection, or a row of an index.
+ */
 export function pageOf(
   positions: Iterable<string>,
   entryAt: (position: string) => [string, Json],

@@ -1,16 +1,22 @@
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import { encodeJson } from "../canonical-json.ts";
 
-/** The bytes of `@` and of a line feed. Canonical JSON does not begin with the first, and does not contain the second. */
+/**
+ * The bytes of `@` and of a line feed. Canonical JSON does not begin with the first, and does not contain the
+ * second.
+ */
 const HEADER_START = 0x40;
 const HEADER_END = 0x0a;
 
-/** Why an entry could not be brought up to date, and in which pass of the background steps over its collection. */
+/**
+ * Why an entry could not be brought up to date, and in which pass of the background steps over its
+ * collection.
+ */
 export type Failure = readonly [pass: number, text: string];
 
 /**
- * An entry of a collection. A header precedes the value's JSON unless all members of the header have their defaults, so the entries of a
- * collection without indexes and conversions are stored as plain JSON.
+ * An entry of a collection. A header precedes the value's JSON unless all members of the header have their
+ * defaults, so the entries of a collection without indexes and conversions are stored as plain JSON.
  */
 export interface StoredEntry {
   /** The generation of the collection in which the entry was written; 0 by default. */

@@ -20,7 +20,10 @@ export interface Storage {
   invocation: Invocation | undefined;
 }
 
-/** The stored entries of one collection, as JSON in the form of the running version. Every write keeps the indexes up to date. */
+/**
+ * The stored entries of one collection, as JSON in the form of the running version. Every write keeps the
+ * indexes up to date.
+ */
 export class Table {
   readonly name: string;
   readonly rules: CollectionRules;
@@ -56,7 +59,10 @@ export class Table {
     return rows;
   }
 
-  /** The JSON of a value, as a view. An outdated entry is converted and stays stored as it is. Throws {@link conversionFailed}. */
+  /**
+   * The JSON of a value, as a view. An outdated entry is converted and stays stored as it is. Throws
+   * {@link conversionFailed}.
+   */
   read(key: string): Uint8Array | undefined {
     const bytes = this.#changes.bytes(this.prefix + key);
     const { layout } = this;
@@ -89,7 +95,10 @@ export class Table {
     return generation < layout.generation && failure?.[0] !== layout.pass;
   }
 
-  /** Converts and indexes an outdated entry, or marks the entry as failed. Returns the size of the JSON that was written. */
+  /**
+   * Converts and indexes an outdated entry, or marks the entry as failed. Returns the size of the JSON that
+   * was written.
+   */
   update(layout: Layout, key: string, entry: StoredEntry, onError?: (error: Error) => void): number {
     const updated = this.tryUpdate(layout, key, entry);
     if (!(updated instanceof Error)) {
@@ -139,7 +148,10 @@ export class Table {
     return { generation: layout.generation, indexKeys, json };
   }
 
-  /** Runs a user's functions as a background step does, so that their results do not depend on the running command. */
+  /**
+   * Runs a user's functions as a background step does, so that their results do not depend on the running
+   * command.
+   */
   #isolated<Result>(run: () => Result): Result {
     const { invocation } = this.#storage;
     return invocation?.withoutAgreedValues === undefined ? run() : invocation.withoutAgreedValues(run);

@@ -126,7 +126,9 @@ function grantsOf(rule: AccessRule): Grant[] {
   );
 }
 
-/** The lowest bytes above all keys with a prefix, so that the prefix "a/" covers the range from "a/" to "a0". */
+/**
+ * The lowest bytes above all keys with a prefix, so that the prefix "a/" covers the range from "a/" to "a0".
+ */
 function endOfPrefix(prefix: Uint8Array): Uint8Array {
   const last = prefix.at(-1);
   return joinBytes(prefix.subarray(0, -1), [last === undefined ? RESERVED : last + 1]);

@@ -1,7 +1,10 @@
 import { DecodeError, type Reader } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 
-/** The first byte of the store's own entries. No stored key contains this byte, so no user's key collides with them. */
+/**
+ * The first byte of the store's own entries. No stored key contains this byte, so no user's key collides with
+ * them.
+ */
 export const RESERVED = 0xff;
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);

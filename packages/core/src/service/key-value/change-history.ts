@@ -9,12 +9,16 @@ import { ETCD_LIMITS } from "./limits.ts";
 import type { PendingWrites } from "./pending-writes.ts";
 import type { Stored } from "./results.ts";
 
-/** One trimming does this much work, and twice the work with which changes were stored since the last, up to `creditMax`. */
+/**
+ * One trimming does this much work, and twice the work with which changes were stored since the last, up to
+ * `creditMax`.
+ */
 const TRIM_WORK = { base: 5_000, creditMax: 100_000 } as const;
 
 /**
- * The changes of the store, each with what it has replaced (docs/adr/etcd-history.md). The store keeps this history from the first
- * request of etcd's API on. An etcd revision counts the operations that have changed keys, while the store's own revision counts changes.
+ * The changes of the store, each with what it has replaced (docs/adr/etcd-history.md). The store keeps this
+ * history from the first request of etcd's API on. An etcd revision counts the operations that have changed
+ * keys, while the store's own revision counts changes.
  */
 export class ChangeHistory {
   /** The changes of earlier operations. */
@@ -32,7 +36,10 @@ export class ChangeHistory {
     this.#marks = marks;
   }
 
-  /** Begins the history of a store at its own revision. If keys have changed before, the history begins at an unused revision. */
+  /**
+   * Begins the history of a store at its own revision. If keys have changed before, the history begins at an
+   * unused revision.
+   */
   static begin(writes: PendingWrites, storeRevision: number, rules: Rules): ChangeHistory {
     const [revision, compacted] = storeRevision === 1 ? [1, 0] : [storeRevision + 1, storeRevision + 1];
     return new ChangeHistory(writes, firstMarks(revision, compacted, rules.keptHistory));
@@ -70,7 +77,10 @@ export class ChangeHistory {
     return this.#readsCompacted ? Math.min(compacted, wholeFrom) : compacted;
   }
 
-  /** The oldest revision at which a watch may begin. It follows `compacted` if that revision was too large to stay stored. */
+  /**
+   * The oldest revision at which a watch may begin. It follows `compacted` if that revision was too large to
+   * stay stored.
+   */
   get oldestWatched(): number {
     return Math.max(this.#marks.compacted, this.#marks.wholeFrom);
   }
@@ -97,7 +107,10 @@ export class ChangeHistory {
     this.compact(last + 1);
   }
 
-  /** Makes the following changes a part of the newest revision. They must be deletions, and there must be at least one. */
+  /**
+   * Makes the following changes a part of the newest revision. They must be deletions, and there must be at
+   * least one.
+   */
   continueRevision(): void {
     this.#marks.revision -= 1;
   }
@@ -178,7 +191,9 @@ export class ChangeHistory {
 /** How much of the history stays. */
 export interface Retention {
   readonly bytesKept: number;
-  /** The newest compacted changes stay stored up to this size, for the watches and ranges that are under way. */
+  /**
+   * The newest compacted changes stay stored up to this size, for the watches and ranges that are under way.
+   */
   readonly compactedBytesKept: number;
 }
 

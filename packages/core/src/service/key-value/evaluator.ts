@@ -29,10 +29,16 @@ export interface Branch<Step> {
   readonly steps: readonly (Step | Branch<Step>)[];
 }
 
-/** How many keys a step has visited or deleted, those for its result, and the key before which the step has ended early. */
+/**
+ * How many keys a step has visited or deleted, those for its result, and the key before which the step has
+ * ended early.
+ */
 type Keys = { readonly count: number; readonly entries: Listed[]; readonly next: Uint8Array | null };
 
-/** What a result may have beyond its usual size from feature level 5: nothing, one large value alone, or any values. */
+/**
+ * What a result may have beyond its usual size from feature level 5: nothing, one large value alone, or any
+ * values.
+ */
 type Excess = "none" | "one value" | "any";
 
 /** Checks the caller's rights for all branches, so that a refusal does not depend on the data. */
@@ -47,7 +53,10 @@ export function checkTransaction(request: TransactionRequest | EtcdTransaction, 
   }
 }
 
-/** Compares, lists and deletes for one transaction of either API, within the size of a result. Methods throw a {@link StoreRefusal}. */
+/**
+ * Compares, lists and deletes for one transaction of either API, within the size of a result. Methods throw a
+ * {@link StoreRefusal}.
+ */
 export class Evaluator<Step extends { readonly type: string }> {
   readonly reader: KeyReader;
   /** The chosen steps in their order, without the nesting. */
@@ -57,7 +66,10 @@ export class Evaluator<Step extends { readonly type: string }> {
   #bytesLeft: number;
   #excess: Excess;
 
-  /** `headBytes` and `stepBytes` bound the overhead of the API's result: for the transaction, and for each step. */
+  /**
+   * `headBytes` and `stepBytes` bound the overhead of the API's result: for the transaction, and for each
+   * step.
+   */
   constructor(
     draft: StoreDraft,
     bounds: { headBytes: number; stepBytes: number; visitsMax: number },
@@ -82,7 +94,10 @@ export class Evaluator<Step extends { readonly type: string }> {
     return { type: "branch", succeeded, steps };
   }
 
-  /** Counts keys and lists the first `take`, until the result is full or the transaction may visit no more keys. */
+  /**
+   * Counts keys and lists the first `take`, until the result is full or the transaction may visit no more
+   * keys.
+   */
   list(keys: Iterable<VisitedKey>, take: number, withValues: WithValues): Keys {
     const entries: Listed[] = [];
     let count = 0;
@@ -99,7 +114,10 @@ export class Evaluator<Step extends { readonly type: string }> {
     return { count, entries, next: null };
   }
 
-  /** Deletes the first `limit` keys of an interval, or all with the limit 0. Previous values have etcd revisions. */
+  /**
+   * Deletes the first `limit` keys of an interval, or all with the limit 0. Previous values have etcd
+   * revisions.
+   */
   delete(keys: Interval, limit: number, withPrevious: boolean): Keys {
     // Without a limit, the draft refuses the key beyond those that an operation may change.
     const found = this.#draft.list(keys, (limit || STORE_LIMITS.changesMax) + 1);
@@ -116,7 +134,10 @@ export class Evaluator<Step extends { readonly type: string }> {
     return { count: deleted.length, entries, next: found[deleted.length]?.key ?? null };
   }
 
-  /** Deletes all keys of an interval, of which steps may remove a part later. `entries` is null if not all previous values can be listed. */
+  /**
+   * Deletes all keys of an interval, of which steps may remove a part later. `entries` is null if not all
+   * previous values can be listed.
+   */
   deleteAll(keys: Interval, withPrevious: boolean): { count: number; entries: Listed[] | null } {
     const entries: Listed[] = [];
     const puts = this.steps.filter(({ type }) => type === "put").length;
@@ -129,7 +150,10 @@ export class Evaluator<Step extends { readonly type: string }> {
     return { count, entries: isListed ? entries : null };
   }
 
-  /** Reserves room in the result for a value, and for its key if that is listed. Returns false if there is too little. */
+  /**
+   * Reserves room in the result for a value, and for its key if that is listed. Returns false if there is too
+   * little.
+   */
   takeRoomFor(entry: Sized): boolean {
     return this.#takeRoom(sizeOf(entry));
   }
@@ -150,7 +174,10 @@ export class Evaluator<Step extends { readonly type: string }> {
     this.#excess = "none";
   }
 
-  /** As in etcd, an absent key or an empty interval fails every comparison of values, and has 0 for all its numbers. */
+  /**
+   * As in etcd, an absent key or an empty interval fails every comparison of values, and has 0 for all its
+   * numbers.
+   */
   #holds(comparison: Comparison | EtcdComparison): boolean {
     const { operator, operand } = comparison;
     this.#draft.checkWork();

@@ -20,11 +20,20 @@ import {
 import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { type Place, VersionIndex } from "./version-index.ts";
 
-/** An operation continues the last chunk if its first change fits into this size, so that most puts change no further page. */
+/**
+ * An operation continues the last chunk if its first change fits into this size, so that most puts change no
+ * further page.
+ */
 const CONTINUED_BYTES_MAX = 3800;
-/** The further changes of an operation fill a chunk up to this size, because each chunk costs a page and its branches. */
+/**
+ * The further changes of an operation fill a chunk up to this size, because each chunk costs a page and its
+ * branches.
+ */
 const CHUNK_BYTES_MAX = 32_000;
-/** The index has each change that replaces a multiple of this version, so a read undoes fewer changes of a key than this. */
+/**
+ * The index has each change that replaces a multiple of this version, so a read undoes fewer changes of a key
+ * than this.
+ */
 const INDEXED_VERSIONS = 16;
 /** One record of the directory has the first positions of this many chunks. */
 const DIRECTORY_CHUNKS = 128;
@@ -34,7 +43,10 @@ const ENTRY_BYTES = HEAD_BYTES + 1;
 const CHUNK_KEY_BYTES = 8;
 const SKIPPED_CHANGES_PER_UNIT = 8;
 
-/** The stored changes in their order, with a directory of the chunks and an index of versions. Methods update the marks. */
+/**
+ * The stored changes in their order, with a directory of the chunks and an index of versions. Methods update
+ * the marks.
+ */
 export class HistoryChunks {
   readonly #writes: PendingWrites;
   readonly #marks: Marks;
@@ -63,7 +75,9 @@ export class HistoryChunks {
       : bytes + indexBytes + (lastChunk - firstChunk + 1) * (ENTRY_BYTES + CHUNK_KEY_BYTES);
   }
 
-  /** The changes from the first for which `isWanted` holds. `isWanted` must also hold for all later changes. */
+  /**
+   * The changes from the first for which `isWanted` holds. `isWanted` must also hold for all later changes.
+   */
   *from(isWanted: (position: Position) => boolean): Generator<PastChange> {
     for (let chunk = this.#chunkOf(isWanted); chunk <= this.#marks.lastChunk; chunk += 1)
       yield* this.#changesOf(chunk).filter(isWanted);
@@ -97,7 +111,10 @@ export class HistoryChunks {
     return changeAt(this.#bytesOf(chunk), offset);
   }
 
-  /** The position of a chunk's first change. The directory spares a search the chunks, which may be large and on disk. */
+  /**
+   * The position of a chunk's first change. The directory spares a search the chunks, which may be large and
+   * on disk.
+   */
   firstOf(chunk: number): Position {
     const at = chunk - this.#marks.indexedChunk;
     if (at < 0) return this.at({ chunk, offset: 0 });
@@ -151,7 +168,10 @@ export class HistoryChunks {
     return bytes.length;
   }
 
-  /** Returns the bytes of the last chunk, after it has begun a new one if the change cannot continue the old one. */
+  /**
+   * Returns the bytes of the last chunk, after it has begun a new one if the change cannot continue the old
+   * one.
+   */
   #openChunkFor(change: PastChange): Uint8Array {
     const marks = this.#marks;
     const last = this.#bytesOf(marks.lastChunk);
@@ -162,7 +182,10 @@ export class HistoryChunks {
     return NO_BYTES;
   }
 
-  /** Writes changes and enters them into the directory and the index. Returns the offsets at which chunks begin. */
+  /**
+   * Writes changes and enters them into the directory and the index. Returns the offsets at which chunks
+   * begin.
+   */
   #encode(changes: readonly PastChange[], out: Writer): number[] {
     const { isKept, lastChunk } = this.#marks;
     const starts = [0];
@@ -181,8 +204,9 @@ export class HistoryChunks {
   }
 
   /**
-   * Returns whether the change has entered the index. Besides some versions, the index has the changes that `find` would not find, or not
-   * quickly: deletions, a key's further changes in one revision, and those that lie more than a chunk into their revision.
+   * Returns whether the change has entered the index. Besides some versions, the index has the changes that
+   * `find` would not find, or not quickly: deletions, a key's further changes in one revision, and those that
+   * lie more than a chunk into their revision.
    */
   #enter(change: PastChange, place: Place, revisionBytes: number): boolean {
     if (place.offset === 0) {

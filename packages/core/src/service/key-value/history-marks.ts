@@ -13,7 +13,10 @@ export interface Marks {
   bytes: number;
   /** Whether the history follows the rule `keptHistory`. Only then are the further marks stored. */
   isKept: boolean;
-  /** The last revision of feature level 4, and the chunk after it. The index of versions and the directory begin there. */
+  /**
+   * The last revision of feature level 4, and the chunk after it. The index of versions and the directory
+   * begin there.
+   */
   indexedAfter: number;
   indexedChunk: number;
   /** The size of the index of versions and of the directory. */

@@ -33,7 +33,10 @@ export const REPLACED_BYTES = 41;
 /** The offsets of the revision and of the kind of `before` in an encoded {@link Replaced}. */
 const REVISION_AT = 6;
 const KIND_AT = 12;
-/** The last two kinds have whole values, and mark the changes that are in the index of versions. Results do not have them. */
+/**
+ * The last two kinds have whole values, and mark the changes that are in the index of versions. Results do
+ * not have them.
+ */
 const Before = { Absent: 0, Whole: 1, WithoutValue: 2, Indexed: 3, Deleted: 4 } as const;
 
 export function writeReplaced(out: Writer, change: Replaced, kind: number = Before.Whole): Writer {
@@ -89,7 +92,10 @@ export function isIndexedAt(chunk: Uint8Array, at: number): boolean {
   return kindAt(chunk, at) >= Before.Indexed;
 }
 
-/** Appends a chunk's changes of an interval to `selected`, without decoding the others. Returns the number of the chunk's changes. */
+/**
+ * Appends a chunk's changes of an interval to `selected`, without decoding the others. Returns the number of
+ * the chunk's changes.
+ */
 export function selectChanges(chunk: Uint8Array, { start, end }: Interval, selected: PastChange[]): number {
   let count = 0;
   for (let at = 0; at < chunk.length; at = endOfChange(chunk, at)) {

@@ -5,8 +5,8 @@ import { readChosenId, writeChosenId } from "./lease-id.ts";
 import { type Revisions, readRevisions, writeRevisions } from "./results.ts";
 
 /**
- * The index has a copy of each value up to this size. The state tree places keys by their digests, so without the copy a range would read
- * one page for each key, from the disk if the state is larger than the cache.
+ * The index has a copy of each value up to this size. The state tree places keys by their digests, so without
+ * the copy a range would read one page for each key, from the disk if the state is larger than the cache.
  */
 const COPIED_BYTES_MAX = 128;
 const HAS_REVISIONS = 1;

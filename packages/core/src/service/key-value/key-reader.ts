@@ -46,8 +46,8 @@ export class KeyReader {
   }
 
   /**
-   * The keys of an interval in ascending order, as they were at an etcd revision that is not compacted. The revision 0 is the newest.
-   * Once `mayVisit` fails, a key only tells where to continue.
+   * The keys of an interval in ascending order, as they were at an etcd revision that is not compacted. The
+   * revision 0 is the newest. Once `mayVisit` fails, a key only tells where to continue.
    */
   keysAt(interval: Interval, revision = 0): Generator<VisitedKey> {
     if (revision === 0) return this.#currentKeys(interval);

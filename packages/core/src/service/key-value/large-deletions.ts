@@ -12,8 +12,8 @@ import { StoreDraft } from "./store-draft.ts";
 // other keys to later steps (docs/adr/large-deletions.md).
 
 /**
- * Deletes the keys of an interval, and returns their number. `reserved` changes are kept free for the operation's puts. `beforeRemoval`
- * gets the keys that are not left to steps.
+ * Deletes the keys of an interval, and returns their number. `reserved` changes are kept free for the
+ * operation's puts. `beforeRemoval` gets the keys that are not left to steps.
  */
 export function deleteInterval(
   draft: StoreDraft,

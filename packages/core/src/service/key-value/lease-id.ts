@@ -1,10 +1,15 @@
 import type { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
 
-/** A lease's id as etcd's clients know it: any signed integer of 64 bits. It is a number if the store could have assigned it. */
+/**
+ * A lease's id as etcd's clients know it: any signed integer of 64 bits. It is a number if the store could
+ * have assigned it.
+ */
 export type EtcdLeaseId = number | bigint;
 
-/** If a client has chosen a lease's id, the store's own id of that lease is a serial number plus this number. */
+/**
+ * If a client has chosen a lease's id, the store's own id of that lease is a serial number plus this number.
+ */
 export const CHOSEN_BASE: number = 2 ** 47;
 
 export const CHOSEN_ID_BYTES = 8;

@@ -19,7 +19,8 @@ export interface Lease {
   readonly owner: Digest;
   readonly ttlMillis: number;
   /**
-   * When the lease was granted, in milliseconds of the time that the store reads. `expiresAt` has the same unit.
+   * When the lease was granted, in milliseconds of the time that the store reads. `expiresAt` has the same
+   * unit.
    */
   readonly grantedAt: number;
   readonly expiresAt: number;
@@ -55,7 +56,9 @@ const AFTER_ALL_IDS = new Uint8Array(ID_BYTES + 1).fill(0xff);
 const ALL_LEASES = Uint8Array.of(0);
 const LAST_ID = Uint8Array.of(1);
 
-/** The stored leases, and which keys are attached to each. Methods throw a {@link StoreRefusal} at a limit. */
+/**
+ * The stored leases, and which keys are attached to each. Methods throw a {@link StoreRefusal} at a limit.
+ */
 export class Leases {
   readonly #writes: PendingWrites;
   /** An ordered set with one member for each attached key: the id of the key's lease, followed by the key. */
@@ -82,7 +85,9 @@ export class Leases {
     return { id, owner, ttlMillis, grantedAt, expiresAt, keys, keyBytes, chosen, check };
   }
 
-  /** The store's id for an id of etcd's API. If there is no such lease, the result is an id that no lease has. */
+  /**
+   * The store's id for an id of etcd's API. If there is no such lease, the result is an id that no lease has.
+   */
   resolve(id: EtcdLeaseId): number {
     const stored = this.#writes.get(keyOfChosen(id));
     if (stored !== undefined) return new Reader(stored).u48();
@@ -90,8 +95,8 @@ export class Leases {
   }
 
   /**
-   * Returns a lease. Throws a `StoreRefusal` if the lease does not exist or was granted before a restore, or if
-   * `owner` is given and does not own it.
+   * Returns a lease. Throws a `StoreRefusal` if the lease does not exist or was granted before a restore, or
+   * if `owner` is given and does not own it.
    */
   get(id: number, owner?: Digest): Lease {
     // The exported cluster may have ended the lease after the export, so the lease can only run out.
@@ -176,7 +181,10 @@ export class Leases {
     return { keys, next: null };
   }
 
-  /** Whether the lease has a key that the client may not write. Only the gaps between the client's prefixes are searched. */
+  /**
+   * Whether the lease has a key that the client may not write. Only the gaps between the client's prefixes
+   * are searched.
+   */
   hasForbiddenKey(lease: Lease, rights: Rights): boolean {
     let start = NO_BYTES;
     for (const writable of rights.intervalsFrom("write", NO_BYTES)) {
@@ -240,8 +248,8 @@ export class Leases {
   }
 
   /**
-   * An id that no client has chosen. etcd's locks write ids in hexadecimal and the store's own locks in decimal, so an id for etcd's API
-   * needs a letter: two leases could otherwise contend under one key.
+   * An id that no client has chosen. etcd's locks write ids in hexadecimal and the store's own locks in
+   * decimal, so an id for etcd's API needs a letter: two leases could otherwise contend under one key.
    */
   #freeId(isOfEtcd: boolean): number {
     for (;;) {

@@ -2,12 +2,18 @@ import { LIMITS } from "../../wire/limits.ts";
 
 /** Longest key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 1024;
-/** Longest value that the store's own API writes, in bytes. The margin leaves room for a reply's overhead within the limit of a result. */
+/**
+ * Longest value that the store's own API writes, in bytes. The margin leaves room for a reply's overhead
+ * within the limit of a result.
+ */
 export const VALUE_BYTES_MAX: number = LIMITS.resultBytesMax - 64;
 /** Longest value that etcd's API writes from feature level 5: 1.5 MiB. */
 export const LARGE_VALUE_BYTES_MAX = 1_572_864;
 
-/** Limits of ranges, transactions, leases and access rules. They decide results, so a change needs a feature level. */
+/**
+ * Limits of ranges, transactions, leases and access rules. They decide results, so a change needs a feature
+ * level.
+ */
 export const STORE_LIMITS = {
   /** The maximum number of keys that all ranges of one transaction return. */
   rangeKeysMax: 1000,
@@ -15,14 +21,20 @@ export const STORE_LIMITS = {
   stepsMax: 128,
   /** The maximum number of keys that one transaction writes or deletes. */
   changesMax: 1000,
-  /** The values above `VALUE_BYTES_MAX` that a transaction of the store's own API may delete, since it reads each. */
+  /**
+   * The values above `VALUE_BYTES_MAX` that a transaction of the store's own API may delete, since it reads
+   * each.
+   */
   largeDeletionsMax: 128,
   /**
    * The maximum size of one operation's events (1 MiB): the changed keys, their new values, and up to 38
    * bytes each.
    */
   changeBytesMax: 1_048_576,
-  /** From feature level 5, a transaction is refused at the next comparison or step once it has done this many units of work. */
+  /**
+   * From feature level 5, a transaction is refused at the next comparison or step once it has done this many
+   * units of work.
+   */
   transactionWorkMax: 150_000,
   /** The two limits on leases below feature level 5. */
   leasesMax: 10_000,
@@ -69,7 +81,10 @@ export const DELETION_LIMITS = {
 
 /** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */
 export const ETCD_LIMITS = {
-  /** At feature level 4, the maximum size of a put's key and value together, so that both fit into a page of a range. */
+  /**
+   * At feature level 4, the maximum size of a put's key and value together, so that both fit into a page of a
+   * range.
+   */
   entryBytesMax: 260_000,
   /** The maximum number of comparisons and steps in a transaction, with all nested transactions. */
   partsMax: 1024,
@@ -81,7 +96,10 @@ export const ETCD_LIMITS = {
   visitedKeysMax: 10_000,
   /** A page of an old revision or of changes ends after this many units of work. */
   pageWorkMax: 40_000,
-  /** The default of the parameter `historyBytesKept`, while the quota and the disks have twice this room: 1 GiB. */
+  /**
+   * The default of the parameter `historyBytesKept`, while the quota and the disks have twice this room: 1
+   * GiB.
+   */
   historyBytesKept: 1_073_741_824,
   /** The newest compacted changes stay stored up to this size, outside the quota: 32 MiB. */
   compactedBytesKept: 33_554_432,
@@ -89,6 +107,9 @@ export const ETCD_LIMITS = {
   historyChangesMax: 100_000,
   /** At feature level 4, the maximum size of the history: 32 MiB. */
   historyBytesMax: 33_554_432,
-  /** At feature level 4, the history keeps the values that one operation has replaced only up to this total size: 4 MiB. */
+  /**
+   * At feature level 4, the history keeps the values that one operation has replaced only up to this total
+   * size: 4 MiB.
+   */
   replacedBytesMax: 4_194_304,
 } as const;

@@ -22,7 +22,10 @@ const TTL = 3000;
 const order = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const sha256 = (value: Uint8Array): Uint8Array => new Uint8Array(createHash("sha256").update(value).digest());
 
-/** The store as a plain map. A change writes the revision -1, which `finish` replaces once the number of changes is known. */
+/**
+ * The store as a plain map. A change writes the revision -1, which `finish` replaces once the number of
+ * changes is known.
+ */
 class Model {
   keys = new Map<string, Stored>();
   /** When each lease expires. */
@@ -82,7 +85,10 @@ class Model {
     };
   }
 
-  /** Ends one lease, if the store has ended it and it is due. The store may end leases that are due together in any order. */
+  /**
+   * Ends one lease, if the store has ended it and it is due. The store may end leases that are due together
+   * in any order.
+   */
   expire(lease: number): void {
     expect(this.leases.get(lease)).toBeLessThanOrEqual(this.now);
     this.#revoke(lease);

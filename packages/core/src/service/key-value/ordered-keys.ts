@@ -35,7 +35,10 @@ interface TreeHeader {
   readonly ids: number;
 }
 
-/** A node on the way to a key. `at` is the offset of the child's entry in an inner node, and the result of `findEntry` in a leaf. */
+/**
+ * A node on the way to a key. `at` is the offset of the child's entry in an inner node, and the result of
+ * `findEntry` in a leaf.
+ */
 interface Visit {
   readonly id: Uint8Array;
   readonly node: Uint8Array;
@@ -43,9 +46,10 @@ interface Visit {
 }
 
 /**
- * A map in the order of its keys' bytes: a B+ tree whose nodes are entries of the state. A node has the encoding of a page. An inner node
- * maps the lowest key that a child may hold to the child's id, and its first child also holds all lower keys, so its first key is empty.
- * A node is removed when it is empty, and never merged.
+ * A map in the order of its keys' bytes: a B+ tree whose nodes are entries of the state. A node has the
+ * encoding of a page. An inner node maps the lowest key that a child may hold to the child's id, and its
+ * first child also holds all lower keys, so its first key is empty. A node is removed when it is empty, and
+ * never merged.
  */
 export class OrderedKeys {
   readonly #writes: Records;
@@ -195,7 +199,10 @@ export class OrderedKeys {
     this.#shrink();
   }
 
-  /** Replaces a root that has one child by that child. So an inner root always has two children, and never becomes empty. */
+  /**
+   * Replaces a root that has one child by that child. So an inner root always has two children, and never
+   * becomes empty.
+   */
   #shrink(): void {
     while (this.#header.height > 0) {
       const node = this.#read(this.#header.root);
@@ -279,7 +286,10 @@ function childAt(node: Uint8Array, key: Uint8Array): number {
   return at;
 }
 
-/** The entries of a leaf that are in the interval, or the entries of an inner node whose children may have such keys. */
+/**
+ * The entries of a leaf that are in the interval, or the entries of an inner node whose children may have
+ * such keys.
+ */
 function entriesWithin(node: Uint8Array, { start, end }: Interval, isLeaf: boolean): Entry[] {
   const from = isLeaf ? placeOf(node, start) : childAt(node, start);
   // `entriesOf` skips the first byte, which in a whole page is the tag.

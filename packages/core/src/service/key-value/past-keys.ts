@@ -12,7 +12,9 @@ export interface VisitedKey {
   readonly size?: number | undefined;
 }
 
-/** A key as it was at some time. Absent keys are listed too, so that a reader can stop between any two keys. */
+/**
+ * A key as it was at some time. Absent keys are listed too, so that a reader can stop between any two keys.
+ */
 export type PastKey = VisitedKey | { readonly key: Uint8Array; readonly revisions: null };
 
 /** The position after all changes of a revision. */
@@ -33,8 +35,9 @@ export function* undone(keys: Iterable<PastKey>, changes: readonly PastChange[])
 }
 
 /**
- * Gives the committed keys of an interval as they were at a position, after which all changes are of feature level 5. A key's search begins
- * at its first indexed change after the position, or else at its newest version. Each version names the revision that has the one before.
+ * Gives the committed keys of an interval as they were at a position, after which all changes are of feature
+ * level 5. A key's search begins at its first indexed change after the position, or else at its newest
+ * version. Each version names the revision that has the one before.
  */
 export function* rewound(
   keys: Iterable<PastKey>,

@@ -4,7 +4,10 @@ import { Writer } from "../../wire/writer.ts";
 import { compareBytes, contains, type Interval, readList } from "./bytes.ts";
 import { RecordKind, recordKey } from "./pending-writes.ts";
 
-/** Keys that an operation has deleted, and that steps must still remove from the state (docs/adr/large-deletions.md). */
+/**
+ * Keys that an operation has deleted, and that steps must still remove from the state
+ * (docs/adr/large-deletions.md).
+ */
 export interface PendingDeletion {
   /** The number of these keys. */
   readonly remaining: number;

@@ -33,7 +33,10 @@ interface CachedEntry {
   readonly isWritten: boolean;
 }
 
-/** The writes of one operation, which reach the entries only at `commit`. An operation that throws therefore changes nothing. */
+/**
+ * The writes of one operation, which reach the entries only at `commit`. An operation that throws therefore
+ * changes nothing.
+ */
 export class PendingWrites {
   readonly work: WorkMeter;
   readonly #entries: Entries;

@@ -23,7 +23,10 @@ export function encodePut(key: string, value: Uint8Array): Uint8Array {
     .finish();
 }
 
-/** Encodes a put as a whole operation, like `encodeOperation` around {@link encodePut}, with one copy of the value. */
+/**
+ * Encodes a put as a whole operation, like `encodeOperation` around {@link encodePut}, with one copy of the
+ * value.
+ */
 export function encodePutCommand(key: string, value: Uint8Array): Uint8Array {
   const { length } = checkedValue(value);
   const name = encodeKey(key);

@@ -6,7 +6,10 @@ export type StoreRefusalCode = (typeof CODES)[number];
 /** A message shows at most this many characters of a key, because the text of an outcome is limited. */
 const SHOWN_MAX = 60;
 
-/** The store refuses an operation and changes nothing. An outcome carries only text, so the message begins with the code. */
+/**
+ * The store refuses an operation and changes nothing. An outcome carries only text, so the message begins
+ * with the code.
+ */
 export class StoreRefusal extends Error {
   override readonly name = "StoreRefusal";
 
@@ -15,7 +18,9 @@ export class StoreRefusal extends Error {
   }
 }
 
-/** The code and the reason in the text of a failed outcome; null if the text is not of a {@link StoreRefusal}. */
+/**
+ * The code and the reason in the text of a failed outcome; null if the text is not of a {@link StoreRefusal}.
+ */
 export function readRefusal(
   text: string,
 ): { readonly code: StoreRefusalCode; readonly reason: string } | null {

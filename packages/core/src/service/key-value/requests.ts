@@ -79,8 +79,9 @@ export interface TransactionRequest {
 }
 
 /**
- * A scheduled check of a lease, which no client may submit. `expire` ends a lease whose time is over. `expireIfForbidden` also ends
- * a lease with a key that its owner may not write, and `expireNow` ends the lease in any case.
+ * A scheduled check of a lease, which no client may submit. `expire` ends a lease whose time is over.
+ * `expireIfForbidden` also ends a lease with a key that its owner may not write, and `expireNow` ends the
+ * lease in any case.
  */
 export interface LeaseCheck {
   readonly type: "expire" | "expireNow" | "expireIfForbidden";
@@ -116,7 +117,10 @@ export function onlyReads(request: StoreRequest): boolean {
 /** Upper bound on the result of a plain put or delete, and on any other result without keys and values. */
 export const SHORT_RESULT_BYTES = 1024;
 
-/** Whether the request's result has at most {@link SHORT_RESULT_BYTES}, so that hundreds of such results fit into one reply. */
+/**
+ * Whether the request's result has at most {@link SHORT_RESULT_BYTES}, so that hundreds of such results fit
+ * into one reply.
+ */
 export function hasShortResult(request: StoreRequest): boolean {
   if (request.type !== "transaction") return request.type !== "timeToLive";
   return [...request.success, ...request.failure].every(({ type }) => type !== "get" && type !== "range");

@@ -70,7 +70,9 @@ export interface Change {
   readonly stored: Stored | null;
 }
 
-/** The types of the store's events. `start` is the first event, and says that revisions are kept from now on. */
+/**
+ * The types of the store's events. `start` is the first event, and says that revisions are kept from now on.
+ */
 export const EventType = { Start: "start", Put: "put", Delete: "delete" } as const;
 
 const RESULTS = ["transaction", "lease", "revoked", "indexing"] as const;
@@ -99,7 +101,9 @@ export function readRevisions(input: Reader): Revisions {
   return { ...read, version: read.version - WITH_CHOSEN_LEASE, chosenLease: readChosenId(input) };
 }
 
-/** Whether a chosen id follows the encoded revisions at this offset. Their 18th byte is the version's highest. */
+/**
+ * Whether a chosen id follows the encoded revisions at this offset. Their 18th byte is the version's highest.
+ */
 export function hasChosenLeaseAt(bytes: Uint8Array, at: number): boolean {
   return (bytes[at + 17] as number) >= 0x80;
 }

@@ -32,8 +32,8 @@ export function runRequest(entries: Entries, request: StoreRequest, context: Req
 }
 
 /**
- * Runs `change` on a draft and commits the draft. The revision of the changes depends on their number, so `change` runs a second time
- * if `expected` was wrong.
+ * Runs `change` on a draft and commits the draft. The revision of the changes depends on their number, so
+ * `change` runs a second time if `expected` was wrong.
  */
 export function atomically<T>(
   entries: Entries,
@@ -139,8 +139,9 @@ function expire(
 }
 
 /**
- * Schedules the next check of a lease's expiry. Below feature level 5 the store does not cancel checks, so the check of a
- * revoked lease counts against the limits until it runs. A long lease is then checked early, each time its age has doubled.
+ * Schedules the next check of a lease's expiry. Below feature level 5 the store does not cancel checks, so
+ * the check of a revoked lease counts against the limits until it runs. A long lease is then checked early,
+ * each time its age has doubled.
  */
 function scheduleExpiry(draft: StoreDraft, lease: Lease, invocation: Invocation): void {
   const { id, grantedAt, expiresAt } = lease;

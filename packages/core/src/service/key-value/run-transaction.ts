@@ -91,7 +91,9 @@ function runStep(step: Step, run: Run): StepResult {
   }
 }
 
-/** Refuses a page without room for its first key, because a client would ask for the same empty page for ever. */
+/**
+ * Refuses a page without room for its first key, because a client would ask for the same empty page for ever.
+ */
 function listPage(step: RangeStep, run: Run): StepResult {
   const { after, reverse, keysOnly } = step;
   const keys = after === null ? intervalOf(step) : remainderOf(intervalOf(step), encodeUtf8(after), reverse);
@@ -103,7 +105,10 @@ function listPage(step: RangeStep, run: Run): StepResult {
   return { type: "range", entries, more: found.length > entries.length };
 }
 
-/** Up to `count` keys of an interval. The keys of this API are text, so the binary keys of etcd's API are left out. */
+/**
+ * Up to `count` keys of an interval. The keys of this API are text, so the binary keys of etcd's API are left
+ * out.
+ */
 function listTextKeys(draft: StoreDraft, keys: Interval, count: number, reverse: boolean): VisitedKey[] {
   const found: VisitedKey[] = [];
   for (let [rest, wanted] = [keys, count]; ; wanted = BATCH_KEYS) {

@@ -57,7 +57,10 @@ export class StoreDraft {
   readonly #workBefore: number;
   #changes = 0;
   #largeDeletions = 0;
-  /** The deletion that an earlier operation has left to steps, and the one that this operation leaves. At most one exists. */
+  /**
+   * The deletion that an earlier operation has left to steps, and the one that this operation leaves. At most
+   * one exists.
+   */
   #awaited: PendingDeletion | null = null;
   #postponed: PendingDeletion | null = null;
   /** The revision before this operation's changes; 0 while the store keeps none. */
@@ -100,7 +103,10 @@ export class StoreDraft {
     return this.#changes + (this.#postponed?.remaining ?? 0);
   }
 
-  /** The keys that are deleted and not yet removed. If an earlier operation has deleted them, reading one throws, as does any change. */
+  /**
+   * The keys that are deleted and not yet removed. If an earlier operation has deleted them, reading one
+   * throws, as does any change.
+   */
   get deletion(): PendingDeletion | null {
     return this.#postponed ?? this.#awaited;
   }
@@ -137,7 +143,10 @@ export class StoreDraft {
     this.#writes.work.units += bytes / WORK.scannedBytesPerUnit;
   }
 
-  /** Called before each comparison and step of a transaction. Throws if the earlier ones have done too much work. */
+  /**
+   * Called before each comparison and step of a transaction. Throws if the earlier ones have done too much
+   * work.
+   */
   checkWork(advice = "divide the transaction"): void {
     const { transactionWorkMax } = STORE_LIMITS;
     if (this.#writes.work.units - this.#workBefore <= transactionWorkMax) return;
@@ -152,7 +161,10 @@ export class StoreDraft {
     this.#hasNewHeader = true;
   }
 
-  /** Gives the following changes a revision of their own. Every revision of an operation must have the expected number of changes. */
+  /**
+   * Gives the following changes a revision of their own. Every revision of an operation must have the
+   * expected number of changes.
+   */
   beginRevision(): void {
     present(this.#history, "a history for several revisions").endRevision();
     this.#baseRevision += this.#changes;
@@ -184,7 +196,9 @@ export class StoreDraft {
     this.#postponed = deletion;
   }
 
-  /** Makes the operation a step of the pending deletion. It must remove or postpone all keys of that deletion. */
+  /**
+   * Makes the operation a step of the pending deletion. It must remove or postpone all keys of that deletion.
+   */
   resumeDeletion(): PendingDeletion {
     const deletion = present(this.#awaited, "a deletion for each step");
     this.#awaited = null;
@@ -222,7 +236,9 @@ export class StoreDraft {
     return { value, revisions, etcdRevisions: entry?.etcdRevisions ?? revisions };
   }
 
-  /** Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete. */
+  /**
+   * Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete.
+   */
   list(interval: Interval, count: number, reverse = false): Indexed[] {
     return this.#index.list(interval, count, reverse).map(({ key, value }) => {
       const { revisions: own, etcdRevisions, copy, size } = decodeIndexEntry(value);

@@ -22,7 +22,10 @@ export interface IndexedKey {
   readonly place: Place | undefined;
 }
 
-/** Some of the history's changes in the order of their keys, and for each key in the order of time (docs/adr/etcd-history.md). */
+/**
+ * Some of the history's changes in the order of their keys, and for each key in the order of time
+ * (docs/adr/etcd-history.md).
+ */
 export class VersionIndex {
   readonly #tree: OrderedKeys;
   readonly #added: Entry[] = [];
@@ -73,7 +76,10 @@ export class VersionIndex {
   }
 }
 
-/** No stored key has the byte ff, so each byte is raised by one, and a zero ends the key. The numbers are big-endian. */
+/**
+ * No stored key has the byte ff, so each byte is raised by one, and a zero ends the key. The numbers are
+ * big-endian.
+ */
 function entryKeyOf(key: Uint8Array, { revision, number }: Position): Uint8Array {
   const bytes = new Uint8Array(key.length + SUFFIX_BYTES);
   for (let i = 0; i < key.length; i += 1) bytes[i] = (key[i] as number) + 1;

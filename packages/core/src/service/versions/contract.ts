@@ -41,7 +41,10 @@ interface Declared {
 type Own = ServiceId & Declarations;
 type Entry = Readonly<Record<string, unknown>>;
 
-/** Makes the contract of a version. Throws a TypeError if `fromPrevious` or `unversioned` contradicts the versions. */
+/**
+ * Makes the contract of a version. Throws a TypeError if `fromPrevious` or `unversioned` contradicts the
+ * versions.
+ */
 export function contractOf(own: Own, declared: Declared, sameAs?: Contract): Contract {
   const { name, version, commands, queries, events } = own;
   const previous = declared.previous?.contract;

@@ -85,8 +85,9 @@ export interface CollectionsUpgrade {
 }
 
 /**
- * Runs `convert` on the collections in `entries` atomically, and begins the conversions of single entries and the builds of indexes.
- * Throws if `convert` throws, if a collection that the new version lacks still has data, or if no entry of a sample can be converted.
+ * Runs `convert` on the collections in `entries` atomically, and begins the conversions of single entries and
+ * the builds of indexes. Throws if `convert` throws, if a collection that the new version lacks still has
+ * data, or if no entry of a sample can be converted.
  */
 export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrade): void {
   type Named = Readonly<Record<string, Collection<unknown>>>;
@@ -108,14 +109,20 @@ export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrad
   if (upgrade.endsTrial) after.checkReversion(upgrade.version);
 }
 
-/** The entries of collections as a conversion sees them. Writes stay here until `commit`, and every access counts against the limits. */
+/**
+ * The entries of collections as a conversion sees them. Writes stay here until `commit`, and every access
+ * counts against the limits.
+ */
 export class PendingEntries implements EntryMap {
   readonly #saved: EntryMap;
   readonly #writes = new Map<string, Uint8Array | null>();
   readonly #touchedEntries = new Set<string>();
   #bytesRead = 0;
   #bytesWritten = 0;
-  /** The first error of an access. The user's code may have caught the error, so every later access throws it again. */
+  /**
+   * The first error of an access. The user's code may have caught the error, so every later access throws it
+   * again.
+   */
   #failure: { readonly error: unknown } | null = null;
 
   constructor(saved: EntryMap) {

@@ -12,8 +12,8 @@ import type { ServiceVersion, Succession } from "./versions.ts";
 export type StoreRead = (read: () => Uint8Array | undefined, name: string) => Uint8Array | undefined;
 
 /**
- * Runs the part of a conversion that has a user's code, and may end an endless loop by throwing. An attempt that has read stored entries
- * may be abandoned and repeated.
+ * Runs the part of a conversion that has a user's code, and may end an endless loop by throwing. An attempt
+ * that has read stored entries may be abandoned and repeated.
  */
 export type Supervisor = <Result>(attempt: (read: StoreRead) => Result) => Result;
 
@@ -23,8 +23,9 @@ const UNSUPERVISED: Supervisor = (attempt) => attempt((read) => read());
 type Step = Succession & { readonly version: string; readonly endsTrial: boolean };
 
 /**
- * One version of a service, whose data can be converted for later versions. The converted data is checkpointed before the next epoch
- * begins, so this version must hold data that only a later version can read. The replica calls no function of the service meanwhile.
+ * One version of a service, whose data can be converted for later versions. The converted data is
+ * checkpointed before the next epoch begins, so this version must hold data that only a later version can
+ * read. The replica calls no function of the service meanwhile.
  */
 export class Convertible {
   readonly service: Service;

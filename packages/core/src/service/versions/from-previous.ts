@@ -10,13 +10,15 @@ export interface Signatures<Commands = unknown, Queries = unknown, Events = unkn
 /** The members of a definition that say what becomes of the calls and events of earlier versions. */
 export interface Compatibility<Old, New extends Signatures> {
   /**
-   * How this version takes the calls and scheduled commands of `previous`, and how its readers take the events of `previous`. Whatever
-   * is not declared is refused with `OTHER_VERSION`. Annotate the parameter of `result`, which TypeScript can check but not infer.
+   * How this version takes the calls and scheduled commands of `previous`, and how its readers take the
+   * events of `previous`. Whatever is not declared is refused with `OTHER_VERSION`. Annotate the parameter of
+   * `result`, which TypeScript can check but not infer.
    */
   readonly fromPrevious?: "unchanged" | NoInfer<FromPrevious<Old extends Signatures ? Old : Signatures, New>>;
   /**
-   * The version that a call without a version is taken to have, or false to refuse such calls. Later versions inherit the value. By
-   * default such a call runs as a call of this version, unless `fromPrevious` converts or leaves out its name.
+   * The version that a call without a version is taken to have, or false to refuse such calls. Later versions
+   * inherit the value. By default such a call runs as a call of this version, unless `fromPrevious` converts
+   * or leaves out its name.
    */
   readonly unversioned?: string | number | false;
 }
@@ -37,7 +39,10 @@ type Conversions<Old, New> = {
   readonly [Name in keyof Old]?: Entry<Old[Name], Name, New>;
 };
 
-/** TypeScript gives the conversions their parameter types before it has inferred the new functions, and checks them again afterwards. */
+/**
+ * TypeScript gives the conversions their parameter types before it has inferred the new functions, and checks
+ * them again afterwards.
+ */
 type Provisional<Old> =
   | "unchanged"
   | {
@@ -47,7 +52,10 @@ type Provisional<Old> =
       readonly result?: (value: any) => Answer<Old>;
     };
 
-/** `infer` defers the evaluation until both types are known. Without it, TypeScript runs out of memory on the overloads of `defineService`. */
+/**
+ * `infer` defers the evaluation until both types are known. Without it, TypeScript runs out of memory on the
+ * overloads of `defineService`.
+ */
 type Entry<Old, Name, New> = [Old, New] extends [infer O, infer N]
   ? [keyof N] extends [never]
     ? Provisional<O>
@@ -73,7 +81,10 @@ type CallMembers<Old, New> = Converter<"argument", ArgumentOf<Old>, ArgumentOf<N
 type ArgumentOf<Function> = FirstOf<Arguments<Function>>;
 type FirstOf<List> = List extends readonly [] ? undefined : List extends readonly unknown[] ? List[0] : never;
 
-/** A member that holds a function from `From` to `To`. The member is optional if the types fit without the function. */
+/**
+ * A member that holds a function from `From` to `To`. The member is optional if the types fit without the
+ * function.
+ */
 type Converter<Key extends string, From, To> = [From] extends [To]
   ? { readonly [Each in Key]?: (value: From) => To }
   : { readonly [Each in Key]: (value: From) => To };

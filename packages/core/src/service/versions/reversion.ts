@@ -9,7 +9,10 @@ interface Reverting {
   readonly convert?: unknown;
 }
 
-/** Adds to the rules of a version that goes back to version `earlier` which conversions of each collection that version takes back. */
+/**
+ * Adds to the rules of a version that goes back to version `earlier` which conversions of each collection
+ * that version takes back.
+ */
 export function withReversions(rules: LayoutRules, definition: Reverting, earlier: string): LayoutRules {
   const line = definition.previous === undefined ? [] : lineOf(definition.previous);
   const place = line.findIndex(({ version }) => version === earlier);

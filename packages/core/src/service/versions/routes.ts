@@ -5,7 +5,9 @@ import { InvalidArguments } from "../service.ts";
 import { applySchema } from "../standard-schema.ts";
 import { type Contract, contractsUpTo, kindOf, mayEmit, type Step } from "./contract.ts";
 
-/** A client chooses the version and the name in its call, so an error shows only the beginning of a long one. */
+/**
+ * A client chooses the version and the name in its call, so an error shows only the beginning of a long one.
+ */
 const SHOWN_MAX = 64;
 
 type Subject = "calls" | "events";
@@ -34,8 +36,8 @@ export function routeOf(contract: Contract, subject: Subject, version: string, n
 }
 
 /**
- * The route of a call or an event without a version, which is taken as it is. Null if some version has declared that the name
- * does not mean what it meant before.
+ * The route of a call or an event without a version, which is taken as it is. Null if some version has
+ * declared that the name does not mean what it meant before.
  */
 export function routeWithoutVersion(contract: Contract, subject: Subject, name: string): Route | null {
   const isAmbiguous = contractsUpTo(contract).some((each) => {
@@ -47,7 +49,10 @@ export function routeWithoutVersion(contract: Contract, subject: Subject, name: 
   return isAmbiguous ? null : { version: contract.version, name, steps: [] };
 }
 
-/** The route of a client's call, which states a version or none. Throws an error with both versions if there is no route. */
+/**
+ * The route of a client's call, which states a version or none. Throws an error with both versions if there
+ * is no route.
+ */
 export function routeOfCall(contract: Contract, stated: string | undefined, name: string): Route {
   const version = stated ?? contract.unversioned;
   const route =
@@ -63,7 +68,10 @@ export function routeOfCall(contract: Contract, stated: string | undefined, name
   );
 }
 
-/** Converts the argument of a call or the data of an event. Each conversion gets plain data that fits its own version's schema. */
+/**
+ * Converts the argument of a call or the data of an event. Each conversion gets plain data that fits its own
+ * version's schema.
+ */
 export function convertForward({ version, steps }: Route, given: unknown): unknown {
   let value = given;
   for (const { name, schema, forward } of steps) {
@@ -75,7 +83,10 @@ export function convertForward({ version, steps }: Route, given: unknown): unkno
   return value;
 }
 
-/** Converts the result of a call to the caller's version. Each conversion gets a copy, so it cannot change the state. */
+/**
+ * Converts the result of a call to the caller's version. Each conversion gets a copy, so it cannot change the
+ * state.
+ */
 export function convertBack({ steps }: Route, result: unknown): unknown {
   return steps.reduceRight(
     (value, { back }) => (back ? back(plainCopy(value ?? null, "result")) : value),

@@ -15,7 +15,10 @@ export interface PendingCommands {
 /** The most names of commands that a reason lists. */
 const NAMES_SHOWN_MAX = 5;
 
-/** Why the next version could not run the scheduled commands; null if it can. A command without a version counts as one of the running version. */
+/**
+ * Why the next version could not run the scheduled commands; null if it can. A command without a version
+ * counts as one of the running version.
+ */
 export function flawOfScheduled(
   pending: PendingCommands,
   running: ServiceVersion,
@@ -37,7 +40,10 @@ export function flawOfScheduled(
   );
 }
 
-/** Gives the commands that were scheduled below feature level 4 the version that is ending, so that the next version converts them. */
+/**
+ * Gives the commands that were scheduled below feature level 4 the version that is ending, so that the next
+ * version converts them.
+ */
 export function tagScheduled(pending: PendingCommands, running: ServiceVersion): void {
   pending.rewrite((command) =>
     versionOf(command) === undefined ? withVersion(command, running.version) : command,

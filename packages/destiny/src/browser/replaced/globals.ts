@@ -34,7 +34,10 @@ export function setImmediate(callback: () => void): Timer {
   return setTimeout(callback, 0);
 }
 
-/** Passes the number itself: Node, which may also load this module, would ignore the object and let the timer fire. */
+/**
+ * Passes the number itself: Node, which may also load this module, would ignore the object and let the timer
+ * fire.
+ */
 export function clearTimeout(timer: Timer | undefined): void {
   if (timer !== undefined) globalThis.clearTimeout(Number(timer));
 }

@@ -1,6 +1,6 @@
 /**
- * As in `system/time/running-time`, but real time. Browsers wake the timers of a hidden tab once a minute, which that clock would
- * take for a stopped process: no timeout would end.
+ * As in `system/time/running-time`, but real time. Browsers wake the timers of a hidden tab once a minute,
+ * which that clock would take for a stopped process: no timeout would end.
  */
 export function runningMillis(): number {
   return performance.now();

@@ -25,7 +25,10 @@ export const SINGLE_PRIMARY: readonly string[] = [PBFT, HYBSTER, SBFT, LINEAR_HY
 export const DQBFT: readonly string[] = [DQPBFT, DQHYBSTER, DQSBFT, DESTINY];
 export const MULTI_PRIMARY: readonly string[] = [PRIME, DISPEL, MIRBFT, RCC, ...DQBFT];
 
-/** Those whose large clusters take hours to simulate: where they were not run, others are compared without them. */
+/**
+ * Those whose large clusters take hours to simulate: where they were not run, others are compared without
+ * them.
+ */
 const COSTLY: readonly string[] = [PRIME, DISPEL, MIRBFT, RCC, HOTSTUFF];
 
 /** Quantities of protocols that are compared with each other. */

@@ -42,7 +42,10 @@ function rank(protocol: string, others: readonly string[], replicas: number): Qu
   );
 }
 
-/** Latency of the DQBFT protocol with the highest peak against that of the prior art with the highest, of which RCC has to be there. */
+/**
+ * Latency of the DQBFT protocol with the highest peak against that of the prior art with the highest, of
+ * which RCC has to be there.
+ */
 function latencyAgainstPrior(replicas: number): Quantity {
   const required = largest([...names.DQBFT, names.RCC].map((protocol) => T(protocol, replicas)));
   return (evidence) => {

@@ -1,7 +1,10 @@
 import { type CountSpecification, SECOND, type Specifications } from "../specification.ts";
 import { ALL_PROTOCOLS, PAYLOAD_BYTES } from "./common.ts";
 
-/** Every message takes 50 ms, a single request is under way: what is sent is sent for it, and latency counts its phases. */
+/**
+ * Every message takes 50 ms, a single request is under way: what is sent is sent for it, and latency counts
+ * its phases.
+ */
 const FULL: CountSpecification = {
   kind: "count",
   wan: "uniform:100",

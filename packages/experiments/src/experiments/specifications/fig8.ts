@@ -1,7 +1,10 @@
 import { PAPER_SIZES, SECOND, type Specifications, type SweepSpecification } from "../specification.ts";
 import { ALL_PROTOCOLS, MENTIONED, PAYLOAD_BYTES, QUICK_SEARCH, SEARCH } from "./common.ts";
 
-/** Clients begin when a time-out of 10 s has replaced the replicas that are down, and all others know that they are silent. */
+/**
+ * Clients begin when a time-out of 10 s has replaced the replicas that are down, and all others know that
+ * they are silent.
+ */
 const FAILED = { crashed: "f", loadFrom: 18 * SECOND, repeats: { replicasMax: 0, seeds: [] } } as const;
 
 const FULL: SweepSpecification = {

@@ -5,15 +5,17 @@ import { FIG10 } from "./fig10.ts";
 import { SLOW } from "./slow.ts";
 
 /**
- * Only the best prior system enters a headline. MirBFT is left out, because its peak is near RCC's. Dispel is left out, because it counts
- * 3n votes for a batch where RCC counts 2n, at the same prices.
+ * Only the best prior system enters a headline. MirBFT is left out, because its peak is near RCC's. Dispel is
+ * left out, because it counts 3n votes for a batch where RCC counts 2n, at the same prices.
  */
 const COMPARED = ["destiny", "dqsbft", "prime", "rcc"];
 const UNEVEN = ["dqpbft", "rcc", "mirbft-static"];
 const USUAL = { batches: [200], payloadBytes: [PAYLOAD_BYTES] };
 const COMMON = { ...PAPER, kind: "headlines", protocols: [...new Set([...COMPARED, ...UNEVEN])] } as const;
 
-/** The parts of the figures on which the headline results rest, on the profile and on each of its variants. */
+/**
+ * The parts of the figures on which the headline results rest, on the profile and on each of its variants.
+ */
 export const HEADLINES: Specifications<HeadlinesSpecification> = {
   full: {
     ...COMMON,

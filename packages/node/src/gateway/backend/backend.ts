@@ -41,7 +41,10 @@ export interface StatusBackend {
 /** How a gateway answers queries. */
 export interface Reads {
   readonly tokens: WriteTokens;
-  /** `localAfter` is null for a linearizable read. Rejects with an `HttpError`, or like `GatewayBackend.execute`. */
+  /**
+   * `localAfter` is null for a linearizable read. Rejects with an `HttpError`, or like
+   * `GatewayBackend.execute`.
+   */
   read(
     operation: Uint8Array,
     deadlineMillis: number,
@@ -50,7 +53,10 @@ export interface Reads {
   ): Promise<GatewayReply>;
   /** A linearizable read whose result needs a reply of its own. Absent if reads share no replies. */
   readLarge?(operation: Uint8Array, deadlineMillis: number, isUrgent?: boolean): Promise<GatewayReply>;
-  /** Lets a write serve as the barrier of the waiting reads. Takes and returns the reply to a write that was just submitted. */
+  /**
+   * Lets a write serve as the barrier of the waiting reads. Takes and returns the reply to a write that was
+   * just submitted.
+   */
   alsoAsBarrier<Reply extends OrderPosition>(reply: Promise<Reply>): Promise<Reply>;
 }
 
@@ -67,7 +73,10 @@ export interface GatewayBackend extends StatusBackend {
     isUrgent?: boolean,
     resultBytesMax?: number,
   ): Promise<GatewayReply>;
-  /** As `execute`, with a receipt. Rejects with an `HttpError`, and executes nothing, if the cluster gives none. */
+  /**
+   * As `execute`, with a receipt. Rejects with an `HttpError`, and executes nothing, if the cluster gives
+   * none.
+   */
   executeForReceipt(operation: Uint8Array, deadlineMillis: number): Promise<ReceiptReply>;
   readonly reads: Reads;
   /** Throws an `HttpError` while `destiny gateway` has not reached the cluster. */

@@ -28,7 +28,9 @@ export function withConsistency(
   }
 }
 
-/** Throws an `HttpError` if a request that may write has parameters of a read. `subject` begins the message. */
+/**
+ * Throws an `HttpError` if a request that may write has parameters of a read. `subject` begins the message.
+ */
 export function refuseConsistency({ consistency, token }: ReadParameters, subject: string): void {
   if (consistency === undefined && token === undefined) return;
   throw badQuery(`${subject} can write, and the parameters consistency and token are only for reads.`);

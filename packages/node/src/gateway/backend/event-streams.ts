@@ -33,7 +33,10 @@ export interface EventFeed {
    * there.
    */
   readonly after: string | undefined;
-  /** Yields the events in order. The iteration must end when the signal aborts. `onProgress` takes a newer cursor without an event. */
+  /**
+   * Yields the events in order. The iteration must end when the signal aborts. `onProgress` takes a newer
+   * cursor without an event.
+   */
   read(signal: AbortSignal, onProgress: (cursor: string) => void): AsyncIterable<StreamedEvent>;
 }
 

@@ -6,7 +6,10 @@ import { gatewayEvents } from "./gateway-events.ts";
 
 const HANG_MILLIS = 60_000;
 
-/** A log of 70 events. One replica answers that event 3 is the newest, and the others refuse so many requests in all. */
+/**
+ * A log of 70 events. One replica answers that event 3 is the newest, and the others refuse so many requests
+ * in all.
+ */
 function setUp(behind: number, refusals: number, trusted?: string) {
   const cluster = new ScriptedEvents();
   const replicas = [0, 1, 2].map((id) => ({ id, fingerprint: `replica ${id}` }));

@@ -17,8 +17,8 @@ export interface GatewayEvents {
 }
 
 /**
- * Reads events through the gateway's client, which opens no link for them before the first read. `ownReplica` returns the
- * certificate fingerprint of the replica in whose process the gateway runs.
+ * Reads events through the gateway's client, which opens no link for them before the first read. `ownReplica`
+ * returns the certificate fingerprint of the replica in whose process the gateway runs.
  */
 export function gatewayEvents(
   client: Pick<Client, "reader">,

@@ -7,7 +7,10 @@ import { type Outcome, OutcomeCode } from "@destiny/core/wire/reply";
 import { expect, test } from "vitest";
 import { VerifiedReads } from "./verified-reads.ts";
 
-/** Reads from a cluster whose results have this size. Gives the outcomes, and the number of operations in each request. */
+/**
+ * Reads from a cluster whose results have this size. Gives the outcomes, and the number of operations in each
+ * request.
+ */
 async function read(
   count: number,
   resultBytes: number,

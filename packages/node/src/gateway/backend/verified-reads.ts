@@ -36,15 +36,19 @@ export function replyOf({ reply, position }: Executed): GatewayReply {
 }
 
 /**
- * The reads of a gateway that has no replica. Every read is ordered and its reply is verified, so a local read
- * gets a linearizable answer. Only eleven results of the largest size fit into a reply, so requests are packed by
- * the size of recent results, and a query whose result did not fit is repeated. Such requests have no commands,
- * whose results would be lost. The queries of a request share its proof (docs/adr/gateway-cost.md).
+ * The reads of a gateway that has no replica. Every read is ordered and its reply is verified, so a local
+ * read gets a linearizable answer. Only eleven results of the largest size fit into a reply, so requests are
+ * packed by the size of recent results, and a query whose result did not fit is repeated. Such requests have
+ * no commands, whose results would be lost. The queries of a request share its proof
+ * (docs/adr/gateway-cost.md).
  */
 export class VerifiedReads implements Reads {
   readonly tokens: WriteTokens;
   readonly #bundler: Bundler;
-  /** Repeats a read whose reply was lost. Replicas keep these results, so that a coordinator cannot withhold them again. */
+  /**
+   * Repeats a read whose reply was lost. Replicas keep these results, so that a coordinator cannot withhold
+   * them again.
+   */
   readonly #keeping: Bundler;
   /** Each sends one large read at a time. Other reads do not wait in these queues. */
   readonly #large: readonly Bundler[];
@@ -102,7 +106,9 @@ export class VerifiedReads implements Reads {
   }
 }
 
-/** Submits queries so that replicas keep no results. Equal queries of the store in one request are sent once. */
+/**
+ * Submits queries so that replicas keep no results. Equal queries of the store in one request are sent once.
+ */
 function readerOf(client: Submitter, { rules, isStore }: VerifiedReadsOptions): Submitter {
   return {
     async submit(queries, options) {

@@ -14,7 +14,10 @@ export interface Call {
   readonly isOver: boolean;
   /** Calls `listener` once when the call has closed, or at once if it is closed. */
   onClose(listener: () => void): void;
-  /** Counts bytes against the address's share until the call closes. Throws a {@link GrpcError} if they exceed the share. */
+  /**
+   * Counts bytes against the address's share until the call closes. Throws a {@link GrpcError} if they exceed
+   * the share.
+   */
   hold(bytes: number): void;
   /** Resolves when the client has read enough of the responses, or has gone. */
   drained(): Promise<void> | undefined;

@@ -24,8 +24,8 @@ interface Turn {
 }
 
 /**
- * One call's view of the queue of a lock or an election. Each contender puts the key `NAME/LEASE`, and the key that was created first
- * wins, as with etcd's Go client.
+ * One call's view of the queue of a lock or an election. Each contender puts the key `NAME/LEASE`, and the
+ * key that was created first wins, as with etcd's Go client.
  */
 export class Contenders {
   readonly #store: EtcdStore;
@@ -44,7 +44,10 @@ export class Contenders {
     this.#closed = closingOf(call);
   }
 
-  /** Joins the queue, and waits to be its first. Rejects with `expired` if the contender's key goes before that. */
+  /**
+   * Joins the queue, and waits to be its first. Rejects with `expired` if the contender's key goes before
+   * that.
+   */
   async contend(
     request: { readonly lease: Int64; readonly value?: Uint8Array },
     expired: Error,
@@ -86,7 +89,10 @@ export class Contenders {
     throw etcdError("stopped");
   }
 
-  /** Resolves at the first change of a key after a revision, or earlier. Without a key, any change of the queue counts. */
+  /**
+   * Resolves at the first change of a key after a revision, or earlier. Without a key, any change of the
+   * queue counts.
+   */
   async awaitChange(key: Uint8Array | undefined, revision: number): Promise<void> {
     const { address } = this.#call;
     const keys = key === undefined ? this.#queue : intervalOfKey(key);
@@ -103,8 +109,8 @@ export class Contenders {
   }
 
   /**
-   * Creates a contender's key, or gives it the value. Returns null, or the revision at which another lease has the key, as the lease 10
-   * of a native lock has that of the chosen id 16.
+   * Creates a contender's key, or gives it the value. Returns null, or the revision at which another lease
+   * has the key, as the lease 10 of a native lock has that of the chosen id 16.
    */
   async #join(keys: Interval, lease: EtcdLeaseId, value: Uint8Array | undefined): Promise<number | null> {
     const put = {

@@ -67,7 +67,10 @@ export class ElectionService {
     return { header: this.#settings.store.header(revision), kv };
   }
 
-  /** Yields the leader's value at each change. A value that is replaced before it is read is left out, as etcd's API allows. */
+  /**
+   * Yields the leader's value at each change. A value that is replaced before it is read is left out, as
+   * etcd's API allows.
+   */
   async *observe({ name }: LeaderRequest, call: Call): AsyncGenerator<object> {
     const contenders = new Contenders(this.#settings, name, call);
     for (let sent = ""; ; ) {

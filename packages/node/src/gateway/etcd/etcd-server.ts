@@ -28,7 +28,10 @@ const OPEN_PATHS = ["Auth/Authenticate", "Cluster/MemberList", "Health/Check", "
 );
 
 export interface EtcdServerOptions extends EtcdContext, Omit<GrpcServerOptions, "route" | "http1"> {
-  /** The token that calls must have. Clients get it from `Authenticate`, with the token as any user's password. */
+  /**
+   * The token that calls must have. Clients get it from `Authenticate`, with the token as any user's
+   * password.
+   */
   readonly token?: BearerToken | undefined;
   readonly progressMillis?: number;
 }
@@ -105,7 +108,10 @@ function queueMethods(settings: WatchSettings): Record<string, GrpcMethod> {
   };
 }
 
-/** The gateway shows itself as the only member and the leader, so a client that follows the list of members stays with the gateway. */
+/**
+ * The gateway shows itself as the only member and the leader, so a client that follows the list of members
+ * stays with the gateway.
+ */
 function clusterMethods(store: EtcdStore, { token, tls }: EtcdServerOptions): Record<string, GrpcMethod> {
   const { id } = store;
   const scheme = tls === undefined ? "http" : "https";
@@ -130,7 +136,10 @@ function clusterMethods(store: EtcdStore, { token, tls }: EtcdServerOptions): Re
   };
 }
 
-/** etcd's clients send the header `token`, or `authorization` with JSON. They authenticate again at the exact texts of these errors. */
+/**
+ * etcd's clients send the header `token`, or `authorization` with JSON. They authenticate again at the exact
+ * texts of these errors.
+ */
 function checkToken(call: Call, path: string, token: BearerToken): void {
   const { headers } = call;
   const given = headers["token"]?.toString() ?? headers.authorization?.replace(/^bearer +/i, "");
@@ -141,7 +150,10 @@ function checkToken(call: Call, path: string, token: BearerToken): void {
     call.onClose(token.onRevoked(given, () => call.end(etcdError("wrong token"))));
 }
 
-/** The name by which the client has reached the gateway, which also works through a forwarded port. Some clients send none. */
+/**
+ * The name by which the client has reached the gateway, which also works through a forwarded port. Some
+ * clients send none.
+ */
 function endpointOf(call: Call): string {
   const authority = call.headers[":authority"] ?? "";
   if (/^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(authority)) return authority;

@@ -40,10 +40,16 @@ export interface EtcdContext extends Pick<RouteContext, "deadlineMillis"> {
   readonly learning?: () => Promise<unknown> | undefined;
 }
 
-/** Sends the requests of etcd's API to the cluster's store. Methods reject with errors that `grpcErrorOf` maps. */
+/**
+ * Sends the requests of etcd's API to the cluster's store. Methods reject with errors that `grpcErrorOf`
+ * maps.
+ */
 export class EtcdStore {
   readonly events: GatewayEvents;
-  /** The id of the cluster, and of the one member that clients see. All gateways of a cluster have the same id. */
+  /**
+   * The id of the cluster, and of the one member that clients see. All gateways of a cluster have the same
+   * id.
+   */
   readonly id: number;
   /** The number of the cluster's replies so far. */
   replies = 0;

@@ -4,7 +4,10 @@ import { GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { MaintenanceService } from "./maintenance-service.ts";
 
 const PROBE_MILLIS = 5_000;
-/** Health needs no token. A result is reused for this long, so all callers together cost the cluster one read a second. */
+/**
+ * Health needs no token. A result is reused for this long, so all callers together cost the cluster one read
+ * a second.
+ */
 const REUSE_MILLIS = 1_000;
 const NO_SPACE = "ALARM NOSPACE";
 const Serving = { Yes: 1, No: 2, UnknownService: 3 } as const;
@@ -14,7 +17,10 @@ interface HealthRequest {
   readonly service: string;
 }
 
-/** Answers `/health` and the service `grpc.health.v1.Health`. The gateway is healthy if the cluster answers its read. */
+/**
+ * Answers `/health` and the service `grpc.health.v1.Health`. The gateway is healthy if the cluster answers
+ * its read.
+ */
 export class HealthService {
   readonly #maintenance: MaintenanceService;
   #probe: Promise<string> | undefined;

@@ -22,7 +22,10 @@ import { openEmptyEnds, putOf, stepOf, transactionOf } from "./store-steps.ts";
 /** How often a call begins, if compactions take the revision at which it reads its pages. */
 const ATTEMPTS_MAX = 4;
 
-/** The methods of etcd's service `KV`. Every read is linearizable, also if the client would take a serializable one. */
+/**
+ * The methods of etcd's service `KV`. Every read is linearizable, also if the client would take a
+ * serializable one.
+ */
 export class KvService {
   readonly #store: EtcdStore;
   readonly #puts: PutBatcher;

@@ -61,7 +61,10 @@ export class LeaseService {
     return { header: this.#store.header(revision), leases: answer.leases.map((id) => ({ id })) };
   }
 
-  /** Renews leases side by side, because each renewal waits for the agreed time, and responds in the order of the requests. */
+  /**
+   * Renews leases side by side, because each renewal waits for the agreed time, and responds in the order of
+   * the requests.
+   */
   async keepAlive({ call, requests, send }: CallStream<LeaseRequest>): Promise<void> {
     const underWay: Promise<void>[] = [];
     for await (const { id } of requests) {
@@ -100,7 +103,10 @@ export class LeaseService {
     }
   }
 
-  /** Called before each further page. A list of several pages takes a place until its call ends, because it is held in memory. */
+  /**
+   * Called before each further page. A list of several pages takes a place until its call ends, because it is
+   * held in memory.
+   */
   #continueList(call: Call, isSecondPage: boolean): void {
     if (call.isOver) throw etcdError("stopped");
     if (!isSecondPage) return;

@@ -3,7 +3,10 @@ import type { EtcdRequest, EtcdStep } from "@destiny/core/service/key-value/etcd
 import { ETCD_LIMITS, VALUE_BYTES_MAX } from "@destiny/core/service/key-value/limits";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 
-/** The error for a request that the store finds malformed. The gateway has checked the request, so the cluster's feature level is too low. */
+/**
+ * The error for a request that the store finds malformed. The gateway has checked the request, so the
+ * cluster's feature level is too low.
+ */
 export function levelErrorOf(request: EtcdRequest): GrpcError {
   const [error] = errorsAtLevel4(request);
   return (

@@ -1,4 +1,7 @@
-/** Limits of the gateway's port for etcd's API. The limits of calls and connections come from `--requests-max`. */
+/**
+ * Limits of the gateway's port for etcd's API. The limits of calls and connections come from
+ * `--requests-max`.
+ */
 export const GRPC_LIMITS = {
   /** The maximum size of a request: 1.5 MiB, as in etcd. */
   messageBytesMax: 1_572_864,
@@ -14,9 +17,15 @@ export const GRPC_LIMITS = {
   heldBytesMax: 134_217_728,
   /** The watches of one address. All addresses together get twice as many. */
   watchesMax: 10_000,
-  /** The calls of one address that wait for a lock. Twice as many are below a replica's limit of waiting reads. */
+  /**
+   * The calls of one address that wait for a lock. Twice as many are below a replica's limit of waiting
+   * reads.
+   */
   waitersMax: 480,
-  /** A stream of watches that requires a leader ends after this time without a reply, which is longer than a view change. */
+  /**
+   * A stream of watches that requires a leader ends after this time without a reply, which is longer than a
+   * view change.
+   */
   noLeaderSeconds: 15,
   /** A call ends if its client takes this long to send a unary request, or to read a response. */
   stallMillis: 30_000,

@@ -4,7 +4,9 @@ import type { KeyValue } from "./messages.ts";
 export class LongList {
   /** The size of all keys in an encoded `RangeResponse`. */
   readonly encodedBytes: number;
-  /** Reads the keys from the store, as fast as the caller takes them. Throws errors that `grpcErrorOf` maps. */
+  /**
+   * Reads the keys from the store, as fast as the caller takes them. Throws errors that `grpcErrorOf` maps.
+   */
   readonly pages: () => AsyncIterable<readonly KeyValue[]>;
 
   constructor(encodedBytes: number, pages: () => AsyncIterable<readonly KeyValue[]>) {
@@ -13,7 +15,10 @@ export class LongList {
   }
 }
 
-/** The response of a unary call in which a {@link LongList} stands for the keys of one or more ranges or deletions. */
+/**
+ * The response of a unary call in which a {@link LongList} stands for the keys of one or more ranges or
+ * deletions.
+ */
 export class LongResponse {
   readonly message: object;
 

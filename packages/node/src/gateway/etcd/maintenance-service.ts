@@ -4,7 +4,10 @@ import { etcdError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 
-/** Clients choose features by this version. From 3.5.13 on, Kubernetes relies on an answer to each request for a watch's progress. */
+/**
+ * Clients choose features by this version. From 3.5.13 on, Kubernetes relies on an answer to each request for
+ * a watch's progress.
+ */
 export const ETCD_VERSION = "3.5.24";
 
 const AlarmAction = { Get: 0, Deactivate: 2 } as const;
@@ -14,7 +17,10 @@ const UNKNOWN_SIZE: StateSize = { storedBytes: 0, countedBytes: 0, quotaBytes: n
 /** A small quota raises no alarm while this part of it is free. */
 const AMPLE_RATIO = 0.1;
 
-/** The methods `Status` and `Alarm` of etcd's service `Maintenance`. The alarm follows from the sizes, so it is equal at all gateways. */
+/**
+ * The methods `Status` and `Alarm` of etcd's service `Maintenance`. The alarm follows from the sizes, so it
+ * is equal at all gateways.
+ */
 export class MaintenanceService {
   readonly #store: EtcdStore;
 

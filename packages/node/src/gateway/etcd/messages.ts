@@ -23,7 +23,10 @@ export interface KeyValue extends Omit<Revisions, "lease" | "chosenLease"> {
   readonly value: Uint8Array;
 }
 
-/** One key if `rangeEnd` is empty, all keys from `key` on if it is a zero byte, and otherwise the keys up to `rangeEnd`. */
+/**
+ * One key if `rangeEnd` is empty, all keys from `key` on if it is a zero byte, and otherwise the keys up to
+ * `rangeEnd`.
+ */
 export interface KeyRange {
   readonly key: Uint8Array;
   /** Null in a range or a comparison without the field. */
@@ -104,7 +107,10 @@ export interface LeaseRequest {
   readonly keys: boolean;
 }
 
-/** An integer within the store's range: -1 stands for every negative integer, and `NUMBER_MAX` for every larger one. */
+/**
+ * An integer within the store's range: -1 stands for every negative integer, and `NUMBER_MAX` for every
+ * larger one.
+ */
 export function numberOf(integer: Int64): number {
   return Math.max(-1, Math.min(integer.toNumber(), NUMBER_MAX));
 }

@@ -37,7 +37,9 @@ const JSON_METHODS = new Map([
   ["auth/status", "Auth/AuthStatus"],
 ]);
 
-/** What replaces the methods that the gateway lacks. A pattern matches the paths of gRPC and of the JSON API. */
+/**
+ * What replaces the methods that the gateway lacks. A pattern matches the paths of gRPC and of the JSON API.
+ */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/member\/?(add|promote)$/i, "add a member with destiny add"],
   [/member\/?remove$/i, "remove a member with destiny remove"],

@@ -6,7 +6,10 @@ import { ofType } from "../store/ask-store.ts";
 import { GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 
-/** The keys and values of a batch of several puts have at most this size. A request holds many batches, but one batch has one coordinator. */
+/**
+ * The keys and values of a batch of several puts have at most this size. A request holds many batches, but
+ * one batch has one coordinator.
+ */
 const BATCH_BYTES_MAX = 16_384;
 /** With these codes the store refuses a batch because of one of its puts, and executes none. */
 const REFUSALS: readonly string[] = ["access-denied", "no-such-lease", "limit-exceeded", "quota-exceeded"];
@@ -16,7 +19,10 @@ interface WaitingPut extends BlindPut {
   readonly reject: (reason: unknown) => void;
 }
 
-/** Sends the puts that arrive in one turn of the event loop as one operation, which costs the replicas less than single puts. */
+/**
+ * Sends the puts that arrive in one turn of the event loop as one operation, which costs the replicas less
+ * than single puts.
+ */
 export class PutBatcher {
   readonly #store: EtcdStore;
   #batch: WaitingPut[] = [];
@@ -53,7 +59,10 @@ export class PutBatcher {
     }
   }
 
-  /** Sends each put of a refused batch alone. After any other error the batch may have executed, so all its puts fail. */
+  /**
+   * Sends each put of a refused batch alone. After any other error the batch may have executed, so all its
+   * puts fail.
+   */
   #onFailure(puts: readonly WaitingPut[], error: unknown): void {
     const mayRepeat = puts.length > 1 && isRefusal(error);
     for (const put of puts) {

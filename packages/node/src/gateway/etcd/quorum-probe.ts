@@ -4,7 +4,10 @@ import { GRPC_LIMITS } from "./limits.ts";
 /** A silent cluster gets one read in this time. */
 const PROBE_SECONDS = 3;
 
-/** Notices that the cluster answers no request. It counts ticks, so a pause of the gateway's own process is no outage. */
+/**
+ * Notices that the cluster answers no request. It counts ticks, so a pause of the gateway's own process is no
+ * outage.
+ */
 export class QuorumProbe {
   readonly #store: EtcdStore;
   readonly #listeners = new Set<() => void>();
@@ -16,7 +19,9 @@ export class QuorumProbe {
     this.#store = store;
   }
 
-  /** Calls `listener` each second while the quorum is lost. Returns the function that removes the listener. */
+  /**
+   * Calls `listener` each second while the quorum is lost. Returns the function that removes the listener.
+   */
   onLost(listener: () => void): () => void {
     if (this.#listeners.size === 0) {
       this.#silentSeconds = 0;

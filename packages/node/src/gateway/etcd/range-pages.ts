@@ -55,7 +55,10 @@ export class RangePages {
     }
   }
 
-  /** Reads the `count` selected keys of an interval once more. After a compaction the newest revision serves, if none of them has changed. */
+  /**
+   * Reads the `count` selected keys of an interval once more. After a compaction the newest revision serves,
+   * if none of them has changed.
+   */
   async again(keys: Interval, count: number, isSelected: (entry: Listed) => boolean): Promise<Listed[]> {
     const isWanted = (entry: Listed): boolean =>
       entry.revisions.modRevision <= this.#revision && isSelected(entry);
@@ -87,7 +90,9 @@ export class RangePages {
     for (let rest = whole; rest !== null; ) rest = await advance(rest);
   }
 
-  /** From feature level 5, a range outlasts the compaction of its revision while the changes are still stored. */
+  /**
+   * From feature level 5, a range outlasts the compaction of its revision while the changes are still stored.
+   */
   async #page(step: EtcdRange, wantsSizes = false): Promise<Page> {
     if (!this.#knowsPages) return await this.#store.runAlone(step);
     try {

@@ -74,7 +74,10 @@ export class RangeResponses {
     return { header, ...selected, count: pages.count };
   }
 
-  /** Reads the previous values of a range that was deleted at a revision. No client repeats the call after this method's error. */
+  /**
+   * Reads the previous values of a range that was deleted at a revision. No client repeats the call after
+   * this method's error.
+   */
   async previous({ key, rangeEnd }: KeyRange, revision: number): Promise<Selected["kvs"]> {
     const request = { ...UNFILTERED, key, rangeEnd, revision: int64Of(revision - 1) };
     const step = rangeOf(request);

@@ -59,8 +59,8 @@ export function intervalOfRange(range: KeyRange): Interval {
 }
 
 /**
- * In a call that only reads, etcd takes an empty `rangeEnd` as an open end if the client has sent the field, which clients in JavaScript do.
- * Changes such ranges to their usual form.
+ * In a call that only reads, etcd takes an empty `rangeEnd` as an open end if the client has sent the field,
+ * which clients in JavaScript do. Changes such ranges to their usual form.
  */
 export function openEmptyEnds(ranges: readonly KeyRange[]): void {
   for (const range of ranges) {
@@ -144,7 +144,10 @@ function comparisonOf(compare: Compare): EtcdComparison {
   return { keys, operator, target, operand: bytesOf(compare.value) };
 }
 
-/** Counts comparisons and steps at all depths. As in etcd, a nested transaction gets the room that its parent's longest list leaves. */
+/**
+ * Counts comparisons and steps at all depths. As in etcd, a nested transaction gets the room that its
+ * parent's longest list leaves.
+ */
 function countParts({ compare, success, failure }: TxnRequest, room: number, depth: number): number {
   const longest = Math.max(compare.length, success.length, failure.length);
   if (longest > room || depth > ETCD_LIMITS.depthMax) throw etcdError("too many operations");
@@ -154,7 +157,10 @@ function countParts({ compare, success, failure }: TxnRequest, room: number, dep
   return nested.reduce((sum, parts) => sum + 1 + parts, compare.length);
 }
 
-/** Refuses a branch that puts a key twice, or puts a key that it deletes. The two branches of a nested transaction exclude each other. */
+/**
+ * Refuses a branch that puts a key twice, or puts a key that it deletes. The two branches of a nested
+ * transaction exclude each other.
+ */
 function writesOf(branch: readonly RequestOp[]): Writes {
   const puts = new Set<string>();
   const deletes = branch.flatMap((operation) =>

@@ -4,9 +4,15 @@ import { ConnectionLimit } from "./connection-limit.ts";
 import type { GatewayTls } from "./gateway-tls.ts";
 import { refusePlainHttp } from "./refuse-connection.ts";
 
-/** The longest time from the start of a connection to the end of its TLS handshake, or without TLS to its first bytes. */
+/**
+ * The longest time from the start of a connection to the end of its TLS handshake, or without TLS to its
+ * first bytes.
+ */
 export const HANDSHAKE_MILLIS = 10_000;
-/** The system probes a silent connection after this time, so that a client that has vanished loses its watches. */
+/**
+ * The system probes a silent connection after this time, so that a client that has vanished loses its
+ * watches.
+ */
 const PROBE_MILLIS = 60_000;
 const TLS_HANDSHAKE_RECORD = 0x16;
 /** HTTP/2 begins with these letters, and no method of HTTP/1.1 does. */
@@ -22,7 +28,9 @@ const REASONS_BY_CODE: readonly (readonly [RegExp, string])[] = [
   [/^ECONNRESET/, "the client has left the handshake, and may not accept the gateway's certificate"],
 ];
 
-/** Takes a connection. Returns false if it only sends a refusal: the limits of handshakes then still apply. */
+/**
+ * Takes a connection. Returns false if it only sends a refusal: the limits of handshakes then still apply.
+ */
 type Serve = (socket: Socket) => boolean;
 
 export interface AcceptorOptions {
@@ -33,7 +41,10 @@ export interface AcceptorOptions {
   readonly http2?: { readonly serve: Serve; readonly refusePlain: (socket: Socket) => void };
 }
 
-/** Accepts the connections of a port, does their TLS handshakes, and passes each to the server for its version of HTTP. */
+/**
+ * Accepts the connections of a port, does their TLS handshakes, and passes each to the server for its version
+ * of HTTP.
+ */
 export class Acceptor {
   /** The caller makes this server listen. */
   readonly server: Server;
@@ -118,7 +129,10 @@ export class Acceptor {
   }
 }
 
-/** The TCP connection under a TLS socket. Node has no public way to it, and a refused TLS socket no longer knows its addresses. */
+/**
+ * The TCP connection under a TLS socket. Node has no public way to it, and a refused TLS socket no longer
+ * knows its addresses.
+ */
 function tcpOf(socket: TLSSocket): Socket {
   return Reflect.get(socket, "_parent") ?? socket;
 }

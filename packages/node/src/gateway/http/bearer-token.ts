@@ -34,7 +34,10 @@ export class BearerToken {
     return followFiles([path], () => this.#reload(path, log));
   }
 
-  /** Whether a text is one of the tokens, alone or as a line of a token file: callers often send their copy of the file. */
+  /**
+   * Whether a text is one of the tokens, alone or as a line of a token file: callers often send their copy of
+   * the file.
+   */
   matches(text: string): boolean {
     return this.#digests.has(digestOf(text)) || this.#digests.has(digestOf(bareToken(text)));
   }
@@ -52,7 +55,10 @@ export class BearerToken {
     throw new HttpError(401, "unauthorized", message, { "WWW-Authenticate": "Bearer" });
   }
 
-  /** Calls `end` once the token or header with which a stream began is no longer accepted. Returns the function that forgets the stream. */
+  /**
+   * Calls `end` once the token or header with which a stream began is no longer accepted. Returns the
+   * function that forgets the stream.
+   */
   onRevoked(given: string, end: () => void): () => void {
     const stream = { given: given.replace(SCHEME, ""), end };
     if (this.matches(stream.given)) this.#streams.add(stream);

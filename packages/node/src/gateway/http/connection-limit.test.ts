@@ -14,7 +14,10 @@ class FakeSocket extends EventEmitter {
   }
 }
 
-/** Opens connections such as "1 busy", from 10.0.0.1, under a limit of four. Returns the indexes of the closed ones. */
+/**
+ * Opens connections such as "1 busy", from 10.0.0.1, under a limit of four. Returns the indexes of the closed
+ * ones.
+ */
 function closedOf(connections: string, addressOf = (host: string) => `10.0.0.${host}`): number[] {
   const limit = new ConnectionLimit<FakeSocket>(4, ({ state }) => state !== "silent");
   const sockets = connections.split(", ").map((connection) => {

@@ -20,7 +20,10 @@ export class CrossOrigin {
     this.#allowedOrigins = new Set(allowed);
   }
 
-  /** The CORS headers for a response, if it needs any. `vary` is the response's own `Vary` header, which gains `Origin`. */
+  /**
+   * The CORS headers for a response, if it needs any. `vary` is the response's own `Vary` header, which gains
+   * `Origin`.
+   */
   headers({ headers: { origin } }: IncomingMessage, vary?: string): Record<string, string> | undefined {
     if (this.#allowedOrigins.size === 0) return undefined;
     const depends = { Vary: vary === undefined ? "Origin" : `${vary}, Origin` };

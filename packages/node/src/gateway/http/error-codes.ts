@@ -9,7 +9,10 @@ export type GatewayErrorCode =
   | "bad-path"
   /** A parameter of the query is invalid, missing or repeated. The message names the parameter. */
   | "bad-query"
-  /** The body is not JSON, has a name twice in one object, or has a number that would be rounded. The message names the line. */
+  /**
+   * The body is not JSON, has a name twice in one object, or has a number that would be rounded. The message
+   * names the line.
+   */
   | "bad-json"
   /**
    * The argument of a call does not fit its schema, or a transaction or a range is invalid. Nothing has
@@ -37,8 +40,8 @@ export type GatewayErrorCode =
   | "aborted"
   /**
    * The request has a condition that is invalid, or that its route does not obey, and nothing was executed.
-   * Only `/kv/KEY` from feature level 3 obeys `If-Match` and `If-None-Match`. A cache's `If-Modified-Since` on
-   * a read is no error, and gets the full value.
+   * Only `/kv/KEY` from feature level 3 obeys `If-Match` and `If-None-Match`. A cache's `If-Modified-Since`
+   * on a read is no error, and gets the full value.
    */
   | "unsupported-condition"
   /** `Idempotency-Key` is empty, too long, not ASCII, or given twice. */
@@ -50,7 +53,10 @@ export type GatewayErrorCode =
    * before it got the outcome. Read the state.
    */
   | "outcome-lost"
-  /** The gateway cannot read or write its file of idempotency keys, and has executed nothing. Its log has the cause. */
+  /**
+   * The gateway cannot read or write its file of idempotency keys, and has executed nothing. Its log has the
+   * cause.
+   */
   | "no-storage"
   /** The gateway demands a token, and the header `Authorization: Bearer TOKEN` is missing or wrong. */
   | "unauthorized"
@@ -68,15 +74,27 @@ export type GatewayErrorCode =
   | "cursor-too-old"
   /** The key is not as `If-Match` or `If-None-Match` requires. Nothing has changed. */
   | "condition-failed"
-  /** The service's command or query threw an error, whose text is the message. `refusal` has the code and data of a refusal. Nothing has changed. */
+  /**
+   * The service's command or query threw an error, whose text is the message. `refusal` has the code and data
+   * of a refusal. Nothing has changed.
+   */
   | "call-failed"
-  /** The call or the next event belongs to another version of the service. `versions` names both versions. Nothing has changed. */
+  /**
+   * The call or the next event belongs to another version of the service. `versions` names both versions.
+   * Nothing has changed.
+   */
   | "other-version"
-  /** The header `Destiny-Version` is empty, too long or not percent-encoded UTF-8, or a call names several versions. */
+  /**
+   * The header `Destiny-Version` is empty, too long or not percent-encoded UTF-8, or a call names several
+   * versions.
+   */
   | "bad-version"
   /** A range, a transaction or a lease would exceed a limit, which the message names. Nothing has changed. */
   | "limit-exceeded"
-  /** The write would exceed the state's quota or the gateway's share, or the disks are nearly full. Nothing has changed. Reads and deletes still work. */
+  /**
+   * The write would exceed the state's quota or the gateway's share, or the disks are nearly full. Nothing
+   * has changed. Reads and deletes still work.
+   */
   | "quota-exceeded"
   /**
    * Another lease still holds the lock. Repeat the request to keep waiting, or send `DELETE` to stop waiting.
@@ -111,7 +129,9 @@ export type GatewayErrorCode =
   | "header-too-large"
   /** The service failed on this command, at every replica alike. Correct the command or the service. */
   | "service-failed"
-  /** Another process uses the gateway's key. Check that the replica or `destiny gateway` does not run twice. */
+  /**
+   * Another process uses the gateway's key. Check that the replica or `destiny gateway` does not run twice.
+   */
   | "superseded"
   /** The gateway failed unexpectedly. Its log has the error. */
   | "internal"
@@ -121,7 +141,10 @@ export type GatewayErrorCode =
    * A limit is reached, which the message names. The command had no effect: come back after `Retry-After`.
    */
   | "busy"
-  /** The replica is starting, or `destiny gateway` has not reached the cluster yet. Come back after `Retry-After`. */
+  /**
+   * The replica is starting, or `destiny gateway` has not reached the cluster yet. Come back after
+   * `Retry-After`.
+   */
   | "starting"
   /** The gateway is stopping. The command may have executed, or may yet. */
   | "stopping"

@@ -1,9 +1,15 @@
 import { stat } from "node:fs/promises";
 
-/** Files are polled, because notifications miss a replaced link, as in a Kubernetes secret, and changes on network file systems. */
+/**
+ * Files are polled, because notifications miss a replaced link, as in a Kubernetes secret, and changes on
+ * network file systems.
+ */
 const POLL_MILLIS = 1_000;
 
-/** Calls `reload` at the first look, whenever one of the files has changed, and at SIGHUP. Returns the function that stops this. */
+/**
+ * Calls `reload` at the first look, whenever one of the files has changed, and at SIGHUP. Returns the
+ * function that stops this.
+ */
 export function followFiles(paths: readonly string[], reload: () => void): () => void {
   let lastStamp: string | undefined;
   // One look at a time, so that a disk that hangs occupies only one thread.

@@ -7,7 +7,10 @@ import { readCertificates, readPrivateKey, toPem } from "./pem-files.ts";
 
 /** Each reason for refusing a connection is logged once in this time. */
 const REFUSAL_LOG_MILLIS = 10_000;
-/** OpenSSL's suffix that trusts a certificate for client authentication. With it, an intermediate authority needs no root, as in etcd. */
+/**
+ * OpenSSL's suffix that trusts a certificate for client authentication. With it, an intermediate authority
+ * needs no root, as in etcd.
+ */
 const TRUSTED_FOR_CLIENTS = Buffer.from("300c300a06082b06010505070302", "hex");
 
 /** The files that `--cert-file`, `--key-file` and `--trusted-ca-file` name. */
@@ -25,7 +28,10 @@ interface Identity {
 
 type TlsLog = Pick<Logger, "info" | "warn">;
 
-/** The certificate of a gateway's ports, and the authorities of its clients' certificates (docs/adr/gateway-tls.md). */
+/**
+ * The certificate of a gateway's ports, and the authorities of its clients' certificates
+ * (docs/adr/gateway-tls.md).
+ */
 export class GatewayTls {
   readonly demandsCertificate: boolean;
   readonly #files: TlsFiles;
@@ -74,7 +80,10 @@ export class GatewayTls {
     };
   }
 
-  /** Whether a connection that has finished its handshake with these options may stay. It is closed when its authority is removed. */
+  /**
+   * Whether a connection that has finished its handshake with these options may stay. It is closed when its
+   * authority is removed.
+   */
   admit(socket: TLSSocket, options: TlsOptions): boolean {
     if (!this.demandsCertificate) return true;
     if (options !== this.#options && !this.#isIssuedByAuthority(socket)) return false;

@@ -10,8 +10,9 @@ const IDLE_TIMEOUT_MILLIS = 125_000;
 const TIMEOUT_CHECK_INTERVAL_MILLIS = 1_000;
 
 /**
- * A server of HTTP/1.1 with the gateway's timeouts and its limit of headers. Node starts to check the timeouts at the
- * event `listening`, so the owner of a server that does not listen itself must emit that event.
+ * A server of HTTP/1.1 with the gateway's timeouts and its limit of headers. Node starts to check the
+ * timeouts at the event `listening`, so the owner of a server that does not listen itself must emit that
+ * event.
  */
 export function createHttpServer(requestTimeoutMillis: number, onRequest: RequestListener): Server {
   const options = {

@@ -3,7 +3,10 @@ import { VALUE_BYTES_MAX } from "@destiny/core/service/key-value";
 import { AddressShares } from "./address-shares.ts";
 import { HttpError } from "./http-error.ts";
 
-/** Bytes of large request bodies that one address may have under way. A replica executes this much in about a second. */
+/**
+ * Bytes of large request bodies that one address may have under way. A replica executes this much in about a
+ * second.
+ */
 const BODY_BYTES_MAX = 33_554_432;
 /** A body up to this length is not counted, so small writes pass while large ones are refused. */
 const SMALL_BODY_BYTES = 16_384;
@@ -17,7 +20,10 @@ const TIMES_KEPT = 5;
 
 type Request = Pick<IncomingMessage, "headers">;
 
-/** Bounds the number of HTTP requests under way and the bytes of their bodies. Each address gets a share of both. */
+/**
+ * Bounds the number of HTTP requests under way and the bytes of their bodies. Each address gets a share of
+ * both.
+ */
 export class LoadLimit {
   readonly #requestsMax: number;
   readonly #requests: AddressShares;
@@ -54,7 +60,9 @@ export class LoadLimit {
   }
 }
 
-/** How long requests have recently held their places. In that time the requests that are now under way end. */
+/**
+ * How long requests have recently held their places. In that time the requests that are now under way end.
+ */
 class HoldingTimes {
   #millis: number[] = [];
 

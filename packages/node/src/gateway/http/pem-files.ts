@@ -21,7 +21,10 @@ export function readCertificates(flag: string, path: string): X509Certificate[] 
   });
 }
 
-/** Reads the first private key of a PEM file. Throws {@link ConfigurationError}, whose message never shows the key. */
+/**
+ * Reads the first private key of a PEM file. Throws {@link ConfigurationError}, whose message never shows the
+ * key.
+ */
 export function readPrivateKey(flag: string, path: string): KeyObject {
   const [{ label, body }] = readBlocks(flag, path, "PRIVATE KEY");
   if (label.startsWith("ENCRYPTED") || body.includes("Proc-Type:"))
@@ -58,7 +61,10 @@ function readBlocks(flag: string, path: string, kind: string): [Block, ...Block[
   );
 }
 
-/** Also reads UTF-16, a string from JSON, and base64 of the whole file, as in a Kubernetes secret. Drops lines that begin with #. */
+/**
+ * Also reads UTF-16, a string from JSON, and base64 of the whole file, as in a Kubernetes secret. Drops lines
+ * that begin with #.
+ */
 function readPemText(flag: string, path: string): string {
   const bytes = readBytes(path, `give ${flag} a PEM file`, PEM_BYTES_MAX);
   if (bytes === null)

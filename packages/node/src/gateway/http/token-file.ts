@@ -7,10 +7,16 @@ const TOKEN_LENGTH_MAX = 1_024;
 const TOKENS_MAX = 64;
 const REMEDY = "write a token into it, as by openssl rand -hex 32";
 const PLACEHOLDER = /^\$(\{.*\}|\(.*\)|[A-Z_]+)$|^\{\{.*\}\}$/;
-/** JSON, or a quotation mark at an end of hex or base64. Among other punctuation, the mark may be part of a password. */
+/**
+ * JSON, or a quotation mark at an end of hex or base64. Among other punctuation, the mark may be part of a
+ * password.
+ */
 const MISQUOTED = /^[[{]".*"[\]}]$|^["'`][\w.~+/=-]+$|^["'`]?[\w.~+/=-]+["'`][,;]?$/;
 
-/** Reads a file with one token on each line, and # comments. Throws {@link ConfigurationError}, whose message never shows the content. */
+/**
+ * Reads a file with one token on each line, and # comments. Throws {@link ConfigurationError}, whose message
+ * never shows the content.
+ */
 export function readTokenFile(path: string): string[] {
   const text = readText(path, REMEDY, 1);
   const whole = text.trim().replace(/^bearer +/i, "");
@@ -29,7 +35,10 @@ export function readTokenFile(path: string): string[] {
   return tokens;
 }
 
-/** Whether a file's whole content is the token. A generated password may look like a comment or like a variable. */
+/**
+ * Whether a file's whole content is the token. A generated password may look like a comment or like a
+ * variable.
+ */
 function isSoleToken(text: string): boolean {
   return bareToken(text) === text && !MISQUOTED.test(text) && faultOfValue(text) === undefined;
 }

@@ -1,11 +1,17 @@
 import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
 
-/** The header in which a request states its version of the service, and an answer names its own. The value is percent-encoded. */
+/**
+ * The header in which a request states its version of the service, and an answer names its own. The value is
+ * percent-encoded.
+ */
 export const VERSION_HEADER = "Destiny-Version";
 const HEADER_LENGTH_MAX = 1_024;
 
-/** The versions that a request states, separated by commas; undefined if it states none. Throws an {@link HttpError}. */
+/**
+ * The versions that a request states, separated by commas; undefined if it states none. Throws an
+ * {@link HttpError}.
+ */
 export function statedVersionsOf({ headers }: IncomingMessage): string[] | undefined {
   const header = headers["destiny-version"]?.toString();
   if (header === undefined) return undefined;

@@ -53,7 +53,10 @@ async function start(seed = 1, options: Partial<IdempotencyOptions> = {}): Promi
   return bed;
 }
 
-/** Puts the key `a`. Gives the status, which is 201 only for the first execution, and says whether the answer is a repeat. */
+/**
+ * Puts the key `a`. Gives the status, which is 201 only for the first execution, and says whether the answer
+ * is a repeat.
+ */
 async function put(bed: GatewayBed, key: string, value = "one", headers = {}): Promise<string> {
   const answer = await bed.send("PUT /kv/a", value, { "Idempotency-Key": key, ...headers });
   return `${answer.status}${answer.headers.has("Idempotent-Replayed") ? " again" : ""}`;

@@ -29,7 +29,10 @@ export interface IdempotencyOptions extends Partial<JournalLimits> {
   readonly now?: () => number;
 }
 
-/** Executes at most one request for each `Idempotency-Key`, and gives repeats the first answer (docs/adr/idempotency-keys.md). */
+/**
+ * Executes at most one request for each `Idempotency-Key`, and gives repeats the first answer
+ * (docs/adr/idempotency-keys.md).
+ */
 export class IdempotencyKeys {
   readonly #options: IdempotencyOptions & { readonly ageMillis: number; readonly now: () => number };
   readonly #former: readonly KeyOwner[];

@@ -28,8 +28,9 @@ export function ownerOf(seed: Uint8Array, journal: string): KeyOwner {
 }
 
 /**
- * Notes a gateway's present owner in a file, and returns the earlier owners whose idempotency keys may still be kept, newest first.
- * A file that cannot be used is reported to `warn`, because the gateway can serve without it.
+ * Notes a gateway's present owner in a file, and returns the earlier owners whose idempotency keys may still
+ * be kept, newest first. A file that cannot be used is reported to `warn`, because the gateway can serve
+ * without it.
  */
 export function noteOwner(
   path: string,

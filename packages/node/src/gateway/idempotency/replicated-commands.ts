@@ -10,7 +10,10 @@ import type { KeyOwner } from "./identities.ts";
 import type { KeyedCommands, Send } from "./keyed-commands.ts";
 import { type KeyedRequest, keyReusedError } from "./keyed-request.ts";
 
-/** A gateway whose clock is behind needs a second attempt, and a third if the agreed time was old and has just advanced. */
+/**
+ * A gateway whose clock is behind needs a second attempt, and a third if the agreed time was old and has just
+ * advanced.
+ */
 const ATTEMPTS_MAX = 3;
 
 export interface ReplicatedOptions {
@@ -23,8 +26,9 @@ export interface ReplicatedOptions {
 }
 
 /**
- * Submits the commands of one request with its idempotency key. A request can take several commands, such as one for each entity tag.
- * Each has a record of its own, so a repeat gets the same outcomes and its route takes the same steps.
+ * Submits the commands of one request with its idempotency key. A request can take several commands, such as
+ * one for each entity tag. Each has a record of its own, so a repeat gets the same outcomes and its route
+ * takes the same steps.
  */
 export class ReplicatedCommands implements KeyedCommands {
   /** Whether the last outcome was that of an earlier request. */

@@ -7,7 +7,10 @@ import { formatBytes, formatMillis, formatRate, formatReplicaNames } from "./wor
 /** A receiver is slow if a sender's queue for it is this much older than twice the sender's median queue. */
 const SLOW_MILLIS = 1_000;
 
-/** The measured links of one replica as one: the sums of rates and queues, and the longest times. Null if none is measured. */
+/**
+ * The measured links of one replica as one: the sums of rates and queues, and the longest times. Null if none
+ * is measured.
+ */
 export function uplinkOf({ peers }: StatusReport): LinkReport | null {
   const links = peers.flatMap(({ link }) => link ?? []);
   if (links.length === 0) return null;
@@ -26,7 +29,10 @@ export function linkTexts(link: LinkReport): [roundTrip: string, rate: string, q
   return [formatMillis(link.roundTripMillis), formatRate(link.bytesPerSecond), queue];
 }
 
-/** Sentences that name what limits the throughput, from statuses of one epoch. Empty if no replica reports its limit. */
+/**
+ * Sentences that name what limits the throughput, from statuses of one epoch. Empty if no replica reports its
+ * limit.
+ */
 export function limitRemarksOf(statuses: readonly StatusReport[]): string[] {
   if (statuses.every(({ limit }) => limit === undefined)) return [];
   const limitedBy = (what: ThroughputLimit): StatusReport[] => statuses.filter(({ limit }) => limit === what);

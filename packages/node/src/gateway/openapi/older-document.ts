@@ -9,8 +9,8 @@ const LIST_KEYWORDS = ["allOf", "anyOf", "oneOf"] as const;
 const BYTES_TYPE = "application/octet-stream";
 
 /**
- * Converts a document to OpenAPI 3.0, for generators that cannot read 3.1. What 3.0 cannot express is left out,
- * so a schema may allow more than the service does.
+ * Converts a document to OpenAPI 3.0, for generators that cannot read 3.1. What 3.0 cannot express is left
+ * out, so a schema may allow more than the service does.
  */
 export function toOlderDocument(document: Part): Part {
   const { schemas, securitySchemes } = document["components"] as { schemas: Part; securitySchemes?: Part };
@@ -71,7 +71,10 @@ function boundsOf({ exclusiveMinimum: minimum, exclusiveMaximum: maximum }: Part
   };
 }
 
-/** In 3.0 null is a flag, and no alternative of its own. `oneOf` becomes `anyOf`, because converted alternatives may overlap. */
+/**
+ * In 3.0 null is a flag, and no alternative of its own. `oneOf` becomes `anyOf`, because converted
+ * alternatives may overlap.
+ */
 function alternativesOf(schema: Part): Part {
   const keyword = LIST_KEYWORDS.find((each) => each in schema);
   if (keyword === undefined) return {};

@@ -76,7 +76,10 @@ export function servicePaths(service: ServiceFacts): PathsAndSchemas {
   return { paths: { ...Object.fromEntries(calls), "/events": stream }, schemas };
 }
 
-/** The header is required and has one value, so that a generated client sends the version of the document from which it was made. */
+/**
+ * The header is required and has one value, so that a generated client sends the version of the document from
+ * which it was made.
+ */
 function versionParameter(version: string): Part {
   const value = encodeURIComponent(version);
   const schema = { type: "string", enum: [value], default: value };
@@ -84,7 +87,9 @@ function versionParameter(version: string): Part {
   return { ...parameter("header", VERSION_HEADER, schema, description), required: true };
 }
 
-/** The errors of calls that have members for programs. A service may also make refusals that it does not list. */
+/**
+ * The errors of calls that have members for programs. A service may also make refusals that it does not list.
+ */
 function errorSchemas(refusals: readonly Part[]): Record<string, Part> {
   const errorWith = (optional: Part): Part =>
     objectOf({ error: objectOf({ code: STRING_SCHEMA, message: STRING_SCHEMA }, optional) });

@@ -65,8 +65,8 @@ export async function lockRoute(
 }
 
 /**
- * Creates a contender's key; a repeated request keeps its place. Returns null, or the revision at which another lease has the
- * key: etcd's lock writes `NAME/10` for the lease 16.
+ * Creates a contender's key; a repeated request keeps its place. Returns null, or the revision at which
+ * another lease has the key: etcd's lock writes `NAME/10` for the lease 16.
  */
 async function join(key: string, lease: number, remaining: () => RouteContext): Promise<number | null> {
   const compare = [{ key, target: "lease", operator: "=", operand: 0 }] as const;

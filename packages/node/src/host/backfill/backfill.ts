@@ -9,8 +9,8 @@ import { BACKFILL_BYTES_MAX, BACKFILL_SLOTS_MAX } from "./slot-list.ts";
 
 /**
  * Gets the last slots of the ended epoch for a member that has fetched their state instead of executing them.
- * f + 1 present members must have a slot to certify it for a follower, and those that have executed the end of
- * an epoch may be leaving.
+ * f + 1 present members must have a slot to certify it for a follower, and those that have executed the end
+ * of an epoch may be leaving.
  */
 export class Backfill {
   readonly #options: Pick<HostOptions, "log" | "openSocket"> & { readonly stopping: AbortSignal };
@@ -51,7 +51,9 @@ export class Backfill {
   }
 }
 
-/** The newest hole at or before a slot; null if the log has enough slots or `bytesMax` bytes after that hole. */
+/**
+ * The newest hole at or before a slot; null if the log has enough slots or `bytesMax` bytes after that hole.
+ */
 function holeNear(log: AuditLog, slot: number, bytesMax: number): Hole | null {
   const extents = log.extentsBackFrom(slot);
   for (let [count, bytes] = [0, 0]; count < BACKFILL_SLOTS_MAX && bytes < bytesMax; count += 1) {

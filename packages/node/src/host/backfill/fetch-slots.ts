@@ -19,7 +19,10 @@ import {
   readSlotList,
 } from "./slot-list.ts";
 
-/** How long the lists of all members may take, and how far one member's records may fall behind the least rate. */
+/**
+ * How long the lists of all members may take, and how far one member's records may fall behind the least
+ * rate.
+ */
 const TIMEOUTS = { listMillis: 3_000, recordsMillis: 10_000 };
 
 export interface FetchSlotsOptions {
@@ -49,8 +52,8 @@ interface Source {
 }
 
 /**
- * Fetches as many of a hole's last slots as f + 1 members of the ended epoch list alike. Resolves with null if
- * there are none, or if no member sends their records. Never rejects because of a member.
+ * Fetches as many of a hole's last slots as f + 1 members of the ended epoch list alike. Resolves with null
+ * if there are none, or if no member sends their records. Never rejects because of a member.
  */
 export async function fetchSlots(options: FetchSlotsOptions): Promise<FetchedSlots | null> {
   const { ended, hole, onAgreed, timeouts = TIMEOUTS } = options;
@@ -76,7 +79,10 @@ export async function fetchSlots(options: FetchSlotsOptions): Promise<FetchedSlo
   }
 }
 
-/** Asks all other members. Resolves when f + 1 have sent the same list, when all have answered or failed, or when the time is up. */
+/**
+ * Asks all other members. Resolves when f + 1 have sent the same list, when all have answered or failed, or
+ * when the time is up.
+ */
 function collectLists(options: FetchSlotsOptions): Promise<Source[]> {
   const { ended, hostKey, timeouts = TIMEOUTS } = options;
   const own = toHex(hostKey.publicKey);
@@ -135,7 +141,9 @@ function longestAgreedList(sources: readonly Source[], count: number): readonly 
   return longest;
 }
 
-/** Reads the records of the listed slots, and returns them oldest first. Null if one does not have its digest. */
+/**
+ * Reads the records of the listed slots, and returns them oldest first. Null if one does not have its digest.
+ */
 async function readRecords(
   { queue, close }: Source,
   slots: readonly ListedSlot[],

@@ -47,7 +47,9 @@ export class FairQueue {
     this.#length += 1;
   }
 
-  /** Takes the next frame of the least-served peer that is not `excluded`; null if no such peer has a frame. */
+  /**
+   * Takes the next frame of the least-served peer that is not `excluded`; null if no such peer has a frame.
+   */
   take(excluded: ReadonlySet<ReplicaId>): { readonly from: ReplicaId; readonly frame: Uint8Array } | null {
     let least: { readonly from: ReplicaId; readonly line: PeerQueue } | null = null;
     for (const [from, line] of this.#queues) {

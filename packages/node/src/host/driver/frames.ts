@@ -6,8 +6,8 @@ import type { Message } from "@destiny/core/wire/messages";
 /** Shorter frames are not cached: encoding them again is faster than caching them. */
 const CACHED_BYTES_MIN = 256;
 /**
- * Of the frames of this size that this replica encodes, only the newest are cached. Such a frame is a second copy of a batch, and its
- * message lives until the next checkpoint.
+ * Of the frames of this size that this replica encodes, only the newest are cached. Such a frame is a second
+ * copy of a batch, and its message lives until the next checkpoint.
  */
 const LARGE_BYTES_MIN = 16_384;
 const LARGE_FRAMES_MAX = 4;

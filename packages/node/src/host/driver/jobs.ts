@@ -60,8 +60,8 @@ interface TrustedJob {
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
- * Carries out the core's jobs. Ed25519 signatures of this process, and lists of signatures, are made at once. Jobs
- * for BLS and for a signer in another process that are asked for in one tick go out together.
+ * Carries out the core's jobs. Ed25519 signatures of this process, and lists of signatures, are made at once.
+ * Jobs for BLS and for a signer in another process that are asked for in one tick go out together.
  */
 export class JobRunner {
   readonly #options: JobRunnerOptions;

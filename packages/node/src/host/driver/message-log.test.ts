@@ -30,7 +30,9 @@ function certified(draft: Proposal): Proposal {
   });
 }
 
-/** Logs the Prepares in one slot, and returns what a restart and a peer get, and the bytes given to the store. */
+/**
+ * Logs the Prepares in one slot, and returns what a restart and a peer get, and the bytes given to the store.
+ */
 async function logged(prepares: readonly Proposal[], separatesCertificates = true) {
   const dir = mkdtempSync(join(tmpdir(), "destiny-log-"));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));

@@ -9,7 +9,9 @@ import type { FrameCache } from "./frames.ts";
 
 /** Bytes of history that one request is answered with, at most: 1 MiB. */
 const HISTORY_BYTES_MAX = 1_048_576;
-/** A smaller value is logged again with its certificate, because joining two records costs more than the copy. */
+/**
+ * A smaller value is logged again with its certificate, because joining two records costs more than the copy.
+ */
 const SEPARATE_BYTES_MIN = 128;
 
 type LogStore = Pick<Store, "append" | "records" | "range" | "retire">;
@@ -27,7 +29,10 @@ export class MessageLog {
   readonly #frames: FrameCache;
   readonly #hash: Hash;
   readonly #separatesCertificates: boolean;
-  /** The headers of the drafts whose value is not logged again and that are the newest Prepare record of their slot. */
+  /**
+   * The headers of the drafts whose value is not logged again and that are the newest Prepare record of their
+   * slot.
+   */
   readonly #drafts = new Map<InstanceId, Map<SequenceNumber, Proposal>>();
 
   constructor(store: LogStore, frames: FrameCache, separatesCertificates: boolean, hash: Hash) {

@@ -102,9 +102,8 @@ export interface ReplicaDriverOptions<R extends Driven> {
  * completed job) runs in `#step`, one at a time, and its effects are then performed in order. Local effects,
  * such as store writes and timers, are performed at once. Messages, replies and `certify` jobs pass through
  * the `EffectGate`, which holds them until earlier `persist` records are durable, and then reach
- * `#performReleased`.
- * The result of a job returns from the `JobRunner` as a new event. An event that arises during a step, such as the
- * result of a job that was done at once, runs right after that step.
+ * `#performReleased`. The result of a job returns from the `JobRunner` as a new event. An event that arises
+ * during a step, such as the result of a job that was done at once, runs right after that step.
  */
 export class ReplicaDriver<R extends Driven> {
   readonly #options: ReplicaDriverOptions<R>;
@@ -215,7 +214,10 @@ export class ReplicaDriver<R extends Driven> {
     if (this.#started && !this.#stopped) this.#ingress.onFrame(from, frame);
   }
 
-  /** Verifies a client's request and passes it to the replica at the end of the turn. Returns whether the signature is valid. */
+  /**
+   * Verifies a client's request and passes it to the replica at the end of the turn. Returns whether the
+   * signature is valid.
+   */
   submit(request: Request): MaybePromise<boolean> {
     return this.#intake.submit(request);
   }
@@ -275,8 +277,8 @@ export class ReplicaDriver<R extends Driven> {
   }
 
   /**
-   * Runs one event and performs its effects, and then does the same for each event that has arisen meanwhile. An
-   * exception stops the driver and drops the remaining effects.
+   * Runs one event and performs its effects, and then does the same for each event that has arisen meanwhile.
+   * An exception stops the driver and drops the remaining effects.
    */
   #step(first: () => void): void {
     if (this.#stopped || this.#events.push(first) > 1) return;

@@ -8,8 +8,9 @@ import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { Verifier } from "./verifier.ts";
 
 /**
- * Verifies clients' requests, and delivers those of one turn of the event loop together, in the order of their verdicts. The replica then
- * considers a proposal once for all of them. The delivery precedes the turn's sync of the log, so a lone request loses no time.
+ * Verifies clients' requests, and delivers those of one turn of the event loop together, in the order of
+ * their verdicts. The replica then considers a proposal once for all of them. The delivery precedes the
+ * turn's sync of the log, so a lone request loses no time.
  */
 export class RequestIntake {
   readonly #verifier: Verifier;
@@ -22,7 +23,10 @@ export class RequestIntake {
     this.#delivery = new TurnTask(Phase.Input, () => deliver(this.#verified.splice(0)));
   }
 
-  /** Returns whether the request's signature is valid. A forged request is delivered too, so that the replica refuses it. */
+  /**
+   * Returns whether the request's signature is valid. A forged request is delivered too, so that the replica
+   * refuses it.
+   */
   submit(request: Request): MaybePromise<boolean> {
     const check = requestCheck(request);
     this.#lastVerdict = andThen(this.#verifier.verifyRequest(check), (isSigned) => {

@@ -21,9 +21,10 @@ interface CheckedShare {
 }
 
 /**
- * Verifies Prepares whose certificate is the primary's commit share (linear-hybster.md 2). In a list scheme, a share
- * is an Ed25519 signature of one trusted subsystem over the counter value, so it proves as much as an individual
- * certificate. The share arrives in the Prepare and again as evidence, and is then combined. It is verified once.
+ * Verifies Prepares whose certificate is the primary's commit share (linear-hybster.md 2). In a list scheme,
+ * a share is an Ed25519 signature of one trusted subsystem over the counter value, so it proves as much as an
+ * individual certificate. The share arrives in the Prepare and again as evidence, and is then combined. It is
+ * verified once.
  */
 export class ShareCertificates {
   readonly #preamble: Preamble;

@@ -5,16 +5,18 @@ import { Phase, TurnTask } from "@destiny/system/time/turn";
 const TIMERS_PER_INSTANCE = 65_536;
 /** Node's timers count whole milliseconds, so they may fire this much early. */
 const EARLY_MILLIS = 1;
-/** The longest time for which a due timer waits for a backlog of input, which may hold the awaited message. */
+/**
+ * The longest time for which a due timer waits for a backlog of input, which may hold the awaited message.
+ */
 const POSTPONED_MILLIS_MAX = 1_000;
 
 /**
  * The core's timers, measured in this process's running time. Setting a timer again restarts it; a cancelled
  * timer never fires. Pending input is handled before a timer fires.
  *
- * Most timers are cancelled or restarted long before they are due. So a timer is only an entry in a table, and one
- * timer of Node, the alarm, is set for a time at or before the earliest deadline. The alarm is set at the end of a turn,
- * so a timer that is cancelled in the turn that has started it never wakes the process.
+ * Most timers are cancelled or restarted long before they are due. So a timer is only an entry in a table,
+ * and one timer of Node, the alarm, is set for a time at or before the earliest deadline. The alarm is set at
+ * the end of a turn, so a timer that is cancelled in the turn that has started it never wakes the process.
  */
 export class Timers {
   readonly #fire: (instance: InstanceId, timer: TimerId) => void;

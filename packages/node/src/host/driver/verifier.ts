@@ -56,8 +56,8 @@ export interface VerifierOptions {
 }
 
 /**
- * Carries out the checks that the core names. A few Ed25519 signatures are verified at once; many of them, and BLS
- * certificates, are verified in batches, and their verdicts are promised.
+ * Carries out the checks that the core names. A few Ed25519 signatures are verified at once; many of them,
+ * and BLS certificates, are verified in batches, and their verdicts are promised.
  */
 export class Verifier {
   readonly #options: VerifierOptions;
@@ -69,9 +69,9 @@ export class Verifier {
   }
 
   /**
-   * Returns the verdict of each check of a message, for `applyVerdicts`. Client signatures are verified last, because
-   * there may be thousands, and only a valid certificate makes a replica accountable for that work. If a replica's
-   * signature is invalid, no client signature is verified and all verdicts are false.
+   * Returns the verdict of each check of a message, for `applyVerdicts`. Client signatures are verified last,
+   * because there may be thousands, and only a valid certificate makes a replica accountable for that work.
+   * If a replica's signature is invalid, no client signature is verified and all verdicts are false.
    */
   verify(checks: readonly Check[]): MaybePromise<Verdicts> {
     const ofReplicas: MaybePromise<boolean>[] = [];
@@ -83,9 +83,9 @@ export class Verifier {
   }
 
   /**
-   * Like {@link verify}, but verifies only client signatures and admissions, and takes all other checks to hold. This
-   * suffices for records from this replica's own log: their certificates are trusted, but execution needs the
-   * verdicts on their requests.
+   * Like {@link verify}, but verifies only client signatures and admissions, and takes all other checks to
+   * hold. This suffices for records from this replica's own log: their certificates are trusted, but
+   * execution needs the verdicts on their requests.
    */
   verifyClients(checks: readonly Check[]): MaybePromise<Verdicts> {
     const verdicts = new Array<boolean>(checks.length).fill(false);
@@ -125,7 +125,10 @@ export class Verifier {
     return signatures.verify({ publicKey: fromDigest(identityOf(client)), message, signature });
   }
 
-  /** Verifies the requests' signatures at these indexes of `checks`, fills in `verdicts` there, and returns `verdicts`. */
+  /**
+   * Verifies the requests' signatures at these indexes of `checks`, fills in `verdicts` there, and returns
+   * `verdicts`.
+   */
   #verifyRequests(checks: readonly Check[], indexes: number[], verdicts: boolean[]): MaybePromise<Verdicts> {
     const some = indexes.splice(0, CLIENT_SIGNATURES_MAX);
     const signed: Signed[] = [];
@@ -140,9 +143,9 @@ export class Verifier {
   }
 
   /**
-   * Like `#verifyRequests`, for admissions, reassignment requests and approvals. The verdicts on signatures are cached,
-   * because every replica relays such a request and it appears again in the order. The cache key includes the public
-   * key, which the statement does not name.
+   * Like `#verifyRequests`, for admissions, reassignment requests and approvals. The verdicts on signatures
+   * are cached, because every replica relays such a request and it appears again in the order. The cache key
+   * includes the public key, which the statement does not name.
    */
   async #verifyOthers(
     checks: readonly Check[],

@@ -35,9 +35,10 @@ export function nextOf(change: DescribedChange | null): Genesis | undefined {
 }
 
 /**
- * Finds the pending change of one epoch in the members' reports, for a machine that does not execute. A change with valid approvals
- * counts once f + 1 members report it, and until f + 1 members report that it is gone. Approvals alone do not suffice: a faulty member
- * may hold an approved change that the cluster never accepted.
+ * Finds the pending change of one epoch in the members' reports, for a machine that does not execute. A
+ * change with valid approvals counts once f + 1 members report it, and until f + 1 members report that it is
+ * gone. Approvals alone do not suffice: a faulty member may hold an approved change that the cluster never
+ * accepted.
  */
 export class ChangeFinder {
   readonly epoch: Genesis;
@@ -46,7 +47,9 @@ export class ChangeFinder {
    * no longer pending.
    */
   readonly #endedSerials = new Map<string, number>();
-  /** By a member's certificate fingerprint: the digest of the pending change that the member last reported. */
+  /**
+   * By a member's certificate fingerprint: the digest of the pending change that the member last reported.
+   */
   readonly #reportedDigests = new Map<string, string | undefined>();
   #newestChange: DescribedChange | null = null;
 

@@ -5,9 +5,10 @@ import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 
 /**
- * Those of the `others` required members that a machine must reach at their next addresses before it is ready, or the reason why the
- * machine cannot be ready yet. A change of clients must not wait for a member that is down or faulty. It needs links to a quorum, and
- * must keep every link, so the linked members are probed whose addresses differ from those that the machine uses now.
+ * Those of the `others` required members that a machine must reach at their next addresses before it is
+ * ready, or the reason why the machine cannot be ready yet. A change of clients must not wait for a member
+ * that is down or faulty. It needs links to a quorum, and must keep every link, so the linked members are
+ * probed whose addresses differ from those that the machine uses now.
  */
 export function membersToProbe(
   present: Genesis,

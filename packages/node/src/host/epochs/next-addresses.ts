@@ -62,8 +62,9 @@ export interface NextListener {
 }
 
 /**
- * Why a next address does not lead to its new listener; null if each does. A forwarded port may still lead to the present listener,
- * which answers probes now and closes with the epoch. Others' connections count too, because a machine behind NAT may not reach itself.
+ * Why a next address does not lead to its new listener; null if each does. A forwarded port may still lead to
+ * the present listener, which answers probes now and closes with the epoch. Others' connections count too,
+ * because a machine behind NAT may not reach itself.
  */
 export async function whyNotListening(
   listeners: readonly NextListener[],

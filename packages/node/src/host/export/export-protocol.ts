@@ -47,7 +47,8 @@ export function openRequest(
 
 /**
  * The bytes that a request's signature covers. They include keying material that both ends derive from their
- * TLS session (RFC 8446, 7.5), so a request cannot be replayed on another connection or under another protocol.
+ * TLS session (RFC 8446, 7.5), so a request cannot be replayed on another connection or under another
+ * protocol.
  */
 function statementOf(socket: TLSSocket, cluster: Digest): Uint8Array {
   const session = socket.exportKeyingMaterial(32, `EXPORTER-${socket.alpnProtocol}`, Buffer.alloc(0));

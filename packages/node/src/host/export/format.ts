@@ -16,7 +16,10 @@ export const FORMAT_NAME = "DESTINY EXPORT ";
 export const MAGIC: Uint8Array = Buffer.from(`${FORMAT_NAME}1\n`);
 /** The size of the genesis and all handovers together: 256 MiB. */
 export const HEADER_BYTES_MAX = 268_435_456;
-/** The most handovers in a header. Without this limit, a header of empty handovers would exhaust the reader's memory. */
+/**
+ * The most handovers in a header. Without this limit, a header of empty handovers would exhaust the reader's
+ * memory.
+ */
 const HANDOVERS_MAX = 65_536;
 
 /**

@@ -21,7 +21,10 @@ export interface ReplayCheckOptions {
 interface EarlierVersion {
   /** How many calls have failed so far because they tried to change a frozen object. */
   readonly countRefusedChanges: () => number;
-  /** Called for the difference of such a call and for all later ones, which the changed built-in may have caused. */
+  /**
+   * Called for the difference of such a call and for all later ones, which the changed built-in may have
+   * caused.
+   */
   readonly accept: (difference: string) => void;
 }
 
@@ -95,8 +98,8 @@ export class ReplayCheck {
   }
 
   /**
-   * A user's service can be edited between a kill and the next start, so its record is written before the replies
-   * leave. The records of the built-in store wait for {@link recordState}.
+   * A user's service can be edited between a kill and the next start, so its record is written before the
+   * replies leave. The records of the built-in store wait for {@link recordState}.
    */
   #record(results: EntryResults): void {
     const { log, checksums } = this.#options;

@@ -16,7 +16,10 @@ export interface DescribedService {
   readonly description?: ServiceDescription | undefined;
 }
 
-/** The request and the question "which service runs in this epoch?". The epoch keeps an old answer from passing as a new one. */
+/**
+ * The request and the question "which service runs in this epoch?". The epoch keeps an old answer from
+ * passing as a new one.
+ */
 export function descriptionQuestion(epoch: number): Uint8Array {
   return new Writer(4).u32(epoch).finish();
 }
@@ -31,7 +34,9 @@ export function withDescription<Options extends Pick<ReplicaOptions, "service" |
   return { ...options, readSources: [...(options.readSources ?? []), source] };
 }
 
-/** Lets every admitted client read the name, the version, the calls and the schemas of one epoch's service. */
+/**
+ * Lets every admitted client read the name, the version, the calls and the schemas of one epoch's service.
+ */
 function descriptionSource(service: Pick<Service, "id" | "describe">, epoch: number): ReadSource {
   const own = descriptionQuestion(epoch);
   let answer: Uint8Array | "unknown" | undefined;

@@ -21,14 +21,19 @@ import { withAdvice } from "../../store/file/opening-errors.ts";
 import type { LogMark } from "../../store/file/unit.ts";
 import { decodeGuard, encodeGuard } from "./log-guard.ts";
 
-/** Stands for the boot id after a failed sync of the guard. The system may then drop the guard's newest writes at any time. */
+/**
+ * Stands for the boot id after a failed sync of the guard. The system may then drop the guard's newest writes
+ * at any time.
+ */
 const UNKNOWN_BOOT = "after a failed sync";
 
 /** Synced at the start, at the stop, and when the signer advances. */
 const STATE_FILE = "state.json";
 /** Overwritten after each group of the log, and synced only at the start and the stop. */
 const LOG_GUARD_FILE = "counters";
-/** What a new signer has until its first start, and what the child signer of a version before 0.4.0 has left. */
+/**
+ * What a new signer has until its first start, and what the child signer of a version before 0.4.0 has left.
+ */
 const JOURNAL_FILES = [JOURNAL_FILE, GUARD_FILE, "journal.spare", "journal.new", "socket"];
 
 /** The content of {@link STATE_FILE}. */
@@ -44,8 +49,9 @@ interface EmbeddedState extends LogMark {
 }
 
 /**
- * The folder of an embedded signer (docs/adr/write-ahead.md). The counters are durable in the replica's log. The folder
- * has the keys, exposes an old copy of the log, and keeps the counters' values for the case that the log is lost.
+ * The folder of an embedded signer (docs/adr/write-ahead.md). The counters are durable in the replica's log.
+ * The folder has the keys, exposes an old copy of the log, and keeps the counters' values for the case that
+ * the log is lost.
  */
 export class EmbeddedFolder implements SignerFolder {
   readonly directory: string;
@@ -120,7 +126,10 @@ export class EmbeddedFolder implements SignerFolder {
     withAdvice(this.directory, () => this.#save({ ...present(this.#state, "a started signer"), binding }));
   }
 
-  /** Overwrites the guard without a sync. Must come after each group of the log, before its certificates are released. */
+  /**
+   * Overwrites the guard without a sync. Must come after each group of the log, before its certificates are
+   * released.
+   */
   note(guard: LogGuard): void {
     const running = present(this.#running, "a started signer");
     writeAll(running.guardFile, encodeGuard(guard), 0);
@@ -162,7 +171,10 @@ export function pastOfSigner(directory: string): SignerPast {
   return journal.size <= HEADER_BYTES ? "never-started" : "started";
 }
 
-/** What the signer in a folder remembers of the store. Needs no key, and changes nothing. Throws `ConfigurationError`. */
+/**
+ * What the signer in a folder remembers of the store. Needs no key, and changes nothing. Throws
+ * `ConfigurationError`.
+ */
 export function rememberedIn(directory: string): readonly KeptRecord[] {
   const state = readState(directory);
   if (state !== null) return marksOf(state, readGuard(directory));
@@ -225,7 +237,9 @@ function untrusted(path: string, what: string): ConfigurationError {
   );
 }
 
-/** A text that differs after each boot of the machine. Within one boot, writes without a sync are not lost. */
+/**
+ * A text that differs after each boot of the machine. Within one boot, writes without a sync are not lost.
+ */
 function bootOfMachine(): string {
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();

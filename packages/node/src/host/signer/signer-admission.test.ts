@@ -95,7 +95,10 @@ function approve(keys: readonly Ed25519Key[], what: Approving = {}): AdmissionAp
   return { evidence: WANTED.evidence, digest, approvals };
 }
 
-/** Verifies and executes an operation of replica 0's host, in a batch of a coordinator that is not the host's own. */
+/**
+ * Verifies and executes an operation of replica 0's host, in a batch of a coordinator that is not the host's
+ * own.
+ */
 async function execute(genesis: Genesis, operation: Uint8Array, isPartitioned = true) {
   const fields = { client: WANTED.hostKey, timestamp: 1, operations: [operation] };
   const sign = (digest: Digest): Uint8Array =>

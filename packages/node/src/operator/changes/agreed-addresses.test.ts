@@ -22,7 +22,10 @@ function outdated(ids: number[], field = "mesh"): Genesis {
   return { ...right, replicas };
 }
 
-/** Drafts a change from the administrator's copy of the genesis and those of the members. Null stands for a member that is down. */
+/**
+ * Drafts a change from the administrator's copy of the genesis and those of the members. Null stands for a
+ * member that is down.
+ */
 function draft(local: Genesis, copies: (Genesis | null)[], intent: Intent = REMOVAL) {
   const reports = copies.map(
     (epoch) => epoch && idleReportOf({ hostKey: "", role: "member", epoch, services: [] }),

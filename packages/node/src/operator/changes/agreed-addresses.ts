@@ -22,8 +22,9 @@ export interface AddressConflict {
 }
 
 /**
- * The members of epoch 0 with the addresses that are in use. Each address is the one that f + 1 members report. Otherwise it is the
- * `local` one, which counts as confirmed if all reports but its owner's have it. `reports` and `inClientFile` are by position.
+ * The members of epoch 0 with the addresses that are in use. Each address is the one that f + 1 members
+ * report. Otherwise it is the `local` one, which counts as confirmed if all reports but its owner's have it.
+ * `reports` and `inClientFile` are by position.
  */
 export function agreeOnAddresses(
   local: Genesis,

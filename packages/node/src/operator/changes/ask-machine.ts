@@ -22,7 +22,8 @@ export interface Answer extends EpochEvidence {
 }
 
 /**
- * Asks a machine for its report, and for one page of the handovers after an epoch. Rejects only with the signal's reason.
+ * Asks a machine for its report, and for one page of the handovers after an epoch. Rejects only with the
+ * signal's reason.
  */
 export async function askMachine(machine: Machine, after: number, signal?: AbortSignal): Promise<Answer> {
   const timeout = new AbortController();

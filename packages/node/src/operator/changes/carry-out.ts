@@ -25,7 +25,10 @@ const EXPLANATION_MILLIS = 3_000;
 export interface CarryOutOptions extends WatchOptions {
   /** The key that submits the change to a cluster that lists its clients; `client.key` if absent. */
   readonly clientSeed?: Uint8Array | undefined;
-  /** The administrators' keys. Without another client's key, one that the cluster lists as a client submits the change. */
+  /**
+   * The administrators' keys. Without another client's key, one that the cluster lists as a client submits
+   * the change.
+   */
   readonly seeds?: readonly Uint8Array[] | undefined;
 }
 

@@ -23,9 +23,10 @@ export interface ChangeOptions extends Choices, CarryOutOptions {
 }
 
 /**
- * Takes the running cluster of a folder through one change, with the keys in that folder, and updates its `client.json`. Resolves with
- * all epochs when the last one has a stable checkpoint. Waits without a limit for members that are not ready. The same call resumes a
- * change that was aborted. Rejects with `ConfigurationError` or {@link ChangeError}.
+ * Takes the running cluster of a folder through one change, with the keys in that folder, and updates its
+ * `client.json`. Resolves with all epochs when the last one has a stable checkpoint. Waits without a limit
+ * for members that are not ready. The same call resumes a change that was aborted. Rejects with
+ * `ConfigurationError` or {@link ChangeError}.
  *
  * The whole way of a change:
  * 1. `surveyCluster` asks the members for the present epoch, and `draftNext` describes the next one.

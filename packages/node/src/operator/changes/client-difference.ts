@@ -9,8 +9,8 @@ import { withGateways } from "./gateway-keys.ts";
 type Grants = Map<string, Set<string>>;
 
 /**
- * A line for each key that a change admits or removes, and for each client whose rights it alters. A gateway's key that only follows its
- * member gets no line.
+ * A line for each key that a change admits or removes, and for each client whose rights it alters. A
+ * gateway's key that only follows its member gets no line.
  */
 export function describeClientChanges(current: Genesis, next: Genesis): string[] {
   const before = withGateways(current, next);

@@ -27,8 +27,9 @@ export function hostSeedOf(folder: string): Uint8Array {
 }
 
 /**
- * Reads the key that submits a change: a client's key file, or the gateway's key in a replica's folder. Every list has the gateways, so a
- * change can be submitted when all clients' keys are lost or misused. Throws {@link ConfigurationError}.
+ * Reads the key that submits a change: a client's key file, or the gateway's key in a replica's folder. Every
+ * list has the gateways, so a change can be submitted when all clients' keys are lost or misused. Throws
+ * {@link ConfigurationError}.
  */
 export function readSubmitterKey(path: string): Uint8Array {
   if (!hasFile(path, FILES.key)) return readClientKey(path);
@@ -69,8 +70,9 @@ export function firstAdministrator({ clientFile }: Survey, file?: string): First
 }
 
 /**
- * The key that submits a change: the given one, a new one if the cluster admits anyone, or else the first that the cluster lists of
- * `client.key`, the approving keys and `admin.key`. Throws {@link ConfigurationError}.
+ * The key that submits a change: the given one, a new one if the cluster admits anyone, or else the first
+ * that the cluster lists of `client.key`, the approving keys and `admin.key`. Throws
+ * {@link ConfigurationError}.
  */
 export function submitterSeed(
   survey: Survey,

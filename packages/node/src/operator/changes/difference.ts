@@ -164,7 +164,10 @@ function describeSettingChanges(current: Genesis, next: Genesis): string[] {
   ];
 }
 
-/** The fields of a description other than members, administrators and clients, under the names that operators see. */
+/**
+ * The fields of a description other than members, administrators and clients, under the names that operators
+ * see.
+ */
 function settingsOf(genesis: Genesis): Record<string, unknown> {
   const { name, protocol, service, founding, schemes } = genesis;
   const { featureLevel, treeFrom: _, ...parameters } = parametersOf(genesis);

@@ -32,7 +32,10 @@ export type Intent =
       readonly service?: ServiceId | undefined;
       /** The digest of the program that has this version of the service. */
       readonly programDigest?: string | undefined;
-      /** The digest of feature level 4 of the same program. If that is in force, `programDigest` may replace it. */
+      /**
+       * The digest of feature level 4 of the same program. If that is in force, `programDigest` may replace
+       * it.
+       */
       readonly sourceDigest?: string | undefined;
       readonly featureLevel?: number | undefined;
     };

@@ -24,8 +24,8 @@ export type ClientsIntent =
 type Clients = Pick<Genesis, "admission" | "access">;
 
 /**
- * The clients and access rules that follow `current`, the last of `epochs`. A key that loses its admission also leaves the rules.
- * Throws {@link ConfigurationError}.
+ * The clients and access rules that follow `current`, the last of `epochs`. A key that loses its admission
+ * also leaves the rules. Throws {@link ConfigurationError}.
  */
 export function nextClients(epochs: readonly Genesis[], current: Genesis, intent: ClientsIntent): Clients {
   if (intent.type === "access")
@@ -42,7 +42,10 @@ export function nextClients(epochs: readonly Genesis[], current: Genesis, intent
   );
 }
 
-/** The keys that an earlier epoch has listed or excluded, and that the present epoch does not admit. Former gateways are left out. */
+/**
+ * The keys that an earlier epoch has listed or excluded, and that the present epoch does not admit. Former
+ * gateways are left out.
+ */
 export function removedClientsOf(epochs: readonly Genesis[], { admission }: Genesis): string[] {
   const gateways = new Set(epochs.flatMap(gatewayKeysOf));
   const named = epochs.flatMap((each) => namedKeysOf(each.admission));

@@ -108,7 +108,10 @@ export function readLocalGenesis(clientFile: string, known: ClusterDescription):
   return genesis !== null && clusterOf(genesis) === known.cluster ? genesis : null;
 }
 
-/** The genesis that a member has sent and whose digest `known` names, without addresses. Throws {@link ChangeError}. */
+/**
+ * The genesis that a member has sent and whose digest `known` names, without addresses. Throws
+ * {@link ChangeError}.
+ */
 export function genesisFromAnswers(known: ClusterDescription, answers: readonly Answer[]): Genesis {
   const identities = answers.flatMap(({ identity }) => identity ?? []);
   if (identities.length === 0) throw noAnswerError(answers);

@@ -57,7 +57,10 @@ export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
   };
 }
 
-/** The digest that the next epoch names. Throws {@link ConfigurationError} for other code under the present version. */
+/**
+ * The digest that the next epoch names. Throws {@link ConfigurationError} for other code under the present
+ * version.
+ */
 function nextDigest(current: Genesis, wanted: Upgrade, featureLevel: number): string | undefined {
   const { service, programDigest } = wanted;
   if (service === undefined) return current.programDigest;

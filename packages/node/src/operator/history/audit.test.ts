@@ -54,7 +54,10 @@ const pages: Page[] = [];
 let genesis: Genesis;
 let files: string[];
 
-/** Executes seven slots as a replica does. The request of slot 5 has a false signature, and there are checkpoints after 3 and 6. */
+/**
+ * Executes seven slots as a replica does. The request of slot 5 has a false signature, and there are
+ * checkpoints after 3 and 6.
+ */
 function record(log: AuditLog): void {
   const recorder = new Recorder(log);
   const state = createExecutionState({

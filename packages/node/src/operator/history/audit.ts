@@ -25,7 +25,10 @@ export interface AuditOptions extends Pick<AuditPagesOptions, "dir" | "signal" |
    * the report.
    */
   readonly cluster?: Digest | undefined;
-  /** That cluster's `client.json`, if the auditor has it. Only this file tells where the keys of an epoch have ceased to count. */
+  /**
+   * That cluster's `client.json`, if the auditor has it. Only this file tells where the keys of an epoch have
+   * ceased to count.
+   */
   readonly trusted?: ClusterDescription | undefined;
   /** Loads the cluster's program. It gets the configuration of the first epoch that is executed. */
   readonly services: (first: Genesis) => Promise<AuditedServices>;

@@ -42,7 +42,9 @@ export interface AuditedVersion extends ServiceId {
   readonly fromSlot: SequenceNumber;
 }
 
-/** The versions of the service in the epochs from `first` to `last`. The audit began after the slot `after`. */
+/**
+ * The versions of the service in the epochs from `first` to `last`. The audit began after the slot `after`.
+ */
 export function versionsIn(
   epochs: HistoryEpochs,
   { first, last, after }: Readonly<Record<"first" | "last" | "after", number>>,

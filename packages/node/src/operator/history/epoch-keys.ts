@@ -12,7 +12,10 @@ import { type KeysAndVerifier, openVerifier } from "../../host/setup/from-genesi
 import type { HistoryEpochs } from "./history-epochs.ts";
 import type { Page } from "./page-files.ts";
 
-/** Verifies pages and clients' signatures under the keys of a history's epochs, which it opens when they are needed. */
+/**
+ * Verifies pages and clients' signatures under the keys of a history's epochs, which it opens when they are
+ * needed.
+ */
 export class EpochKeys {
   readonly #epochs: HistoryEpochs;
   readonly #backend: BlsBackend;

@@ -71,7 +71,10 @@ export class FollowedEpochs {
     return true;
   }
 
-  /** Throws if the folder ends with slots that only retired keys have certified. True pages must not follow those slots. */
+  /**
+   * Throws if the folder ends with slots that only retired keys have certified. True pages must not follow
+   * those slots.
+   */
   async #checkLastPage(epochs: HistoryEpochs, last: Page): Promise<void> {
     if (epochs.vouchersOf(last).length > 0) return;
     // The page may be true although its handover is gone from the folder.

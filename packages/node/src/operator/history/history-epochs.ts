@@ -63,7 +63,10 @@ export class HistoryEpochs {
     return this.handovers.findLastIndex((each) => each.slot < slot) + 1;
   }
 
-  /** Verifies and appends the handover that ends the newest epoch. Returns why the handover is invalid, or null. */
+  /**
+   * Verifies and appends the handover that ends the newest epoch. Returns why the handover is invalid, or
+   * null.
+   */
   async add(bytes: Uint8Array): Promise<string | null> {
     const ended = this.#chain.epoch;
     const error = await this.#chain.tryExtend({ handovers: [bytes] });

@@ -97,7 +97,10 @@ export class PageFetcher {
     throw new HistoryGoneError(from.slot);
   }
 
-  /** Whether the refusals of all replicas mean that the page is gone, rather than that the cluster is disturbed. */
+  /**
+   * Whether the refusals of all replicas mean that the page is gone, rather than that the cluster is
+   * disturbed.
+   */
   async #doRefusalsCount(from: Position, signal: AbortSignal): Promise<boolean> {
     // A link that is down looks like a refusal, but that replica may have the page.
     if (this.#reader.troubles.size > 0) return false;

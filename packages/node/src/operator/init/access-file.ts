@@ -28,7 +28,10 @@ const clientShape = z
   .overwrite((text) => text.replace(/^0x/, ""))
   .refine((text) => KEY_ALIASES.includes(text) || /^[0-9a-f]{64}$/.test(text), CLIENT_MESSAGE);
 
-/** Reads the file of `init --access` and of `destiny access`. Throws a `ConfigurationError` that names the invalid place. */
+/**
+ * Reads the file of `init --access` and of `destiny access`. Throws a `ConfigurationError` that names the
+ * invalid place.
+ */
 export function readAccessFile(path: string): readonly GenesisAccessRule[] {
   return readJsonFile(path, z.strictObject({ rules: accessShape(clientShape) }), REMEDY).rules;
 }
@@ -56,7 +59,10 @@ export function hasAccessRules(
   return isDeepStrictEqual(resolveAccessRules(rules, genesis, clientSeed), genesis.access);
 }
 
-/** The rules as a file has them, with the word for all gateways in place of their keys; undefined if there are no rules. */
+/**
+ * The rules as a file has them, with the word for all gateways in place of their keys; undefined if there are
+ * no rules.
+ */
 export function portableAccessRules({ access, replicas }: Genesis): readonly GenesisAccessRule[] | undefined {
   const gateways = replicas.map(({ gatewayKey }) => gatewayKey);
   return access?.map((rule) =>

@@ -8,7 +8,9 @@ const REMEDY = "destiny key show FILE prints the id of a key";
 /** Matches a word that is probably meant as a client's id, even if digits are missing or wrong. */
 const ID_LIKE = /[0-9a-z]{40,}/gi;
 const COMMENT = /(^|\s)(#|\/\/).*/;
-/** Matches a line that is clearly a comment, unlike one that begins with the name `#ops` or the number `# 1`. */
+/**
+ * Matches a line that is clearly a comment, unlike one that begins with the name `#ops` or the number `# 1`.
+ */
 const COMMENT_LINE = /^(##|\/\/|#\s*(0x)?[0-9a-f]{64}|#\s+(?!\s|\d+[\s,;:.]))/i;
 const HEADING_LINE_PATTERN = /\b(ids?|keys?|clients?|names?)\b/i;
 /**
@@ -94,7 +96,10 @@ function idsInJson(value: unknown, path: string, member: string): string[] {
   );
 }
 
-/** Reads an id as people type it: in any letter case, and with or without `0x`. `place` begins the message of the error. */
+/**
+ * Reads an id as people type it: in any letter case, and with or without `0x`. `place` begins the message of
+ * the error.
+ */
 export function checkId(word: string, place: string): string {
   const id = word.toLowerCase().replace(/^0x/, "");
   if (/^[0-9a-f]{64}$/.test(id) && isSoundPoint(fromHex(id))) return id;

@@ -1,6 +1,8 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
-/** The `msg` of a log record that has a line of the replica's standard output. Such a line explains no exit. */
+/**
+ * The `msg` of a log record that has a line of the replica's standard output. Such a line explains no exit.
+ */
 export const PROGRAM_PRINTED = "the program printed";
 
 /** Number of bytes that are read from the end of a log. */

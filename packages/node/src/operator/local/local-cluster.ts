@@ -39,7 +39,9 @@ export interface LocalClusterOptions {
   readonly onSlow?: ((id: ReplicaId, seconds: number) => void) | undefined;
   /** Called as soon as a replica's process exists, before the replica serves. */
   readonly onSpawn?: ((spawned: ReplicaProcess) => void) | undefined;
-  /** Called for each replica with what its service has printed or thrown. `withoutRepeats` merges the reports. */
+  /**
+   * Called for each replica with what its service has printed or thrown. `withoutRepeats` merges the reports.
+   */
   readonly onReport?: ReplicaProcessOptions["onReport"];
 }
 

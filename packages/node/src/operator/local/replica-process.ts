@@ -21,7 +21,9 @@ const REMIND_SECONDS = 30;
 /** Time from SIGTERM to SIGKILL. */
 const GRACE_MILLIS = 10_000;
 
-/** The line that a replica writes to standard output for scripts. It may follow a program's unfinished line. */
+/**
+ * The line that a replica writes to standard output for scripts. It may follow a program's unfinished line.
+ */
 const READY_LINE = /\{"event":"ready","replica":\w+,"pid":\d+,.*\}$/;
 
 /** How a process ended: by itself with a code, or by a signal. */

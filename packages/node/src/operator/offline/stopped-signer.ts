@@ -18,8 +18,8 @@ export function hasSignerRun(configuration: ReplicaConfiguration): boolean {
 }
 
 /**
- * What a stopped replica's signer remembers of the store; undefined if the signer keeps nothing. The caller must
- * hold the lock of the data folder, because an external signer drops its earlier connection. Throws
+ * What a stopped replica's signer remembers of the store; undefined if the signer keeps nothing. The caller
+ * must hold the lock of the data folder, because an external signer drops its earlier connection. Throws
  * {@link ConfigurationError}.
  */
 export async function recallRecords(

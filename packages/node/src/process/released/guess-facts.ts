@@ -4,8 +4,9 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/operation"
 import { OutcomeCode } from "@destiny/core/wire/reply";
 
 /**
- * Finds out by two trial calls whether a cluster runs the store, and guesses its feature level if its description
- * names none. This serves clusters below level 4 or with plain replies, which certify no description of their service.
+ * Finds out by two trial calls whether a cluster runs the store, and guesses its feature level if its
+ * description names none. This serves clusters below level 4 or with plain replies, which certify no
+ * description of their service.
  */
 export async function guessFacts(
   client: Client,

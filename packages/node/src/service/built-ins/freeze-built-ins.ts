@@ -17,8 +17,8 @@ export function freezeBuiltIns(replaced: Iterable<object>): void {
 }
 
 /**
- * Uses `Object.freeze` where it can. Redefining a `constructor` or an iterator, even with the same value, ends
- * V8's fast paths for that class.
+ * Uses `Object.freeze` where it can. Redefining a `constructor` or an iterator, even with the same value,
+ * ends V8's fast paths for that class.
  */
 function freeze(object: object): void {
   // `Object.freeze` on the prototype of objects or arrays would make V8 fill all arrays five times slower.
@@ -32,8 +32,8 @@ function freeze(object: object): void {
 }
 
 /**
- * After a member is redefined or deleted, V8 keeps the object as a hash table, and no longer inlines functions
- * such as `Math.min`. Enumerating an object that inherits from it undoes that.
+ * After a member is redefined or deleted, V8 keeps the object as a hash table, and no longer inlines
+ * functions such as `Math.min`. Enumerating an object that inherits from it undoes that.
  */
 export function restoreFastAccess(object: object): void {
   for (const _ in Object.create(object)) return;

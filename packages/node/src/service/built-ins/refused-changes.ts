@@ -1,6 +1,9 @@
 import type { HostLog } from "../../observability/host-log.ts";
 
-/** What V8 says when a frozen object is changed. The text affects no result, so it may differ between replicas. */
+/**
+ * What V8 says when a frozen object is changed. The text affects no result, so it may differ between
+ * replicas.
+ */
 const FROZEN_OBJECT =
   /not extensible|read only property|Cannot (delete|redefine) property|Immutable prototype/;
 

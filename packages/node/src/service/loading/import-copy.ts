@@ -19,9 +19,9 @@ const LOADER = Module as unknown as {
 };
 
 /**
- * Imports a program from its recorded modules, whatever the files contain now, and returns the entry's exports.
- * The modules keep their paths. Destiny's packages are those of the program `home`. `served` ends the import
- * of a program that calls `serve`.
+ * Imports a program from its recorded modules, whatever the files contain now, and returns the entry's
+ * exports. The modules keep their paths. Destiny's packages are those of the program `home`. `served` ends
+ * the import of a program that calls `serve`.
  */
 export async function importCopy(
   modules: readonly ProgramModule[],
@@ -56,7 +56,9 @@ export async function importCopy(
   }
 }
 
-/** The instances of a copy's CommonJS modules, which Node's own cache would confuse with the present files. */
+/**
+ * The instances of a copy's CommonJS modules, which Node's own cache would confuse with the present files.
+ */
 class CopiedModules {
   /** The modules whose calls of `require` lead to the copy. */
   readonly importers = new WeakSet<Module>();
@@ -98,7 +100,10 @@ class CopiedModules {
     return instance.exports;
   }
 
-  /** Imports the ES modules that `require` will ask for, the deepest first, because `require` does not use the hooks. */
+  /**
+   * Imports the ES modules that `require` will ask for, the deepest first, because `require` does not use the
+   * hooks.
+   */
   async #importRequired(importer: ProgramModule, seen: Set<ProgramModule>): Promise<void> {
     seen.add(importer);
     for (const [key, path] of Object.entries(importer.imports)) {

@@ -13,7 +13,10 @@ const TRACE_OPTIONS = ["--experimental-vm-modules", "--experimental-import-meta-
 /** A file that Node has loaded for a program. */
 export interface TracedModule {
   readonly path: string;
-  /** The paths that the module's imports lead to, by `import NAME` or `require NAME`. Node's and Destiny's modules are left out. */
+  /**
+   * The paths that the module's imports lead to, by `import NAME` or `require NAME`. Node's and Destiny's
+   * modules are left out.
+   */
   readonly imports: Readonly<Record<string, string>>;
   /** The names of the exports, if the CommonJS loader has the module. */
   readonly exports: readonly string[] | null;
@@ -26,7 +29,9 @@ export interface ProgramModule extends TracedModule {
 
 /** Options of {@link traceProgram}. */
 export interface TraceOptions {
-  /** `read` runs none of the program's code, and follows only declared imports and literal calls of `require`. */
+  /**
+   * `read` runs none of the program's code, and follows only declared imports and literal calls of `require`.
+   */
   readonly mode?: "run" | "read";
   readonly execArgv?: readonly string[];
   readonly args?: readonly string[];
@@ -63,7 +68,10 @@ export function traceProgram(
   return modules.map((module) => ({ ...module, content: readFileSync(module.path, "latin1") }));
 }
 
-/** The URL of a file of this folder in `dist`. Tests import this module as TypeScript, which other processes and threads cannot run. */
+/**
+ * The URL of a file of this folder in `dist`. Tests import this module as TypeScript, which other processes
+ * and threads cannot run.
+ */
 export function compiledUrlOf(name: string): URL {
   return new URL(`../../../dist/service/loading/${name}`, import.meta.url);
 }

@@ -5,7 +5,9 @@ import { resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
-/** An `import`, `export … from` or `require` that names a path, a `file:` URL, or a `#name` of package.json. */
+/**
+ * An `import`, `export … from` or `require` that names a path, a `file:` URL, or a `#name` of package.json.
+ */
 const LOCAL_IMPORT = /\b(?:from|import|require)\s*\(?\s*(["'`])(\.\.?|(?:\.\.?\/|\/|file:|#)(?:(?!\1).)*)\1/g;
 const PACKAGES_FOLDER = `${sep}node_modules${sep}`;
 /** The folder of Destiny's own packages. A program in a checkout may import their JavaScript by a path. */
@@ -14,10 +16,10 @@ export const OWN_PACKAGES: string = resolve(
 );
 
 /**
- * The digest by which a change names a program at feature level 4: SHA-256, in hex, over the module and the local files that it
- * imports, directly or not. Installed packages are left out, and so are imports whose name is computed. The
- * program's place, a byte order mark and the kind of line ends have no effect. Runs none of the program's
- * code. Throws {@link ConfigurationError} if a file cannot be read.
+ * The digest by which a change names a program at feature level 4: SHA-256, in hex, over the module and the
+ * local files that it imports, directly or not. Installed packages are left out, and so are imports whose
+ * name is computed. The program's place, a byte order mark and the kind of line ends have no effect. Runs
+ * none of the program's code. Throws {@link ConfigurationError} if a file cannot be read.
  */
 export function sourceDigestOf(file: string): string {
   const hash = createHash("sha256");

@@ -15,7 +15,10 @@ export function readWithoutTypes(path: string): string {
   return withoutTypes(readFileSync(path, "utf8"), path);
 }
 
-/** As {@link readWithoutTypes}, for a text. With `--experimental-transform-types`, all of TypeScript is translated. */
+/**
+ * As {@link readWithoutTypes}, for a text. With `--experimental-transform-types`, all of TypeScript is
+ * translated.
+ */
 export function withoutTypes(source: string, path: string): string {
   const mode = Reflect.get(process.features, "typescript") === "transform" ? "transform" : "strip-only";
   // The compiler is large, and most threads that import this module never need it.

@@ -51,7 +51,9 @@ function noteReports(): void {
   }
 }
 
-/** Resolves the imports that a module declares. Hooks do not see those of an ES module that `require` loads. */
+/**
+ * Resolves the imports that a module declares. Hooks do not see those of an ES module that `require` loads.
+ */
 function noteDeclarations(path: string): void {
   if (/\.(json|node)$/.test(path)) return;
   const source = TYPESCRIPT.test(path) ? readWithoutTypes(path) : readFileSync(path, "utf8");

@@ -61,7 +61,10 @@ const toSorted: Substitute = (original, self, [compare]) =>
     ? sortPortably(Array.from(self as unknown[]), compare as never)
     : original.call(self, compare);
 
-/** Node 22 has added a third argument for the reviver, and the line to the message, which a service may return. */
+/**
+ * Node 22 has added a third argument for the reviver, and the line to the message, which a service may
+ * return.
+ */
 const parseJson: Substitute = (original, self, [text, reviver]) => {
   let value: unknown;
   try {

@@ -13,8 +13,8 @@ let isPortable =
 let mayChange = true;
 
 /**
- * Thrown in a process that needs portable powers, and has loaded its service without them. The constants of the
- * service's module would differ from those of a replica that starts later.
+ * Thrown in a process that needs portable powers, and has loaded its service without them. The constants of
+ * the service's module would differ from those of a replica that starts later.
  */
 class RestartNeeded extends Error {
   override readonly name = "RestartNeeded";
@@ -33,7 +33,10 @@ export function hasPortablePowers(): boolean {
   return isPortable;
 }
 
-/** Makes this process compute powers as Node 20 and 22 do. Throws {@link RestartNeeded} after {@link fixPowers}. */
+/**
+ * Makes this process compute powers as Node 20 and 22 do. Throws {@link RestartNeeded} after
+ * {@link fixPowers}.
+ */
 export function usePortablePowers(): void {
   if (isPortable) return;
   isRestartNeeded = !mayChange;
@@ -42,7 +45,10 @@ export function usePortablePowers(): void {
   isPortable = true;
 }
 
-/** Says that a replica has loaded its service. Returns a function that tells whether {@link RestartNeeded} was thrown. */
+/**
+ * Says that a replica has loaded its service. Returns a function that tells whether {@link RestartNeeded} was
+ * thrown.
+ */
 export function fixPowers(): () => boolean {
   mayChange = false;
   return () => isRestartNeeded;

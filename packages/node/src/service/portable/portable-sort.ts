@@ -1,8 +1,8 @@
 type Compare = (one: unknown, other: unknown) => number;
 
 /**
- * A stable sort that calls `compare` with the same pairs on every version of Node. The built-in sort does not,
- * so its result differs for a comparison that is not consistent, such as `() => context.random() - 0.5`.
+ * A stable sort that calls `compare` with the same pairs on every version of Node. The built-in sort does
+ * not, so its result differs for a comparison that is not consistent, such as `() => context.random() - 0.5`.
  */
 export function sortPortably(items: readonly unknown[], compare: Compare): unknown[] {
   const defined = items.filter((item) => item !== undefined);

@@ -168,7 +168,10 @@ export class AuditLog {
     return { after: 0, last: expected };
   }
 
-  /** Stores the records of the slots from `first` to the end of a hole, durably. A closed log ignores the call. */
+  /**
+   * Stores the records of the slots from `first` to the end of a hole, durably. A closed log ignores the
+   * call.
+   */
   fill(first: SequenceNumber, records: Uint8Array): void {
     if (this.#isClosed) return;
     const segment = new SegmentFile(this.#options.dir, "audit", first, records.length);

@@ -17,7 +17,10 @@ export interface SegmentIndex {
   readonly ends: number[];
 }
 
-/** The audit log's segments, oldest first. A segment has all records from the slot of its number to the slot of its last record. */
+/**
+ * The audit log's segments, oldest first. A segment has all records from the slot of its number to the slot
+ * of its last record.
+ */
 export function segmentsIn(dir: string): SegmentFile[] {
   return SegmentFile.list(dir, "audit");
 }
@@ -51,7 +54,10 @@ export function scanSegment(
   return { slots, ends, damagedAt: null, mayBeCut: !endsInCheckpoint && slots.at(-1) !== last };
 }
 
-/** Reads a range of a segment, and verifies the records that the range touches. Throws if one is damaged or cannot be read. */
+/**
+ * Reads a range of a segment, and verifies the records that the range touches. Throws if one is damaged or
+ * cannot be read.
+ */
 export function readVerified(
   segment: SegmentFile,
   { ends }: SegmentIndex,

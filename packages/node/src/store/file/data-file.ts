@@ -97,7 +97,10 @@ export class DataFile {
     return true;
   }
 
-  /** Makes the headers of a checked file durable. The last process may have ended while it wrote one, or failed to write it. */
+  /**
+   * Makes the headers of a checked file durable. The last process may have ended while it wrote one, or
+   * failed to write it.
+   */
   static confirm(path: string): void {
     const fd = openSync(path, "r+");
     try {

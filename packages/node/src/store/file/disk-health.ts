@@ -2,8 +2,8 @@ import { errorText } from "@destiny/core/kernel/thrown";
 import { DiskWait, diskWaits } from "@destiny/system/files/writing";
 
 /**
- * The disk counts as failed when a write is still under way after this many checks. Counting checks instead of
- * time excludes periods in which the process was suspended.
+ * The disk counts as failed when a write is still under way after this many checks. Counting checks instead
+ * of time excludes periods in which the process was suspended.
  */
 const CHECKS_MAX = 60;
 const CHECK_MILLIS = 1_000;
@@ -46,7 +46,10 @@ export class DiskHealth {
     return this.#failure;
   }
 
-  /** Calls `done` when a write has ended, unless the disk has failed. A write that fails or hangs is a failure of the disk. */
+  /**
+   * Calls `done` when a write has ended, unless the disk has failed. A write that fails or hangs is a failure
+   * of the disk.
+   */
   watch(write: Promise<unknown>, done: () => void): void {
     const watched = { checks: 0 };
     this.#writes.add(watched);
@@ -61,14 +64,19 @@ export class DiskHealth {
       });
   }
 
-  /** Returns the outcome of a write, whose errors the caller handles. A write that hangs is a failure of the disk. */
+  /**
+   * Returns the outcome of a write, whose errors the caller handles. A write that hangs is a failure of the
+   * disk.
+   */
   timed<T>(write: Promise<T>): Promise<T> {
     const watched = { checks: 0 };
     this.#writes.add(watched);
     return write.finally(() => this.#writes.delete(watched));
   }
 
-  /** Resolves when `isReached` holds, now or at a call of {@link progress}. Rejects with {@link StoreFailure}. */
+  /**
+   * Resolves when `isReached` holds, now or at a call of {@link progress}. Rejects with {@link StoreFailure}.
+   */
   until(isReached: () => boolean): Promise<void> {
     if (isReached()) return Promise.resolve();
     if (this.#failure !== null) return Promise.reject(this.#failure);

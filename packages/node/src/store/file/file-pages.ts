@@ -2,7 +2,10 @@ import { loadAddon } from "@destiny/crypto/native-addon";
 
 /** How often it is checked whether mapped pages should be released. */
 const RELEASE_MILLIS = 250;
-/** A release reads the list of all the process's mappings, so it waits until this much may have become resident: 8 MiB. */
+/**
+ * A release reads the list of all the process's mappings, so it waits until this much may have become
+ * resident: 8 MiB.
+ */
 const RELEASE_BYTES_MIN = 8_388_608;
 
 interface Addon {
@@ -21,7 +24,10 @@ export function releaseFilePages(path: string): number {
   return addon instanceof Error ? 0 : addon.releaseFilePages(new TextEncoder().encode(path));
 }
 
-/** Calls `release` whenever enough of a mapping has been touched since the last call. Returns a function that stops this. */
+/**
+ * Calls `release` whenever enough of a mapping has been touched since the last call. Returns a function that
+ * stops this.
+ */
 export function releaseAfterUse(mapping: { readonly touchedBytes: number }, release: () => void): () => void {
   let releasedAt = 0;
   const timer = setInterval(() => {

@@ -12,15 +12,18 @@ export interface GroupCommitOptions {
   readonly file: DataFile;
   readonly account: StoredAccount;
   readonly health: DiskHealth;
-  /** The durable position of the log. Each transaction records it, so that a log that has lost its end is noticed. */
+  /**
+   * The durable position of the log. Each transaction records it, so that a log that has lost its end is
+   * noticed.
+   */
   readonly logPosition: () => number;
   /** Called after each transaction. */
   readonly stored: () => void;
 }
 
 /**
- * Writes units (atomic sets of changes) to the LMDB file in order, one transaction and sync at a time. Units that
- * are added meanwhile form the next transaction. Positions number the units from 1.
+ * Writes units (atomic sets of changes) to the LMDB file in order, one transaction and sync at a time. Units
+ * that are added meanwhile form the next transaction. Positions number the units from 1.
  */
 export class GroupCommit {
   readonly #options: GroupCommitOptions;
@@ -63,7 +66,10 @@ export class GroupCommit {
     this.proceed();
   }
 
-  /** Schedules the next transaction, if a unit may be written. It starts in a microtask, so units of one event join it. */
+  /**
+   * Schedules the next transaction, if a unit may be written. It starts in a microtask, so units of one event
+   * join it.
+   */
   proceed(): void {
     if (this.#isBusy || this.#queue.length === 0 || !this.#mayWrite(0)) return;
     this.#isBusy = true;

@@ -22,7 +22,10 @@ export function logPath(dir: string): string {
 
 /** Version of the layout. */
 export const FORMAT = 5;
-/** The versions that have the log in LMDB's file: 3 in epoch 0, and 4 in later epochs. They are converted when they are opened. */
+/**
+ * The versions that have the log in LMDB's file: 3 in epoch 0, and 4 in later epochs. They are converted when
+ * they are opened.
+ */
 export const EARLIER_FORMATS: readonly number[] = [3, 4];
 
 const PAGE_INDEX_MAX = 0xffff_ffff;
@@ -33,7 +36,9 @@ const LOG_PREFIX = 1;
 const PAGE_PREFIX = 2;
 const NODE_PREFIX = 3;
 const PLACES_PREFIX = 4;
-/** Formats 3 and 4 have the log of epoch 0 under `LOG_PREFIX`, and the logs of later epochs under this byte. */
+/**
+ * Formats 3 and 4 have the log of epoch 0 under `LOG_PREFIX`, and the logs of later epochs under this byte.
+ */
 const EPOCH_LOG_PREFIX = 5;
 /** Bytes of instance, kind and sequence number, with which the key of a log record ends. */
 const LOG_KEY_BYTES = 9;

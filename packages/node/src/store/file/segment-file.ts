@@ -19,9 +19,9 @@ const CLOSED = -1;
 type LogName = "audit" | "results";
 
 /**
- * One append-only file of the audit log or the result log. Only the process that has created a segment appends to it.
- * Added bytes wait in memory until they are written. `writeNow` may be called during a `write`: both put the same
- * bytes at the same offsets.
+ * One append-only file of the audit log or the result log. Only the process that has created a segment
+ * appends to it. Added bytes wait in memory until they are written. `writeNow` may be called during a
+ * `write`: both put the same bytes at the same offsets.
  */
 export class SegmentFile {
   /** Orders the segments of a log. */
@@ -64,7 +64,10 @@ export class SegmentFile {
     return this.bytes - this.#writtenBytes;
   }
 
-  /** The written bytes. A file with a sector that the disk cannot read gives one zero, which is an incomplete record. */
+  /**
+   * The written bytes. A file with a sector that the disk cannot read gives one zero, which is an incomplete
+   * record.
+   */
   readAll(): Buffer {
     try {
       return readFileSync(this.path);

@@ -1,11 +1,11 @@
 /**
- * A disk whose syncs take less than this is synced on the event loop, because two changes of threads take about as long.
- * A slower disk is synced on another thread, so that the replica works meanwhile.
+ * A disk whose syncs take less than this is synced on the event loop, because two changes of threads take
+ * about as long. A slower disk is synced on another thread, so that the replica works meanwhile.
  */
 const QUICK_SYNC_MILLIS = 1;
 /**
- * What the changes of threads may add to the measured duration on a busy machine. Without this allowance, a quick disk
- * that has been slow for a moment would never be synced on the event loop again.
+ * What the changes of threads may add to the measured duration on a busy machine. Without this allowance, a
+ * quick disk that has been slow for a moment would never be synced on the event loop again.
  */
 const THREAD_DELAY_MILLIS = 2;
 const SLOWNESS_MAX = 16;

@@ -26,8 +26,9 @@ export interface LogOptions {
 }
 
 /**
- * The log of a store in its files, and the schedule of its writes. The urgent records of one turn of the event
- * loop form one group. Other records join the next group, because a sync of their own would delay an urgent one.
+ * The log of a store in its files, and the schedule of its writes. The urgent records of one turn of the
+ * event loop form one group. Other records join the next group, because a sync of their own would delay an
+ * urgent one.
  */
 export class DurableLog {
   readonly log: WriteAheadLog;
@@ -103,7 +104,9 @@ export class DurableLog {
     return this.#health.until(() => this.log.durablePosition >= position);
   }
 
-  /** Calls back with the durable position after every group, in order, until the returned function is called. */
+  /**
+   * Calls back with the durable position after every group, in order, until the returned function is called.
+   */
   onDurable(listener: (position: number) => void): () => void {
     this.#listeners = [...this.#listeners, listener];
     return () => {

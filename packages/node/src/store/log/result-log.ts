@@ -34,8 +34,9 @@ const ENTRIES_PER_SLOT = 65_536;
 const FIELDS_BYTES = 22;
 
 /**
- * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record that
- * `write` has written survives the process. It is not synced, so a power failure can lose the newest records.
+ * The results of the entries that a restart executes again: those after the newest saved checkpoint. A record
+ * that `write` has written survives the process. It is not synced, so a power failure can lose the newest
+ * records.
  */
 export class ResultLog {
   readonly #dir: string;
@@ -79,7 +80,9 @@ export class ResultLog {
     return record;
   }
 
-  /** Adds a record, which replaces earlier ones of its entry. The record waits in memory for {@link write}. */
+  /**
+   * Adds a record, which replaces earlier ones of its entry. The record waits in memory for {@link write}.
+   */
   append(record: EntryResults): void {
     this.#unwritten.push(record);
   }

@@ -24,8 +24,8 @@ const SMALL_BYTES: number = BLOCK_BYTES / 2;
 const PLACE_STEP = 256;
 const MULTI_BLOCK = 16;
 /**
- * Beyond this many blocks, a kind counts groups of blocks, so that a page of 2 MiB has a kind. Version 0.4.0 wrote at most 129
- * blocks for a node.
+ * Beyond this many blocks, a kind counts groups of blocks, so that a page of 2 MiB has a kind. Version 0.4.0
+ * wrote at most 129 blocks for a node.
  */
 const SINGLE_BLOCKS_MAX = 140;
 const GROUP_BLOCKS = 4;

@@ -117,12 +117,18 @@ export class ClientConnection {
     return this.#replies.bytes;
   }
 
-  /** Whether a part of a frame has arrived recently. The client's heartbeats and inquiries wait behind that frame. */
+  /**
+   * Whether a part of a frame has arrived recently. The client's heartbeats and inquiries wait behind that
+   * frame.
+   */
   get isReceiving(): boolean {
     return this.clients.size > 0 && this.#partialBytes > 0 && this.#silentSweeps <= RECEIVING_SWEEPS;
   }
 
-  /** Queues an encoded message. The messages of one turn of the event loop are written together, and those of one stream in order. */
+  /**
+   * Queues an encoded message. The messages of one turn of the event loop are written together, and those of
+   * one stream in order.
+   */
   send(message: Uint8Array, stream?: string): void {
     if (this.#closed) return;
     const { traffic } = this.#owner;

@@ -55,8 +55,9 @@ export class ClientRegistry {
   }
 
   /**
-   * Returns the connection to evict for `client` when the server is full of proven connections: the oldest of the identity with the
-   * most hellos, if that identity has over `lead` more than the client's. One identity thus cannot lock out the others with its sessions.
+   * Returns the connection to evict for `client` when the server is full of proven connections: the oldest of
+   * the identity with the most hellos, if that identity has over `lead` more than the client's. One identity
+   * thus cannot lock out the others with its sessions.
    */
   beyondShare(client: Digest, newcomer: ClientConnection, lead: number): ClientConnection | undefined {
     let largest: Digest | undefined;

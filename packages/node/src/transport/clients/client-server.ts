@@ -336,7 +336,10 @@ export class ClientServer {
     }
   }
 
-  /** A request that is still arriving counts as progress, so that a client on a slow link does not send it to others too. */
+  /**
+   * A request that is still arriving counts as progress, so that a client on a slow link does not send it to
+   * others too.
+   */
   #reportReceiving(connection: ClientConnection): void {
     for (const client of connection.clients) {
       const notice = this.#options.noticeFor(client);
@@ -358,7 +361,10 @@ export class ClientServer {
   }
 }
 
-/** Whether the message refuses a request whose timestamp has passed. The client then needs a notice with its latest timestamp. */
+/**
+ * Whether the message refuses a request whose timestamp has passed. The client then needs a notice with its
+ * latest timestamp.
+ */
 export function isTimestampRefusal(message: ReplicaMessage): boolean {
   return message.type === "refusal" && isStale(message.code);
 }

@@ -170,8 +170,8 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly admits: (client: Digest) => boolean;
   /**
    * Handles a request from a client of the connection. The signature is not verified yet. If the request
-   * cannot be accepted or refused at once, returns a promise that settles when it is; until then the request's
-   * bytes count against `underWayBytesMax`.
+   * cannot be accepted or refused at once, returns a promise that settles when it is; until then the
+   * request's bytes count against `underWayBytesMax`.
    */
   readonly onSubmit: (request: Request, from: ClientLink) => void | Promise<void>;
   /** Handles a client's request for another coordinator. The signature is not verified yet. */

@@ -12,12 +12,17 @@ const WRITE_BYTES = 262_144;
 /** A longer message lets the short messages of other streams go first. */
 const SHORT_BYTES_MAX = 16_384;
 
-/** The outgoing messages of one client connection. The messages of one turn of the event loop share a write. */
+/**
+ * The outgoing messages of one client connection. The messages of one turn of the event loop share a write.
+ */
 export class ReplyQueue {
   readonly #socket: Writable;
   readonly #onChange: (bytes: number) => void;
   #messages: Uint8Array[] = [];
-  /** The long messages and the later ones of their streams. They join `#messages` just before they are written. */
+  /**
+   * The long messages and the later ones of their streams. They join `#messages` just before they are
+   * written.
+   */
   #bulk: { readonly message: Uint8Array; readonly stream: string }[] = [];
   /** The number of each stream's messages in `#bulk`. */
   readonly #bulkCounts = new Map<string, number>();
@@ -25,7 +30,9 @@ export class ReplyQueue {
   readonly #writing = new TurnTask(Phase.Replies, () => this.flush());
   /** Bytes that were given to the socket, and whose write has not completed. */
   #bytesInFlight = 0;
-  /** When {@link stalledMillis} first saw messages wait, since the last write completed; null if it has not. */
+  /**
+   * When {@link stalledMillis} first saw messages wait, since the last write completed; null if it has not.
+   */
   #waitingSeenMillis: number | null = null;
   #closed = false;
 
@@ -40,7 +47,9 @@ export class ReplyQueue {
     return this.#bytes;
   }
 
-  /** Called at each sweep. Returns the time for which messages have been waiting without any write completing. */
+  /**
+   * Called at each sweep. Returns the time for which messages have been waiting without any write completing.
+   */
   stalledMillis(nowMillis: number): number {
     if (this.#bytes === 0) return 0;
     this.#waitingSeenMillis ??= nowMillis;

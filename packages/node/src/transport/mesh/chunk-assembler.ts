@@ -1,6 +1,9 @@
 import { Writer } from "@destiny/core/wire/writer";
 
-/** Above this size a frame's buffer grows as its bytes arrive, so that announcing a large frame takes little memory. */
+/**
+ * Above this size a frame's buffer grows as its bytes arrive, so that announcing a large frame takes little
+ * memory.
+ */
 const FIRST_BUFFER_BYTES = 1_048_576;
 
 /** Joins the chunks of one lane into frames. */
@@ -13,7 +16,10 @@ export class ChunkAssembler {
     this.#frameBytesMax = frameBytesMax;
   }
 
-  /** Whether a chunk begins a frame within the limit, or agrees with the length of the frame that it continues. */
+  /**
+   * Whether a chunk begins a frame within the limit, or agrees with the length of the frame that it
+   * continues.
+   */
   accepts(chunk: Uint8Array, restBytes: number): boolean {
     const bytes = chunk.length + restBytes;
     return this.#partial === null ? bytes <= this.#frameBytesMax : bytes === this.#restBytes;

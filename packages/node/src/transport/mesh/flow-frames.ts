@@ -3,7 +3,9 @@ import { Lane } from "@destiny/core/link/traffic";
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 
-/** A frame of flow control has this length: its tag, a byte of flags, two numbers of 32 bits and a time of 48. */
+/**
+ * A frame of flow control has this length: its tag, a byte of flags, two numbers of 32 bits and a time of 48.
+ */
 export const FLOW_FRAME_BYTES = 16;
 /** No message begins with this byte, because messages begin with the protocol's version. */
 export const FLOW_FRAME_TAG = 0xff;

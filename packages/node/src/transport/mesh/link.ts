@@ -26,7 +26,10 @@ import { FLOW_PROTOCOL, PROTOCOL } from "./tls.ts";
  */
 const WRITE_BYTES = 262_144;
 const KEEP_ALIVE_MILLIS = 5_000;
-/** Maximum delay of a lingering frame or an acknowledgement. Sharing a write with later frames saves the peer a wake-up. */
+/**
+ * Maximum delay of a lingering frame or an acknowledgement. Sharing a write with later frames saves the peer
+ * a wake-up.
+ */
 const LINGER_MILLIS = 20;
 
 /** The callbacks of a link. They are called one at a time, and never from within `send`. */
@@ -49,8 +52,9 @@ export interface LinkOptions {
 }
 
 /**
- * One TLS connection with a peer whose certificate is the pinned one. Urgent frames go to the `SendQueue`, which the socket takes in
- * order. Other frames wait in the `LinkScheduler`, which passes them to that queue in chunks.
+ * One TLS connection with a peer whose certificate is the pinned one. Urgent frames go to the `SendQueue`,
+ * which the socket takes in order. Other frames wait in the `LinkScheduler`, which passes them to that queue
+ * in chunks.
  */
 export class Link {
   readonly peer: Peer;
@@ -238,7 +242,9 @@ export class Link {
     if (frame !== null) this.#owner.onFrame(this.peer.id, frame);
   }
 
-  /** Keeps at most one write ahead of the socket, even if the peer acknowledges chunks that it has not read. */
+  /**
+   * Keeps at most one write ahead of the socket, even if the peer acknowledges chunks that it has not read.
+   */
   #releaseChunks(scheduler: LinkScheduler<Uint8Array>): void {
     while (this.#queue.bytes < WRITE_BYTES) {
       const chunk = scheduler.next();

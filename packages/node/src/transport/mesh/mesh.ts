@@ -121,7 +121,8 @@ export class Mesh {
   }
 
   /**
-   * Queues a frame for all peers. A frame that may linger is delayed briefly to share a write with later frames.
+   * Queues a frame for all peers. A frame that may linger is delayed briefly to share a write with later
+   * frames.
    */
   broadcast(frame: Uint8Array, traffic: Traffic | null = null, mayLinger = false): void {
     this.#checkFrame(frame);

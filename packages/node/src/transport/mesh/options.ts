@@ -131,7 +131,8 @@ export interface PeerStatistics {
   /** Frames handed to the socket whole. */
   framesOut: number;
   /**
-   * Frames dropped because they were stale, the queue was full, there was no link, or it went down before they were written.
+   * Frames dropped because they were stale, the queue was full, there was no link, or it went down before
+   * they were written.
    */
   framesDropped: number;
 }

@@ -3,7 +3,10 @@ import { ScheduledLinks } from "@destiny/core/link/scheduled-links";
 
 /** The shortest time over which the event loop's utilisation is measured. */
 const PERIOD_MILLIS = 250;
-/** Above this utilisation, frames wait for the event loop long enough to be mistaken for a queue in the network. */
+/**
+ * Above this utilisation, frames wait for the event loop long enough to be mistaken for a queue in the
+ * network.
+ */
 const BUSY_UTILISATION = 0.7;
 
 /** The schedulers of a mesh's links, with their measurements. */

@@ -30,7 +30,10 @@ interface Page<Change> {
   readonly next: PastChange | undefined;
 }
 
-/** Finds the event after which a watch from a revision begins. `newest` is the number of the store's newest event. */
+/**
+ * Finds the event after which a watch from a revision begins. `newest` is the number of the store's newest
+ * event.
+ */
 export function locate(history: ChangeHistory, revision: number, newest: number): EtcdAnswer {
   const [first] = revision === 0 ? [] : history.chunks.from((change) => change.revision >= revision);
   const after = first === undefined ? newest : first.number - 1;
@@ -55,8 +58,9 @@ export function readChanges(history: ChangeHistory, request: ChangesRequest, dra
 }
 
 /**
- * Selects changes until a result is full or enough changes are visited. At feature level 4, a page ends within a revision only directly
- * before a selected change, so a watch that holds a part of a revision always gets another event.
+ * Selects changes until a result is full or enough changes are visited. At feature level 4, a page ends
+ * within a revision only directly before a selected change, so a watch that holds a part of a revision always
+ * gets another event.
  */
 function select(
   history: ChangeHistory,
@@ -112,7 +116,10 @@ function complete(
   return { changes, next: page.next };
 }
 
-/** Returns a function that gives the new value of a page's change: what the key's next change has replaced, or else the newest value. */
+/**
+ * Returns a function that gives the new value of a page's change: what the key's next change has replaced, or
+ * else the newest value.
+ */
 function newValuesOf(
   history: ChangeHistory,
   { keys }: ChangesRequest,

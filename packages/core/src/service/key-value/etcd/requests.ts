@@ -37,19 +37,27 @@ const REQUESTS = [
 const STEPS = ["range", "put", "delete", "transaction"] as const;
 const WITH_VALUES = [false, true, "sizes"] as const;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
-/** From feature level 5, this value in place of a comparison's target or of a put's flag says that a lease's id of 64 bits follows. */
+/**
+ * From feature level 5, this value in place of a comparison's target or of a put's flag says that a lease's
+ * id of 64 bits follows.
+ */
 const WIDE_LEASE = 255;
 /** An interval's end has one byte more than the longest key, if the interval holds only that key. */
 const BOUND_BYTES_MAX = KEY_BYTES_MAX + 1;
 /** The size of an encoded {@link BlindPut} without its key and value. */
 const BLIND_PUT_BYTES = 14;
-/** The highest revision that can be skipped, which leaves most of the 48 bits for later writes and restores. */
+/**
+ * The highest revision that can be skipped, which leaves most of the 48 bits for later writes and restores.
+ */
 const SKIPPED_MAX = 2 ** 46;
 
 /** The highest number in a request. No revision, version or lease id reaches this number. */
 export const NUMBER_MAX: number = 2 ** 48 - 2;
 
-/** A condition on all keys of an interval. A numeric operand may be -1, which stands for every negative number. */
+/**
+ * A condition on all keys of an interval. A numeric operand may be -1, which stands for every negative
+ * number.
+ */
 export type EtcdComparison = { readonly keys: Interval; readonly operator: Operator } & (
   | { readonly target: "value"; readonly operand: Uint8Array }
   | { readonly target: Exclude<(typeof TARGETS)[number], "value" | "lease">; readonly operand: number }
@@ -109,13 +117,19 @@ export type LeaseRequest = Exclude<StoreRequest, { readonly type: "transaction" 
 /** A request of etcd's API to the store. All revisions in requests and results are etcd revisions. */
 export type EtcdRequest =
   | EtcdTransaction
-  /** Executes each put at a revision of its own, the last at the result's revision. If one put is refused, none executes. */
+  /**
+   * Executes each put at a revision of its own, the last at the result's revision. If one put is refused,
+   * none executes.
+   */
   | { readonly type: "puts"; readonly puts: readonly BlindPut[] }
   /** From feature level 5, `chosen` is the id of a new lease, or takes the place of the request's id. */
   | { readonly type: "lease"; readonly request: LeaseRequest; readonly chosen?: EtcdLeaseId }
   /** Lists the leases if they fit into one page. */
   | { readonly type: "leases" }
-  /** From feature level 5: a page of the leases, or of one lease's keys. `from` is 0 or empty, or the `next` of a page. */
+  /**
+   * From feature level 5: a page of the leases, or of one lease's keys. `from` is 0 or empty, or the `next`
+   * of a page.
+   */
   | { readonly type: "leasePage"; readonly from: number }
   | { readonly type: "leaseKeys"; readonly lease: EtcdLeaseId; readonly from: Uint8Array }
   /** Asks for the size of the state. From feature level 5 on. */
@@ -123,11 +137,17 @@ export type EtcdRequest =
   | { readonly type: "compact"; readonly revision: number }
   /** Continues at an unused revision above `revision`, and compacts up to there. From feature level 5 on. */
   | { readonly type: "skip"; readonly revision: number }
-  /** Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next change. */
+  /**
+   * Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next
+   * change.
+   */
   | { readonly type: "locate"; readonly keys: Interval; readonly revision: number }
   /** From feature level 5: continues a range with a large result, also at a stored compacted revision. */
   | (Omit<EtcdRange, "type"> & { readonly type: "page" })
-  /** Asks for the changes of `keys` after the event with the number `after`. A feed, from feature level 5 on, adds the keys and new values. */
+  /**
+   * Asks for the changes of `keys` after the event with the number `after`. A feed, from feature level 5 on,
+   * adds the keys and new values.
+   */
   | {
       /** A large feed fills a large result. */
       readonly type: "changes" | "feed" | "largeFeed";
@@ -156,7 +176,9 @@ export function isEtcdQuery(request: EtcdRequest): boolean {
   return request.type !== "compact" && request.type !== "skip" && request.type !== "puts";
 }
 
-/** Encodes a request. The caller must keep the limits, as the store takes a request above them as malformed. */
+/**
+ * Encodes a request. The caller must keep the limits, as the store takes a request above them as malformed.
+ */
 export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
   const chosen = request.type === "lease" ? request.chosen : undefined;
   const out = Writer.pooled(1024)

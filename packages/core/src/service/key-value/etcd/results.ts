@@ -49,7 +49,10 @@ export interface KeysResult {
   readonly count: number;
   /** The listed keys of a range, or the previous values of a put or a delete. */
   readonly entries: readonly Listed[];
-  /** Null if the step is complete. Otherwise the range continues at this key, or at its start if the key is empty. */
+  /**
+   * Null if the step is complete. Otherwise the range continues at this key, or at its start if the key is
+   * empty.
+   */
   readonly next: Uint8Array | null;
 }
 
@@ -83,7 +86,10 @@ export type EtcdAnswer =
    */
   | { readonly type: "deleting" }
   | { readonly type: "located"; readonly after: number; readonly compacted: number }
-  /** `changes` has all selected changes up to the event `last`, and so all selected changes up to the revision `through`. */
+  /**
+   * `changes` has all selected changes up to the event `last`, and so all selected changes up to the revision
+   * `through`.
+   */
   | {
       readonly type: "changes";
       readonly changes: readonly Replaced[];

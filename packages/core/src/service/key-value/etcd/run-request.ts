@@ -24,7 +24,10 @@ const AWAIT_DELETION = new Set<EtcdRequest["type"]>([
   "leaseKeys",
 ]);
 
-/** Executes a request of etcd's API atomically, and returns its encoded result. The first command turns on the index and the history. */
+/**
+ * Executes a request of etcd's API atomically, and returns its encoded result. The first command turns on the
+ * index and the history.
+ */
 export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: RequestContext): Uint8Array {
   if (context.isQuery && !isEtcdQuery(request))
     throw new MalformedOperation("a question that would change the state");

@@ -23,7 +23,10 @@ const BOUNDS = { headBytes: 16 + KEY_BYTES_MAX, stepBytes: 20, visitsMax: ETCD_L
 
 type KeyStep = Exclude<EtcdStep, EtcdTransaction>;
 
-/** Runs one transaction of etcd's API, which checks all chosen steps before the first one runs. Methods throw a {@link StoreRefusal}. */
+/**
+ * Runs one transaction of etcd's API, which checks all chosen steps before the first one runs. Methods throw
+ * a {@link StoreRefusal}.
+ */
 export class EtcdTransactionRun {
   readonly #draft: StoreDraft;
   readonly #history: ChangeHistory;
@@ -118,7 +121,10 @@ export class EtcdTransactionRun {
     return lease === null || lease === 0 ? lease : this.#draft.leases.resolve(lease);
   }
 
-  /** The draft checks its limit on bytes only at the end, and the size of a request does not bound the values that its puts keep. */
+  /**
+   * The draft checks its limit on bytes only at the end, and the size of a request does not bound the values
+   * that its puts keep.
+   */
   #copyOfKept(value: Uint8Array): Uint8Array {
     this.#keptBytes += value.length;
     if (this.#keptBytes <= this.#draft.changeBytesMax) return new Uint8Array(value);
@@ -127,8 +133,8 @@ export class EtcdTransactionRun {
   }
 
   /**
-   * If a range ends early, the caller reads the rest at the same revision, which is not possible for a range between
-   * writes. A result has room for one key to continue at, so a range among other steps begins anew.
+   * If a range ends early, the caller reads the rest at the same revision, which is not possible for a range
+   * between writes. A result has room for one key to continue at, so a range among other steps begins anew.
    */
   #range({ keys, revision: wanted, take, withValues }: EtcdRange): KeysResult {
     const skipsDeleted = this.#draft.deletion !== null && (wanted === 0 || wanted === this.#history.revision);

@@ -28,7 +28,10 @@ export interface MessageTypes {
 export class GrpcCall {
   readonly headers: IncomingHttpHeaders;
   readonly address: string;
-  /** The time by which the client must have sent its request or read the response; infinite while the call waits for neither. */
+  /**
+   * The time by which the client must have sent its request or read the response; infinite while the call
+   * waits for neither.
+   */
   dueAt: number = Number.POSITIVE_INFINITY;
   readonly #stream: Http2Stream;
   readonly #heldBytes: AddressShares;
@@ -71,12 +74,18 @@ export class GrpcCall {
     this.#stream.onClose(listener);
   }
 
-  /** Counts bytes against the address's share until the stream closes. Throws a {@link GrpcError} if they exceed the share. */
+  /**
+   * Counts bytes against the address's share until the stream closes. Throws a {@link GrpcError} if they
+   * exceed the share.
+   */
   hold(bytes: number): void {
     this.onClose(this.#take(bytes));
   }
 
-  /** Resolves with the only request of a unary call once the client has ended its side. Rejects with a {@link GrpcError}. */
+  /**
+   * Resolves with the only request of a unary call once the client has ended its side. Rejects with a
+   * {@link GrpcError}.
+   */
   receiveOne(type: protobuf.Type): Promise<unknown> {
     this.#expectClient();
     return new Promise((resolve, reject) => {
@@ -112,7 +121,10 @@ export class GrpcCall {
     return decode(type, message);
   }
 
-  /** The requests of a streaming call. The client can send more only as fast as the caller takes them. Throws a {@link GrpcError}. */
+  /**
+   * The requests of a streaming call. The client can send more only as fast as the caller takes them. Throws
+   * a {@link GrpcError}.
+   */
   async *receiveAll(type: protobuf.Type): AsyncGenerator<unknown> {
     this.#stream.respond(RESPONSE_HEADERS);
     const chunks = this.#stream.chunks();
@@ -143,7 +155,10 @@ export class GrpcCall {
     return this.#drained;
   }
 
-  /** Ends a unary call with its response. Returns a promise for a {@link LongResponse}, which rejects if a page cannot be read. */
+  /**
+   * Ends a unary call with its response. Returns a promise for a {@link LongResponse}, which rejects if a
+   * page cannot be read.
+   */
   respond(type: protobuf.Type, message: object): Promise<void> | undefined {
     if (this.isOver) return undefined;
     if (message instanceof LongResponse) return this.#respondInChunks(type, message);

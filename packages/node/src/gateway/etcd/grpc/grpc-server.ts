@@ -31,7 +31,10 @@ export interface CallStream<Request> {
   send(response: object): void;
 }
 
-/** A method. A handler's parameter has the type of the decoded request. A streaming call ends when its handler settles. */
+/**
+ * A method. A handler's parameter has the type of the decoded request. A streaming call ends when its handler
+ * settles.
+ */
 export type GrpcMethod = MessageTypes &
   (
     | { readonly unary: (request: never, call: Call) => Promise<object> }
@@ -98,7 +101,10 @@ export class GrpcServer {
     return this.#port;
   }
 
-  /** Stops listening, ends the streaming calls, gives unary calls a moment to finish, and closes all connections. */
+  /**
+   * Stops listening, ends the streaming calls, gives unary calls a moment to finish, and closes all
+   * connections.
+   */
   async close(): Promise<void> {
     clearInterval(this.#sweeper);
     const closed = this.#acceptor.close();
@@ -174,7 +180,10 @@ export class GrpcServer {
     void this.#serve(call);
   }
 
-  /** A call counts until its work is done and its stream has closed, so a client gains no room by cancelling calls or by reading nothing. */
+  /**
+   * A call counts until its work is done and its stream has closed, so a client gains no room by cancelling
+   * calls or by reading nothing.
+   */
   async #serve(call: GrpcCall): Promise<void> {
     let free: (() => void) | undefined;
     try {

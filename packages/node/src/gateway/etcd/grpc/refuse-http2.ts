@@ -24,7 +24,10 @@ export function refuseSession(socket: Socket, limit: string): void {
   );
 }
 
-/** Tells a client without TLS what to do. The advice is a call's status, because gRPC's clients retry a closed connection silently. */
+/**
+ * Tells a client without TLS what to do. The advice is a call's status, because gRPC's clients retry a closed
+ * connection silently.
+ */
 export function refusePlainSession(socket: Socket): void {
   const onStream = (stream: Http2Stream): void => {
     const status = { "grpc-status": `${Status.FailedPrecondition}`, "grpc-message": TLS_ADVICE };

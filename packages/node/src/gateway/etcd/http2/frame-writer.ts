@@ -20,7 +20,10 @@ interface Sender {
   sendNext(bytesMax: number): boolean;
 }
 
-/** Writes the frames of one connection. All frames that one event causes share a system call, and streams take turns. */
+/**
+ * Writes the frames of one connection. All frames that one event causes share a system call, and streams take
+ * turns.
+ */
 export class FrameWriter {
   /** The data that the client's window for the connection still allows. */
   window: number = INITIAL_WINDOW_BYTES;

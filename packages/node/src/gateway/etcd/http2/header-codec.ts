@@ -12,7 +12,9 @@ const BYTES_BY_CODE_BITS = Array.from({ length: CODE_BITS_MAX + 1 }, (_, bits) =
   [...CODE_BITS.keys()].filter((byte) => CODE_BITS[byte] === bits),
 );
 
-/** Encodes headers as literals, so the same bytes are valid on every connection. Names must be in lower case. */
+/**
+ * Encodes headers as literals, so the same bytes are valid on every connection. Names must be in lower case.
+ */
 export function encodeHeaders(headers: Readonly<Record<string, string>>): Uint8Array {
   const literalOf = (text: string): number[] => {
     const length = [Math.min(text.length, 127)];
@@ -23,7 +25,9 @@ export function encodeHeaders(headers: Readonly<Record<string, string>>): Uint8A
   return Uint8Array.from(Object.entries(headers).flatMap((field) => [0, ...field.flatMap(literalOf)]));
 }
 
-/** Decodes the header blocks of one connection. It must get every block, because each may change the table. */
+/**
+ * Decodes the header blocks of one connection. It must get every block, because each may change the table.
+ */
 export class HeaderDecoder {
   /** The dynamic table, newest first. */
   readonly #table: Field[] = [];
@@ -31,7 +35,9 @@ export class HeaderDecoder {
   #tableBytesMax = TABLE_BYTES_MAX;
   #at = 0;
 
-  /** Joins repeated headers by commas. Returns null for headers above the limit. Throws an {@link Http2Error}. */
+  /**
+   * Joins repeated headers by commas. Returns null for headers above the limit. Throws an {@link Http2Error}.
+   */
   decode(block: Buffer): Record<string, string> | null {
     const headers: Record<string, string> = Object.create(null);
     let room: number = GRPC_LIMITS.headerBytesMax;

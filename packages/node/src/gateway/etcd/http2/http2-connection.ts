@@ -55,7 +55,10 @@ export interface Http2Options {
   readonly unexpected?: (error: unknown) => void;
 }
 
-/** The server's side of one connection of HTTP/2 (RFC 9113), without pushes and priorities. docs/adr/gateway-cost.md says why it is not Node's. */
+/**
+ * The server's side of one connection of HTTP/2 (RFC 9113), without pushes and priorities.
+ * docs/adr/gateway-cost.md says why it is not Node's.
+ */
 export class Http2Connection {
   readonly #socket: Socket;
   readonly #options: Http2Options;

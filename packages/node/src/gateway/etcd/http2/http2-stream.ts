@@ -21,7 +21,10 @@ export interface BodyReceiver {
   onEnd(): void;
 }
 
-/** One request and its response. Once the response has ended or the stream has closed, all methods that write do nothing. */
+/**
+ * One request and its response. Once the response has ended or the stream has closed, all methods that write
+ * do nothing.
+ */
 export class Http2Stream {
   readonly headers: IncomingHttpHeaders;
   /** If the request's handler sets this at once, the body goes here instead of to {@link chunks}. */
@@ -67,7 +70,10 @@ export class Http2Stream {
     else this.#closeListeners.push(listener);
   }
 
-  /** The request's body. The client can send more only as fast as the caller takes it. Throws if the stream closes first. */
+  /**
+   * The request's body. The client can send more only as fast as the caller takes it. Throws if the stream
+   * closes first.
+   */
   async *chunks(): AsyncGenerator<Buffer> {
     while (this.#closeListeners !== null) {
       const bytes = this.#unread?.finish();
@@ -98,7 +104,9 @@ export class Http2Stream {
     this.#askForTurn();
   }
 
-  /** If much data is queued, returns a promise that resolves when all has been sent or the stream has closed. */
+  /**
+   * If much data is queued, returns a promise that resolves when all has been sent or the stream has closed.
+   */
   drained(): Promise<void> | undefined {
     if (this.#queuedBytes < QUEUED_BYTES_MAX) return this.#drained;
     this.#drained ??= new Promise((resolve) => {
@@ -107,7 +115,10 @@ export class Http2Stream {
     return this.#drained;
   }
 
-  /** Ends the response after its data. Without {@link respond}, `trailers` are its only headers. No listener runs during this call. */
+  /**
+   * Ends the response after its data. Without {@link respond}, `trailers` are its only headers. No listener
+   * runs during this call.
+   */
   end(trailers?: Uint8Array): void {
     if (this.isOver) return;
     this.isOver = true;
@@ -165,7 +176,10 @@ export class Http2Stream {
     this.#wakeReader?.();
   }
 
-  /** Called when the client has enlarged the stream's window, or with 0 when it has changed the windows of all streams. */
+  /**
+   * Called when the client has enlarged the stream's window, or with 0 when it has changed the windows of all
+   * streams.
+   */
   onWindow(bytes: number): void {
     this.#credit += bytes;
     if (this.#credit + this.#host.writer.streamWindow > UINT31_MAX) this.reset(ErrorCode.FlowControl);

@@ -39,7 +39,10 @@ export class JsonApi {
     this.#shares = { calls: share(), streams: share(), probes: share() };
   }
 
-  /** Answers a request. A pipelined request waits for its turn, because Node does not tell a queued response that its client has gone. */
+  /**
+   * Answers a request. A pipelined request waits for its turn, because Node does not tell a queued response
+   * that its client has gone.
+   */
   handle(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     if (response.socket !== null) return void this.#serve(request, response);

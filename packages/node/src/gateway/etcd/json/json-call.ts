@@ -26,7 +26,10 @@ const HTTP_STATUS: Readonly<Record<number, number>> = {
   [Status.Unauthenticated]: 401,
 };
 
-/** One request to etcd's port that is not gRPC, over HTTP/1.1 or HTTP/2. Once the call is over, all methods that write do nothing. */
+/**
+ * One request to etcd's port that is not gRPC, over HTTP/1.1 or HTTP/2. Once the call is over, all methods
+ * that write do nothing.
+ */
 export class JsonCall implements Call {
   readonly headers: IncomingHttpHeaders;
   readonly address: string;

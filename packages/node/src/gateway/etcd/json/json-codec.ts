@@ -33,12 +33,17 @@ export function errorBodyOf(code: number, message: string): string {
   return JSON.stringify({ error: message, code, message });
 }
 
-/** A message as etcd writes it: bytes in base64, long integers as strings, and no fields with default values. */
+/**
+ * A message as etcd writes it: bytes in base64, long integers as strings, and no fields with default values.
+ */
 export function jsonOf(type: protobuf.Type, message: object): string {
   return protojson.toJsonString(type, message);
 }
 
-/** As {@link jsonOf}, for a message or a list of messages with a {@link LongList} in it. A piece has at most one page. */
+/**
+ * As {@link jsonOf}, for a message or a list of messages with a {@link LongList} in it. A piece has at most
+ * one page.
+ */
 export async function* jsonPiecesOf(type: protobuf.Type, value: object): AsyncGenerator<string> {
   if (value instanceof LongList) yield* pagesOf(type, value);
   else if (!hasLongList(value)) yield jsonOf(type, value);
@@ -87,8 +92,8 @@ function* objectsOf(body: string): Generator<string> {
 }
 
 /**
- * Drops unknown fields and an empty `range_end`, as etcd does. The library's option for unknown fields would also drop a mistyped
- * name of an enum's value, and so change what a transaction compares.
+ * Drops unknown fields and an empty `range_end`, as etcd does. The library's option for unknown fields would
+ * also drop a mistyped name of an enum's value, and so change what a transaction compares.
  */
 function knownPartOf(type: unknown, json: unknown): unknown {
   if (!(type instanceof protobuf.Type) || typeof json !== "object" || json === null) return json;

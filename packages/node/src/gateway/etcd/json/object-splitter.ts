@@ -1,4 +1,7 @@
-/** Divides a text that arrives in parts into JSON objects. It reads each character once, and does not validate. */
+/**
+ * Divides a text that arrives in parts into JSON objects. It reads each character once, and does not
+ * validate.
+ */
 export class ObjectSplitter {
   /** The beginning of the next object. */
   rest = "";

@@ -37,7 +37,9 @@ export interface KeyChange {
 export interface ChangeSink {
   /** Gets all selected changes of one revision. */
   take(changes: readonly KeyChange[]): void;
-  /** Gets a selected event whose change has left the history, which now begins at the revision `compacted`. */
+  /**
+   * Gets a selected event whose change has left the history, which now begins at the revision `compacted`.
+   */
   lose(event: NumberedEvent, compacted: number): void;
 }
 
@@ -53,8 +55,9 @@ export class CompactedError extends Error {
 }
 
 /**
- * Reads the changes of an interval by verified reads of the store's history, which also say up to which revision the changes are complete.
- * The certified events tell when to read. At feature level 4, they also give the keys and the new values.
+ * Reads the changes of an interval by verified reads of the store's history, which also say up to which
+ * revision the changes are complete. The certified events tell when to read. At feature level 4, they also
+ * give the keys and the new values.
  */
 export class ChangeReader {
   /** All changes up to this revision are delivered. */
@@ -95,7 +98,10 @@ export class ChangeReader {
     return this.#eventsAfter(this.#examined).isReady;
   }
 
-  /** Delivers one page of the history, and resolves with whether that was the last. Rejects with a {@link CompactedError} or the store's error. */
+  /**
+   * Delivers one page of the history, and resolves with whether that was the last. Rejects with a
+   * {@link CompactedError} or the store's error.
+   */
   async readPage(feed: "feed" | "largeFeed" = "feed"): Promise<boolean> {
     try {
       await this.#checkEvents();
@@ -122,7 +128,9 @@ export class ChangeReader {
     this.#gap?.close();
   }
 
-  /** Rejects if the stream of events has failed. From feature level 5, the history outlasts expired events. */
+  /**
+   * Rejects if the stream of events has failed. From feature level 5, the history outlasts expired events.
+   */
   async #checkEvents(): Promise<void> {
     try {
       if (this.#events?.isReady === true) await this.#events.peek();
@@ -177,7 +185,10 @@ export class ChangeReader {
     this.through = Math.max(this.through, revision);
   }
 
-  /** Continues at the start of the history. A filtered stream is silent while it has no event, so only all events show what is lost. */
+  /**
+   * Continues at the start of the history. A filtered stream is silent while it has no event, so only all
+   * events show what is lost.
+   */
   async #passGap(revision: number): Promise<void> {
     const { answer } = await this.#ask({ type: "locate", keys: ALL_KEYS, revision }).catch(
       (error: unknown) => {

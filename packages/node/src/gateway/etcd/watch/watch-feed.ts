@@ -32,7 +32,10 @@ export interface Follower extends ChangeSink {
   fail(error: unknown): void;
 }
 
-/** Reads the newest changes once for many watches, and never waits for a client. It closes when its last watch leaves. */
+/**
+ * Reads the newest changes once for many watches, and never waits for a client. It closes when its last watch
+ * leaves.
+ */
 export class WatchFeed {
   scope: Scope;
   readonly #store: EtcdStore;
@@ -129,7 +132,10 @@ export class WatchFeed {
     }
   }
 
-  /** A refusal or a loss may concern only some watches, so each finds out by itself. The pause keeps a lasting cause from making a busy loop. */
+  /**
+   * A refusal or a loss may concern only some watches, so each finds out by itself. The pause keeps a lasting
+   * cause from making a busy loop.
+   */
   async #onFailure(reader: ChangeReader, error: unknown): Promise<void> {
     await pause(RETRY_MILLIS);
     if (reader.isClosed) return;

@@ -3,10 +3,16 @@ import { isDenied, isTransient } from "./change-reader.ts";
 import { WatchFeed } from "./watch-feed.ts";
 import { covers, keysOf, type Scope, unionOf } from "./watch-scope.ts";
 
-/** The most watches that read the history by themselves at a time. Each holds a page, and has a read waiting at a replica. */
+/**
+ * The most watches that read the history by themselves at a time. Each holds a page, and has a read waiting
+ * at a replica.
+ */
 const CATCHING_UP_MAX = 32;
 
-/** The feeds of a gateway: one, or one for each prefix if access rules forbid the gateway to read the keys between its watches. */
+/**
+ * The feeds of a gateway: one, or one for each prefix if access rules forbid the gateway to read the keys
+ * between its watches.
+ */
 export class WatchFeeds {
   readonly #store: EtcdStore;
   readonly #feeds = new Set<WatchFeed>();
@@ -23,8 +29,9 @@ export class WatchFeeds {
   }
 
   /**
-   * Calls `join` with a feed that covers a scope, unless the cluster does not answer. A new feed begins after the event `after`, and
-   * needs a follower from `join`. Calls take turns, so that concurrent watches get one feed.
+   * Calls `join` with a feed that covers a scope, unless the cluster does not answer. A new feed begins after
+   * the event `after`, and needs a follower from `join`. Calls take turns, so that concurrent watches get one
+   * feed.
    */
   provide(scope: Scope, after: number, join: (feed: WatchFeed) => void): Promise<void> {
     const done = this.#widening.then(async () => {

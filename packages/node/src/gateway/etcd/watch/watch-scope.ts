@@ -7,7 +7,10 @@ export interface Scope extends EventFilter {
   readonly withValues: boolean;
 }
 
-/** The narrowest filter that passes all keys of an interval. Access rules that cover the interval therefore cover the filter. */
+/**
+ * The narrowest filter that passes all keys of an interval. Access rules that cover the interval therefore
+ * cover the filter.
+ */
 export function filterOf({ start, end }: Interval): EventFilter {
   const common = commonLength(start, end);
   const endsAfterOneByte = end.length === common + 1;

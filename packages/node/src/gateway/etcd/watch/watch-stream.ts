@@ -39,7 +39,10 @@ interface OpenWatch {
   isQuiet: boolean;
 }
 
-/** One call of etcd's method `Watch`, which carries any number of watches. Its requests are handled in their order. */
+/**
+ * One call of etcd's method `Watch`, which carries any number of watches. Its requests are handled in their
+ * order.
+ */
 export class WatchStream {
   readonly #stream: CallStream<WatchRequest>;
   readonly #settings: WatchSettings;
@@ -103,7 +106,10 @@ export class WatchStream {
     return this.#nextId++;
   }
 
-  /** Refuses a watch that a repetition would not help. Other errors end the stream, and the client then repeats its watches. */
+  /**
+   * Refuses a watch that a repetition would not help. Other errors end the stream, and the client then
+   * repeats its watches.
+   */
   #refuseFor(error: unknown): undefined {
     const known = grpcErrorOf(error);
     if (known?.status === Status.PermissionDenied) this.#refuse(0, reasonOf(known));
@@ -206,7 +212,10 @@ export class WatchStream {
     this.#send(revision, { watchId: open.id, canceled: true, ...details });
   }
 
-  /** A client resumes all its watches at the reported revision, so each watch must have sent all events up to it and none above. */
+  /**
+   * A client resumes all its watches at the reported revision, so each watch must have sent all events up to
+   * it and none above.
+   */
   async #reportProgress(): Promise<void> {
     const newest = await this.#settings.store.revision();
     const revision = Math.max(newest, this.#newestSent);

@@ -27,7 +27,10 @@ export interface WatchPlan {
 
 /** Where a watch sends its events. */
 export interface WatchOutput {
-  /** Undefined if the events of this revision may be sent now. Otherwise resolves when the watch should ask again. */
+  /**
+   * Undefined if the events of this revision may be sent now. Otherwise resolves when the watch should ask
+   * again.
+   */
   blocked(revision: number): Promise<void> | undefined;
   /** Sends the events of one revision. */
   send(events: readonly WatchEvent[]): void;
@@ -35,14 +38,20 @@ export interface WatchOutput {
   fail(error: unknown): void;
 }
 
-/** One watch. It gets its changes from a shared feed, and reads the history by itself while it is too far behind for that. */
+/**
+ * One watch. It gets its changes from a shared feed, and reads the history by itself while it is too far
+ * behind for that.
+ */
 export class Watch implements Follower {
   readonly keys: Interval;
   readonly scope: Scope;
   readonly #plan: WatchPlan;
   readonly #output: WatchOutput;
   readonly #changed = new Notifier();
-  /** The watch has sent all its events up to this number and this revision. A live watch is also as far as its feed. */
+  /**
+   * The watch has sent all its events up to this number and this revision. A live watch is also as far as its
+   * feed.
+   */
   #after: number;
   #through = 0;
   #feed: WatchFeed | undefined;
@@ -141,7 +150,10 @@ export class Watch implements Follower {
     while (!this.#hasEnded && (this.#live !== undefined || this.#isBlocked)) await this.#changed.wait();
   }
 
-  /** Reads for one turn, which never waits for the client. Resolves with whether the watch has reached the end of the history. */
+  /**
+   * Reads for one turn, which never waits for the client. Resolves with whether the watch has reached the end
+   * of the history.
+   */
   async #catchUp(store: EtcdStore): Promise<boolean> {
     const start = { keys: this.keys, withValues: this.scope.withValues, after: this.#after };
     const reader: ChangeReader = new ChangeReader(store, start, {

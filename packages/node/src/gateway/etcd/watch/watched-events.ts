@@ -39,7 +39,10 @@ export class WatchedEvents {
     this.#next = this.#readAhead();
   }
 
-  /** The next event, which stays the next. Rejects like an `EventStream`, and once the stream is closed or the gateway stops. */
+  /**
+   * The next event, which stays the next. Rejects like an `EventStream`, and once the stream is closed or the
+   * gateway stops.
+   */
   peek(): Promise<NumberedEvent> {
     return this.#next;
   }

@@ -30,7 +30,10 @@ interface JournalOptions extends Partial<JournalLimits> {
   /** How long a key is remembered after its answer. */
   readonly ageMillis: number;
   readonly file: string;
-  /** The cluster's identity in hexadecimal. A restored cluster has another, so answers from before a restore are not repeated. */
+  /**
+   * The cluster's identity in hexadecimal. A restored cluster has another, so answers from before a restore
+   * are not repeated.
+   */
   readonly cluster: string;
   readonly warn: (message: string) => void;
   readonly onFull: (message: string) => void;
@@ -38,8 +41,8 @@ interface JournalOptions extends Partial<JournalLimits> {
 }
 
 /**
- * Idempotency keys for clusters below feature level 5, in a file of the gateway. A key is durable before its command is sent, and an
- * answer before it is given.
+ * Idempotency keys for clusters below feature level 5, in a file of the gateway. A key is durable before its
+ * command is sent, and an answer before it is given.
  */
 export class JournalKeys {
   readonly #options: Required<JournalOptions>;
@@ -60,7 +63,9 @@ export class JournalKeys {
     return this.#journal;
   }
 
-  /** Resolves when all requests have ended and their records are written. Close the cluster's client first. */
+  /**
+   * Resolves when all requests have ended and their records are written. Close the cluster's client first.
+   */
   async close(): Promise<void> {
     await Promise.allSettled(Array.from(this.#running.values(), ({ answer }) => answer));
   }

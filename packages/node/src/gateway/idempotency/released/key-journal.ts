@@ -24,8 +24,9 @@ export interface KeyRecord {
 }
 
 /**
- * The records of idempotency keys, in memory and in a file. The file has one line of JSON for each change, and
- * a key's last line counts. Changes that wait together share one sync. The file is made at the first change.
+ * The records of idempotency keys, in memory and in a file. The file has one line of JSON for each change,
+ * and a key's last line counts. Changes that wait together share one sync. The file is made at the first
+ * change.
  */
 export class KeyJournal {
   readonly #path: string;
@@ -43,7 +44,10 @@ export class KeyJournal {
     this.#path = path;
   }
 
-  /** Reads the file, if there is one. Rejects with {@link ConfigurationError} if the file is unreadable, or is no journal. */
+  /**
+   * Reads the file, if there is one. Rejects with {@link ConfigurationError} if the file is unreadable, or is
+   * no journal.
+   */
   static async open(path: string, warn: (message: string) => void): Promise<KeyJournal> {
     const journal = new KeyJournal(path);
     try {
@@ -78,7 +82,9 @@ export class KeyJournal {
     return line && JSON.parse(line.text)[1];
   }
 
-  /** Sets a key's record, or deletes it. The change is visible at once, and durable when the promise resolves. */
+  /**
+   * Sets a key's record, or deletes it. The change is visible at once, and durable when the promise resolves.
+   */
   set(key: string, record: KeyRecord | null): Promise<void> {
     const text = JSON.stringify([key, record]);
     this.#apply(key, record, text);
