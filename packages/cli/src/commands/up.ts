@@ -218,6 +218,7 @@ async function serve(
   const cluster: LocalCluster = new LocalCluster(directory, {
     service: options.program,
     acceptsChangedResults: options.acceptChangedResults,
+    isDevelopment: true,
     wanRelayPort: wan?.port,
     onSlow: progress.slow,
     onReport: showReports(progress),

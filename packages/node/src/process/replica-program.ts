@@ -19,6 +19,7 @@ import { tellParent } from "./parent-channel.ts";
 import { restartWith } from "./restart.ts";
 import {
   ACCEPT_CHANGED_RESULTS,
+  DEVELOPMENT,
   EXIT_WITH_STDIN,
   ExitCode,
   runReplica,
@@ -109,6 +110,7 @@ async function run({ service }: ReplicaProgramOptions): Promise<never> {
         stopping: stopping.signal,
         openSocket,
         code: programCode,
+        isDevelopment: argv.includes(`--${DEVELOPMENT}`),
       });
     },
     { services: versionsOf(replicated).filter((id) => id !== null), catchUp },

@@ -65,6 +65,8 @@ export interface Surroundings {
 export const EXIT_WITH_STDIN = "exit-with-stdin";
 /** Flag that lets a replay of the log give other results than the recorded ones. */
 export const ACCEPT_CHANGED_RESULTS = "accept-changed-results";
+/** Flag by which `destiny up` says that the author may edit the version in force. */
+export const DEVELOPMENT = "development";
 /**
  * Flag with the port of a relay on this machine, through which the replica dials its peers. `--wan` sets it.
  */
@@ -77,6 +79,7 @@ const OPTIONS = {
   [WAN_RELAY]: { type: "string" },
   [EXIT_WITH_STDIN]: { type: "boolean" },
   [ACCEPT_CHANGED_RESULTS]: { type: "boolean" },
+  [DEVELOPMENT]: { type: "boolean" },
 } as const;
 const USAGE =
   "usage: node process/main.js --config DIRECTORY [--program FILE] [--protocol FILE] [--exit-with-stdin] [--accept-changed-results], e.g. --config cluster/replica-0";

@@ -38,6 +38,8 @@ export interface Serving {
 export interface ProcessTies {
   /** The program's code; absent if the program has no file. */
   readonly code?: ProgramCode | undefined;
+  /** Whether `destiny up` has started the process. */
+  readonly isDevelopment?: boolean;
   /**
    * The id of a process that this process must not outlive, even while a function of the service does not
    * return.
@@ -57,10 +59,11 @@ export async function serve(
   configuration: ReplicaConfiguration,
   log: Log,
   program: Program = STORE_PROGRAM,
-  { parent = null, code, ...ties }: ProcessTies = {},
+  { parent = null, code, isDevelopment, ...ties }: ProcessTies = {},
 ): Promise<Serving> {
   const options = {
     log: hostLog(log, "service"),
+    isDevelopment,
     assumed: readServiceMemory(configuration.directory)?.service,
     code: code ?? {
       loadedDigest: () => new Error("it has no file"),

@@ -30,9 +30,11 @@ export class ApprovedCode {
   readonly #code: ProgramCode;
   readonly #newest: ServiceId | null;
   readonly #log: HostLog;
+  readonly #isDevelopment: boolean;
 
-  /** `newest` is the program's newest version. */
-  constructor(code: ProgramCode, newest: ServiceId | null, log: HostLog) {
+  /** `newest` is the program's newest version. In development, the version in force may be edited. */
+  constructor(code: ProgramCode, newest: ServiceId | null, log: HostLog, isDevelopment = false) {
+    this.#isDevelopment = isDevelopment;
     this.#code = code;
     this.#newest = newest;
     this.#log = log;
@@ -46,7 +48,7 @@ export class ApprovedCode {
     const { programDigest: approved, service = null } = epoch;
     if (approved === undefined) return this.#openUnbound(epoch);
     this.check(epoch, epoch);
-    if (this.#has(approved)) {
+    if (this.#has(approved) || (this.#isDevelopment && isSameService(service, this.#newest))) {
       this.#keep(approved, service);
       return undefined;
     }
@@ -61,7 +63,8 @@ export class ApprovedCode {
     const { programDigest: approved, service = null } = epoch;
     if (approved === undefined) return null;
     const isInForce = before?.programDigest === approved && isSameService(before.service ?? null, service);
-    if (isInForce && (this.#code.mayDiffer || this.#copyFor(epoch) !== undefined)) return null;
+    const mayDiffer = this.#code.mayDiffer || this.#isDevelopment;
+    if (isInForce && (mayDiffer || this.#copyFor(epoch) !== undefined)) return null;
     if (this.#has(approved)) return null;
 
     const own = rulesOf(parametersOf(epoch)).loadedDigests

@@ -41,6 +41,8 @@ export interface ServiceVersionsOptions {
   readonly assumed?: ServiceId | null | undefined;
   /** The program that a replica runs. Absent in audits and replays, which accept any program. */
   readonly code?: ProgramCode | undefined;
+  /** Whether the author may edit the version in force, as under `destiny up`. */
+  readonly isDevelopment?: boolean | undefined;
   /** Wraps each service that has code of a user, as `WatchedService` does. */
   readonly watch?: ((service: Service) => Service) | undefined;
 }
@@ -81,7 +83,8 @@ export class ServiceVersions {
     this.#program = program ?? STORE_PROGRAM;
     this.#options = options;
     this.#ids = versionsOf(this.#program);
-    this.#approved = options.code && new ApprovedCode(options.code, this.#ids.at(-1) ?? null, options.log);
+    const { code, log, isDevelopment } = options;
+    this.#approved = code && new ApprovedCode(code, this.#ids.at(-1) ?? null, log, isDevelopment);
     this.versions = this.#ids.filter((id) => id !== null);
     this.#sharedState = isInstance(this.#program) ? lastingState(this.#program.state) : undefined;
   }

@@ -30,6 +30,8 @@ export interface LocalClusterOptions {
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;
+  /** Whether the author may edit the version in force. */
+  readonly isDevelopment?: boolean | undefined;
   /**
    * Called when a replica's process exits without having been stopped or killed by this object. Not called
    * for a removed member that exits with status 0.

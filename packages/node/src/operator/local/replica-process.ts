@@ -65,6 +65,8 @@ export interface ReplicaProcessOptions {
   readonly service?: string | undefined;
   /** Whether a replay of the log may differ from the recorded results. */
   readonly acceptsChangedResults?: boolean | undefined;
+  /** Whether the author may edit the version in force. */
+  readonly isDevelopment?: boolean | undefined;
   /** The port of the relay through which replicas dial each other under `--wan`. */
   readonly wanRelayPort?: number | undefined;
   /**
@@ -235,6 +237,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
     const args = [...RUNTIME_OPTIONS, ...runtimeOptions, program, "--config", directory, "--exit-with-stdin"];
     if (service !== undefined) args.push("--program", resolve(service));
     if (options.acceptsChangedResults === true) args.push("--accept-changed-results");
+    if (options.isDevelopment === true) args.push("--development");
     if (options.wanRelayPort !== undefined) args.push("--wan-relay", String(options.wanRelayPort));
     const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", log, "ipc"], detached: true });
     child.stdin?.on("error", () => undefined); // `exited` reports the exit of the child.
