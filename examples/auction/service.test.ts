@@ -1,9 +1,14 @@
-import { testService } from "destiny/testing";
+import { testId, testService } from "destiny/testing";
 import { expect, test } from "vitest";
 import { newSecret, sealOf } from "./seal.ts";
 import { auction } from "./service.ts";
 
-const KEYS = { alder: "a".repeat(64), birch: "b".repeat(64), cedar: "c".repeat(64), dogwood: "d".repeat(64) };
+const KEYS = {
+  alder: testId("alder"),
+  birch: testId("birch"),
+  cedar: testId("cedar"),
+  dogwood: testId("dogwood"),
+};
 const MEMBERS = Object.entries(KEYS).map(([name, key]) => ({ name, key, balance: 1000 }));
 const [BIDDING, REVEALING] = [60_000, 30_000];
 type Name = keyof typeof KEYS;
@@ -14,7 +19,7 @@ async function withOpenLot() {
     now: 0,
     with: { members: MEMBERS, revealSeconds: REVEALING / 1000 },
   });
-  const as = (name: Name) => tested.as(KEYS[name]);
+  const as = (name: Name) => tested.client(name);
   const open = () => as("alder").open({ item: "copper", seconds: BIDDING / 1000 });
   const lot = await open();
   async function bid(name: Name, amount: number, escrow = amount) {
@@ -91,7 +96,7 @@ test("a bid counts until the last millisecond before the deadline", async () => 
 
 test("only other members bid, once, with money that they own", async () => {
   const { tested, lot, bid, balances } = await withOpenLot();
-  const stranger = tested.as("e".repeat(64));
+  const stranger = tested.client("elm");
   await expect(stranger.bid({ lot, seal: KEYS.alder, escrow: 1 })).rejects.toThrow("only members");
   await expect(stranger.open({ item: "tin", seconds: 1 })).rejects.toThrow("only members");
   await expect(bid("alder", 1)).rejects.toThrow("the seller may not bid");

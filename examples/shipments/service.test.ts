@@ -11,14 +11,14 @@ const [shipper, carrier] = [testId("alder"), testId("birch")];
 async function withShipments() {
   const tested = testService(v1, { now: 0 });
   for (const [id, due] of Object.entries({ a: 3000, b: 2000, c: 1000 })) {
-    await tested.as(shipper).register({ id, carrier, due, kilograms: 2 });
+    await tested.client("alder").register({ id, carrier, due, kilograms: 2 });
   }
   return tested;
 }
 
 test("a carrier pages through its undelivered shipments, the most urgent first", async () => {
   const tested = await withShipments();
-  const calls = tested.as(carrier);
+  const calls = tested.client("birch");
   await calls.register({ id: "of another carrier", carrier: shipper, due: 1, kilograms: 1 });
   await calls.deliver({ id: "b" });
   const first = await calls.pending({ carrier, limit: 1 });
@@ -29,22 +29,22 @@ test("a carrier pages through its undelivered shipments, the most urgent first",
 
 test("a delivery cancels the deadline, and a missed deadline makes the shipment overdue", async () => {
   const tested = await withShipments();
-  expect(await tested.as(carrier).deliver({ id: "c" })).toEqual({ onTime: true });
+  expect(await tested.client("birch").deliver({ id: "c" })).toEqual({ onTime: true });
   expect(tested.advance(2000)).toEqual([{ command: "expire", at: 2000 }]);
   expect(tested.events.at(-1)).toEqual({ type: "overdue", data: { id: "b" } });
-  expect(await tested.as(carrier).deliver({ id: "b" })).toEqual({ onTime: false });
-  await expect(tested.as(shipper).expire({ id: "a" })).rejects.toThrow("expires by itself");
+  expect(await tested.client("birch").deliver({ id: "b" })).toEqual({ onTime: false });
+  await expect(tested.client("alder").expire({ id: "a" })).rejects.toThrow("expires by itself");
 });
 
 test("refusals have a code and typed data", async () => {
   const tested = await withShipments();
   const error = await tested
-    .as(shipper)
+    .client("alder")
     .deliver({ id: "a" })
     .catch((error: unknown) => error);
   expect(notCarrier.is(error) && error.refusal.data.carrier).toBe(carrier);
 
-  const calls = tested.as(carrier);
+  const calls = tested.client("birch");
   await expect(calls.register({ id: "a", carrier, due: 1, kilograms: 1 })).rejects.toMatchObject({
     refusal: { code: "ID_TAKEN", data: { shipper } },
   });
@@ -55,7 +55,7 @@ test("refusals have a code and typed data", async () => {
 
 test("version 2 serves during its conversion, and keeps the deadlines of version 1", async () => {
   const tested = (await withShipments()).upgrade(v2, { steps: 0 });
-  const calls = tested.as(carrier);
+  const calls = tested.client("birch");
   expect(await calls.shipment({ id: "a" })).toMatchObject({ grams: 2000 });
   await expect(calls.pending({ carrier })).rejects.toSatisfy(indexBuilding.is);
   expect(await calls.deliver({ id: "b" })).toEqual({ onTime: true });
@@ -71,10 +71,10 @@ test("version 2 serves during its conversion, and keeps the deadlines of version
 test("version 2 converts an old client's call, or refuses it", async () => {
   const before = await withShipments();
   const tested = before.upgrade(v2);
-  const old = before.as(shipper);
+  const old = before.client("alder");
   await old.register({ id: "d", carrier, due: 1000, kilograms: 3 });
   expect(tested.events.at(-1)).toEqual({ type: "registered", data: { id: "d", grams: 3000 } });
-  await tested.as(shipper).register({ id: "e", carrier, due: 1000, grams: 250 });
+  await tested.client("alder").register({ id: "e", carrier, due: 1000, grams: 250 });
   expect(await old.shipment({ id: "e" })).toMatchObject({ kilograms: 0.25 });
   await expect(old.pending({ carrier })).rejects.toMatchObject({ code: "OTHER_VERSION" });
 });

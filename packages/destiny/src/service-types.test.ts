@@ -12,6 +12,7 @@ import {
   command,
   defineService,
   event,
+  type NamedCaller,
   type QueryContext,
   query,
   type Service,
@@ -49,7 +50,7 @@ test("state, arguments and context are inferred inside command and query", () =>
     },
     queries: {
       one: query(z.string().optional(), ({ bids }, id, context) => {
-        expectTypeOf(context).toEqualTypeOf<QueryContext>();
+        expectTypeOf(context).toEqualTypeOf<QueryContext & NamedCaller>();
         return bids.get(id ?? context.caller);
       }),
     },

@@ -12,7 +12,7 @@ import { Connection } from "./connection.ts";
 import type { Calls, Service } from "./define-service.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";
 import type { ClusterOptions, TestCluster } from "./testing/cluster-types.ts";
-import { testId } from "./testing/test-keys.ts";
+import { testId, testNames } from "./testing/test-keys.ts";
 import { type Ran, TestReplica } from "./testing/test-replica.ts";
 import type { Transport } from "./transport.ts";
 
@@ -34,6 +34,11 @@ export interface TestOptions {
   readonly with?: unknown;
   /** The agreed time at the start: milliseconds since 1970, or a date. The present time if absent. */
   readonly now?: number | Date | undefined;
+  /**
+   * For each `context.callerName`, the clients that have it, such as `{ acme: ["alice", "bob"] }`. Other
+   * clients have no name.
+   */
+  readonly names?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 export type { CollectionProgress };
@@ -67,7 +72,12 @@ export interface ScheduledRun {
 
 /** One service with its own state, clock and events. */
 export interface TestedService<Commands, Queries, Events = AnyEvents> {
-  /** The calls of a client, as `service(db)` gives them. `context.caller` is `key`, which may be any name. */
+  /** The calls of a client, as `service(db)` gives them. Its id is `testId(name)`, as in `startCluster`. */
+  client(name: string): Calls<Commands> & Calls<Queries>;
+  /**
+   * The calls of a client whose `context.caller` is `key`, which may be any text.
+   * @deprecated Use `client`, which gives the same id in `startCluster`.
+   */
   as(key: string): Calls<Commands> & Calls<Queries>;
   /**
    * Moves the clock forward, runs each scheduled command that is due at its own time, and returns those
@@ -97,7 +107,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents> {
   readonly events: TestEvent<Events>[];
 }
 
-const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true };
+const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true, names: true };
 const UPGRADE_OPTIONS: OptionNames<UpgradeOptions> = { steps: true };
 
 /**
@@ -135,6 +145,7 @@ function testedOn<Commands, Queries, Events>(
     get conversions() {
       return replica.conversions;
     },
+    client: (name) => service(new Connection(transportTo(replica, testId(name)))),
     as(key) {
       if (typeof key === "string" && key !== "") return service(new Connection(transportTo(replica, key)));
       throw new DestinyError("BAD_ARGUMENT", 'as takes the name or the id of a caller, such as as("alice")');
@@ -162,7 +173,7 @@ function start(service: Pick<Service<unknown, unknown>, "create">, options: Test
   const time = checkMillis("the option now", now instanceof Date ? now.getTime() : now);
   try {
     if (founding !== undefined) checkFoundingValue(founding, "the option with");
-    return new TestReplica(service.create(), founding as Json | undefined, time);
+    return new TestReplica(service.create(), founding as Json | undefined, time, testNames(options.names));
   } catch (error) {
     throw withCause(error, error);
   }

@@ -1,5 +1,11 @@
 import { readExposedClientId } from "@destiny/node/configuration/key-files";
-import { checkId, readClientsFile } from "@destiny/node/operator/init/clients-file";
+import { collectNames, readName } from "@destiny/node/genesis/client-names";
+import {
+  checkId,
+  type NamedClients,
+  readClientsFile,
+  readNamedClients,
+} from "@destiny/node/operator/init/clients-file";
 import { isThere, readText } from "@destiny/system/files/read-text";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
@@ -11,6 +17,29 @@ import { printable } from "../output/user-text.ts";
  */
 export function readClientIds(words: readonly string[]): string[] {
   return [...new Set(words.flatMap(idsIn))];
+}
+
+/** Reads clients with the one name `as`, or with `named` from lists that have a name beside each id. */
+export function readClients(
+  words: readonly string[],
+  { as, named }: { readonly as?: string; readonly named?: true },
+): NamedClients {
+  if (!named) {
+    const clients = readClientIds(words);
+    return {
+      clients,
+      names: collectNames(as === undefined ? [] : clients.map((id) => [id, readName(as, "--as")])),
+    };
+  }
+  if (!words.every((word) => isThere(word)))
+    throw new UsageError(
+      "with --named, each argument must be a file of ids and names: name a single key with --as NAME",
+    );
+  const lists = words.map((path) => readNamedClients(path, note));
+  return {
+    clients: [...new Set(lists.flatMap(({ clients }) => clients))],
+    names: collectNames(lists.flatMap(({ names }) => Object.entries(names))),
+  };
 }
 
 function idsIn(word: string): string[] {

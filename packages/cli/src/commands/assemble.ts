@@ -9,7 +9,7 @@ import { factsOfGenesis, printGenesis, printWarnings } from "../founding/describ
 import { exportChoiceOf } from "../founding/export-choice.ts";
 import { shellWord } from "../output/command-name.ts";
 import { formatPairs, printJson, printLine } from "../output/print.ts";
-import { clientsOption, withOption } from "./founding-options.ts";
+import { clientsOption, namedOption, withOption } from "./founding-options.ts";
 import { accessOption, jsonOption, programOption, repliesOption, slowOption, whole } from "./options.ts";
 import { quotaOption, shareOption } from "./quota-options.ts";
 import {
@@ -58,6 +58,7 @@ export function assembleCommand(): Command {
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption("the gateways"))
+    .addOption(namedOption())
     .addOption(accessOption())
     .addOption(slowOption())
     .addOption(repliesOption())

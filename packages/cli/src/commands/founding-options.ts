@@ -2,7 +2,7 @@ import { encodeJson } from "@destiny/core/service/canonical-json";
 import { sameBytes } from "@destiny/core/wire/reply";
 import { readFoundingFile } from "@destiny/node/genesis/founding-data";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { readClientsFile } from "@destiny/node/operator/init/clients-file";
+import { readClientsFile, readNamedClients } from "@destiny/node/operator/init/clients-file";
 import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { describeProgram } from "@destiny/node/operator/local/describe-program";
 import { Option } from "commander";
@@ -14,6 +14,7 @@ export interface FoundingOptions {
   readonly program?: string;
   readonly with?: string;
   readonly clients?: string;
+  readonly named?: true;
 }
 
 /** `--with`: the founding data. */
@@ -29,21 +30,48 @@ export function clientsOption(beside = "client.key and the gateways"): Option {
   );
 }
 
+/** `--named`: a list of clients gives their keys names. */
+export function namedOption(): Option {
+  return new Option(
+    "--named",
+    "take the text beside each id in the list of clients as that key's name, context.callerName",
+  );
+}
+
+/** Reads the file of `--clients`. */
+export function clientsPlan({
+  clients,
+  named,
+  program,
+}: FoundingOptions): Pick<ClusterPlan, "clientNames"> & { readonly admission?: string[] } {
+  if (clients === undefined) {
+    if (named)
+      throw new UsageError("--named takes names from a list of clients: give it with --clients FILE");
+    return {};
+  }
+  if (named) {
+    const list = readNamedClients(clients, note);
+    return { admission: list.clients, clientNames: list.names };
+  }
+  const onLabels = (): void => note(`the service will not see the names in ${clients}: that needs --named`);
+  return { admission: readClientsFile(clients, note, program === undefined ? undefined : onLabels) };
+}
+
 /**
  * Reads the files that the options name. Runs the service's `initial` on the founding data, to refuse a
  * cluster that could not start.
  */
 export async function foundingPlan(
   options: FoundingOptions,
-): Promise<Pick<ClusterPlan, "service" | "founding" | "admission">> {
-  const { program, with: file, clients } = options;
+): Promise<Pick<ClusterPlan, "service" | "founding" | "admission" | "clientNames">> {
+  const { program, with: file } = options;
   if (file !== undefined && program === undefined) {
     throw new UsageError("--with passes data to a service of your own: name the service with --program FILE");
   }
   const founding = file === undefined ? undefined : readFoundingFile(file);
-  const admission = clients === undefined ? undefined : readClientsFile(clients, note);
+  const clients = clientsPlan(options);
   const service = program === undefined ? undefined : await describeProgram(program, founding);
-  return { service, founding, admission };
+  return { service, founding, ...clients };
 }
 
 /** Throws if the options ask for other founding data or other clients than an existing cluster has. */
@@ -59,11 +87,18 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
     if (founding === undefined) refuse("--with", "without founding data");
     else if (!sameBytes(given, encodeJson(founding))) refuse("--with", "with other founding data");
   }
-  if (options.clients === undefined) return;
+  const { program: _, ...listOptions } = options;
+  const { admission: ids, clientNames = {} } = clientsPlan(listOptions);
+  if (ids === undefined) return;
   const listed = new Set(
     admission.type === "list" ? admission.clients : refuse("--clients", "for any client"),
   );
-  const isIncluded = readClientsFile(options.clients, note).every((id) => listed.delete(id));
+  const isIncluded = ids.every((id) => listed.delete(id));
   // The genesis also lists the gateways and client.key.
   if (!isIncluded || listed.size > replicas.length + 1) refuse("--clients", "for other clients");
+  if (Object.entries(clientNames).some(([id, name]) => admission.names?.[id] !== name)) {
+    throw new UsageError(
+      `the cluster in ${directory} does not have the names of ${options.clients}: leave --named out, and change the names with destiny clients add --named`,
+    );
+  }
 }

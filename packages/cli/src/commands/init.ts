@@ -9,7 +9,7 @@ import { shellWord } from "../output/command-name.ts";
 import { interruption } from "../output/interruption.ts";
 import { note, printJson, printLine } from "../output/print.ts";
 import { httpOption, statusOption } from "./exposure-options.ts";
-import { clientsOption, withOption } from "./founding-options.ts";
+import { clientsOption, namedOption, withOption } from "./founding-options.ts";
 import {
   accessOption,
   type Certificates,
@@ -88,6 +88,7 @@ export function initCommand(): Command {
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption())
+    .addOption(namedOption())
     .addOption(accessOption())
     .option(
       "--admins <ids...>",

@@ -2,12 +2,10 @@ import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/executor";
 import { quotaOf } from "@destiny/node/genesis/quota";
 import { readAccessFile } from "@destiny/node/operator/init/access-file";
-import { readClientsFile } from "@destiny/node/operator/init/clients-file";
 import type { ClusterTerms } from "@destiny/node/operator/init/init-cluster";
 import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
-import { note } from "../output/print.ts";
-import { type FoundingOptions, foundingPlan } from "./founding-options.ts";
+import { clientsPlan, type FoundingOptions, foundingPlan } from "./founding-options.ts";
 import { whole } from "./options.ts";
 
 const MIB = 1_048_576;
@@ -81,7 +79,7 @@ export function checkOrigin({ from, cluster }: Pick<TermsOptions, "from" | "clus
  * the export's values apply.
  */
 export async function termsOf(options: TermsOptions, command: Command): Promise<ClusterTerms> {
-  const { name, program, clients, from } = options;
+  const { name, program, from } = options;
   checkOrigin(options);
   const quota = quotaOf({ quotaBytes: options.quota, shareBytes: options.share });
   const parameters = { slowReplicas: options.slow, replies: options.replies, ...quota };
@@ -99,6 +97,6 @@ export async function termsOf(options: TermsOptions, command: Command): Promise<
   return {
     ...{ program, access, parameters },
     name: command.getOptionValueSource("name") === "cli" ? name : undefined,
-    admission: clients === undefined ? undefined : readClientsFile(clients, note),
+    ...clientsPlan(options),
   };
 }

@@ -47,6 +47,7 @@ import {
   clientsOption,
   type FoundingOptions,
   foundingPlan,
+  namedOption,
   withOption,
 } from "./founding-options.ts";
 import {
@@ -111,6 +112,7 @@ export function upCommand(): Command {
     .addOption(programOption())
     .addOption(withOption())
     .addOption(clientsOption())
+    .addOption(namedOption())
     .addOption(accessOption())
     .addOption(
       portOption(

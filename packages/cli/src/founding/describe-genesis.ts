@@ -5,6 +5,7 @@ import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
+import { keyWithName, mistakeInNames } from "@destiny/node/genesis/client-names";
 import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { seatsOf } from "@destiny/node/operator/changes/seats";
@@ -77,6 +78,7 @@ export function printGenesis(genesis: Genesis, named: NamedExport): void {
     ["service", isSameService(service, KEY_VALUE) ? "the key-value store" : describeService(service)],
     ...under("founding data", foundingLines(genesis)),
     ...under("clients", clientLines(genesis)),
+    ...(genesis.admission.names ? under("names", nameLines(genesis)) : []),
     ...under("access rules", accessLines(genesis)),
     ...under("parameters", parameters.length === 0 ? ["the defaults"] : parameters),
     ...under("first state", stateLines(genesis, named)),
@@ -151,6 +153,16 @@ function clientLines(genesis: Genesis): string[] {
   const { admission } = genesis;
   if (admission.type === "list") return nameClients(genesis, admission.clients);
   return admission.removed ? ["anyone except", ...nameClients(genesis, admission.removed)] : ["anyone"];
+}
+
+/** All names are shown, because each key with a name acts for whoever has that name. */
+function nameLines({ admission, replicas }: Genesis): string[] {
+  const mistake = mistakeInNames(admission.names);
+  const lines = Object.keys(admission.names ?? {}).map((key) => {
+    const owner = replicas.find(({ gatewayKey }) => gatewayKey === key);
+    return `${keyWithName(key, admission)}${owner ? `, the gateway of replica ${owner.id}` : ""}`;
+  });
+  return mistake === null ? lines : [`WARNING: ${mistake}`, ...lines];
 }
 
 function accessLines(genesis: Genesis): string[] {

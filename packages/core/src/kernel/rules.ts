@@ -156,6 +156,8 @@ const FIRST_LEVEL = {
    * cannot compute that digest.
    */
   loadedDigests: 5,
+  /** An epoch may give keys names, which services see. Earlier versions cannot read such a description. */
+  clientNames: 5,
   /** A client can request a checkpoint before the period ends. */
   requestedCheckpoints: 5,
   /** Work is counted, and limited for each request, slot and identity. */

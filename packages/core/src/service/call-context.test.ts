@@ -61,6 +61,12 @@ function start(definition: object = { initial: () => ({}) }, level = 3, founding
   return { service, run: call("apply", "run"), ask: call("query", "ask") };
 }
 
+test("callerName of a key without a name is its id, and an error below feature level 5", () => {
+  const ask = (level: number) => start(undefined, level).ask((_, { callerName }) => callerName);
+  expect(ask(5)).toBe("0aff".repeat(16));
+  expect(() => ask(4)).toThrow("needs a cluster of feature level 5");
+});
+
 /** Each form of state, with functions that write and read one number. */
 const FORMS: [
   string,

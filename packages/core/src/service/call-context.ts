@@ -77,6 +77,12 @@ export class CallContext implements CommandContext {
     return this.#caller;
   }
 
+  get callerName(): string {
+    if (!this.#rules.clientNames)
+      throw new Error("context.callerName needs a cluster of feature level 5: run destiny upgrade");
+    return this.#invocationFor("callerName").clientName ?? this.caller;
+  }
+
   get now(): number {
     return this.#invocationFor("now").now();
   }

@@ -1,4 +1,4 @@
-import type { CommandContext, QueryContext } from "./context.ts";
+import type { CommandContext, NamedCaller, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import type { Refusal } from "./refusal.ts";
 
@@ -9,7 +9,7 @@ export type CommandsOver<State, Events = AnyEvents> = Readonly<
 
 /** Queries by name. */
 export type QueriesOver<State> = Readonly<
-  Record<string, (state: State, args: never, context: QueryContext) => unknown>
+  Record<string, (state: State, args: never, context: QueryContext & NamedCaller) => unknown>
 >;
 
 /** The queries of a service that has none. */

@@ -1,4 +1,4 @@
-import type { CommandContext, Context, QueryContext } from "./context.ts";
+import type { CommandContext, Context, NamedCaller, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { applySchema, checkSchema, type StandardSchema } from "./standard-schema.ts";
 
@@ -39,7 +39,7 @@ export function command<Input, Output, State, Result, Events = AnyEvents>(
 /** Makes a query whose arguments are checked as those of a {@link command}. */
 export function query<Input, Output, State, Result>(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: QueryContext) => Result,
+  run: (state: State, args: Output, context: QueryContext & NamedCaller) => Result,
 ): (state: State, args: Input, context: QueryContext) => Result {
   return checked("query", schema, run) as never;
 }

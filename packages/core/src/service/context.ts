@@ -15,9 +15,18 @@ export interface QueryContext {
   readonly now: number;
 }
 
+/** A part of the third parameter of every command and query. */
+export interface NamedCaller {
+  /**
+   * The name that the cluster's list of clients gives the caller's key. Several keys may have one name. For a
+   * key without a name it equals `caller`, which no name does.
+   */
+  readonly callerName: string;
+}
+
 /**
- * A {@link CommandContext} without `cancel` and the ids of scheduled commands. Tests build objects of this
- * type, so it gains no members.
+ * A {@link CommandContext} without `callerName`, `cancel` and the ids of scheduled commands. Tests build
+ * objects of this type, so it gains no members.
  */
 export interface Context<Events = AnyEvents> extends QueryContext {
   /** 64 hexadecimal digits that no other call of this cluster has. */
@@ -45,7 +54,7 @@ export interface Context<Events = AnyEvents> extends QueryContext {
  * The third parameter of a command. Events, scheduled commands and cancellations take effect only if the
  * command returns.
  */
-export type CommandContext<Events = AnyEvents> = Cancellation & Context<Events>;
+export type CommandContext<Events = AnyEvents> = Cancellation & NamedCaller & Context<Events>;
 
 interface Cancellation {
   /**

@@ -47,10 +47,12 @@ export interface Invocation {
    */
   readonly caller: Digest;
   /**
-   * A name that a service from `defineService` sees as its caller, in place of the key. Only
+   * A text that a service from `defineService` sees as its caller, in place of the key. Only
    * `destiny/testing` sets it.
    */
   readonly callerName?: string | undefined;
+  /** The name that the present epoch gives the caller's key, if any: `context.callerName`. */
+  readonly clientName?: string | undefined;
   /** Whether the replica runs the operation because an earlier command scheduled it. */
   readonly isScheduled: boolean;
   /**

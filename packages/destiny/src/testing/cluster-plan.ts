@@ -10,7 +10,7 @@ import type { ClusterPlan } from "@destiny/node/operator/init/init-cluster";
 import { describeProgram } from "@destiny/node/operator/local/describe-program";
 import { DestinyError } from "../errors.ts";
 import type { ClusterOptions } from "./cluster-types.ts";
-import { testId } from "./test-keys.ts";
+import { testId, testNames } from "./test-keys.ts";
 
 const NAMES: OptionNames<ClusterOptions> = {
   program: true,
@@ -18,6 +18,7 @@ const NAMES: OptionNames<ClusterOptions> = {
   protocol: true,
   replicas: true,
   clients: true,
+  names: true,
 };
 
 /**
@@ -35,7 +36,13 @@ export async function planOf(options: ClusterOptions): Promise<Omit<ClusterPlan,
   if (clients !== undefined && !Array.isArray(clients))
     throw mistake('the option clients must be a list of names, such as ["alice"]');
   const admission = clients && [...new Set(clients)].map(testId);
-  return { protocol, replicas, admission, ...(await serviceOf(options)) };
+  return {
+    protocol,
+    replicas,
+    admission,
+    clientNames: testNames(options.names),
+    ...(await serviceOf(options)),
+  };
 }
 
 async function serviceOf(

@@ -15,6 +15,11 @@ export interface ClusterOptions {
    * anyone.
    */
   readonly clients?: readonly string[] | undefined;
+  /**
+   * For each `context.callerName`, the clients that have it, such as `{ acme: ["alice", "bob"] }`. Other
+   * clients have no name.
+   */
+  readonly names?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 /** A cluster of real processes on this machine. */
@@ -29,6 +34,8 @@ export interface TestCluster {
   /** The URL of each replica's HTTP gateway. */
   readonly gateways: readonly string[];
   /** The connection of the client with this name, whose id is `testId(name)`. Each name connects once. */
+  client(name: string): Promise<Connection>;
+  /** @deprecated Use `client`, which gives the same id in `testService`. */
   as(name: string): Promise<Connection>;
   /** The path of a file with that client's key, for another process. */
   keyFile(name: string): string;

@@ -74,7 +74,11 @@ class RunningCluster implements TestCluster {
     return this.#running().genesis.replicas.flatMap(({ http }) => (http === null ? [] : urlOf(http)));
   }
 
-  async as(name: string): Promise<Connection> {
+  as(name: string): Promise<Connection> {
+    return this.client(name);
+  }
+
+  async client(name: string): Promise<Connection> {
     this.#running();
     const key = testSeed(name);
     return await (this.#connections.get(name) ?? this.#connect(name, key));

@@ -1,5 +1,7 @@
 import { createHash } from "node:crypto";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
+import { collectNames, readName } from "@destiny/node/genesis/client-names";
+import type { ClientNames } from "@destiny/node/genesis/genesis";
 import { DestinyError } from "../errors.ts";
 
 /** The key of a test's client, which follows from the client's name. */
@@ -10,9 +12,26 @@ export function testSeed(name: string): Uint8Array {
 }
 
 /**
- * The id of the client that `as(name)` of a test cluster connects, for founding data and assertions. The key
+ * The id of the client that `client(name)` gives in a test, for founding data and assertions. The key
  * follows from the name and is no secret: never give this id a right outside tests.
  */
 export function testId(name: string): string {
   return publicKeyOf(testSeed(name));
+}
+
+/** Reads the option `names` of a test. */
+export function testNames(names: Readonly<Record<string, readonly string[]>> = {}): ClientNames {
+  if (
+    Object.prototype.toString.call(names) !== "[object Object]" ||
+    !Object.values(names).every(Array.isArray)
+  )
+    throw new DestinyError(
+      "BAD_ARGUMENT",
+      'the option names must list the clients of each name, such as { acme: ["alice"] }',
+    );
+  return collectNames(
+    Object.entries(names).flatMap(([name, clients]) =>
+      clients.map((client) => [testId(client), readName(name, "the option names")] as const),
+    ),
+  );
 }

@@ -19,6 +19,7 @@ import type { Outcome } from "@destiny/core/wire/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeService, isSameService } from "@destiny/node/configuration/program";
+import type { ClientNames } from "@destiny/node/genesis/genesis";
 import { inScope, setPortable } from "@destiny/node/service/built-ins/command-scope";
 import { SavedBuiltIns } from "@destiny/node/service/built-ins/saved-built-ins";
 import { CallUpgrade } from "@destiny/node/service/call-upgrade";
@@ -66,7 +67,7 @@ export class TestReplica {
   #thrown: unknown;
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
-  constructor(service: Service, founding: Json | undefined, now: number) {
+  constructor(service: Service, founding: Json | undefined, now: number, names: ClientNames) {
     this.#now = now;
     this.#founding = founding;
     this.#service = service;
@@ -82,6 +83,9 @@ export class TestReplica {
     this.#runner = new OperationRunner({
       service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
       parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
+      clientPolicy: {
+        names: new Map(Object.entries(names).map(([id, name]) => [digestOf(encodeUtf8(id)), name])),
+      },
       explainsFailures: true,
       onCall: ({ error }) => {
         this.#thrown = error;
@@ -225,6 +229,7 @@ function sinkOf(schedule: Schedule, now: () => number): ScheduleSink {
 function withCheck(inner: Invocation, check: () => void): Invocation {
   return {
     caller: inner.caller,
+    clientName: inner.clientName,
     isScheduled: inner.isScheduled,
     id: () => inner.id(),
     seed: () => inner.seed(),

@@ -58,8 +58,9 @@ export function isClientChange(current: Genesis, next: Genesis): boolean {
   );
 }
 
-/** A text that is equal for equal lists, rules and quotas, however their objects were made. */
+/** A text that is equal for equal lists, names, rules and quotas, however their objects were made. */
 function clientsOf({ admission, access, parameters }: Genesis): string {
   const rules = access?.map(({ clients, read, write }) => [clients, read, write]);
-  return JSON.stringify([admission.type, namedKeysOf(admission), rules, quotaOf(parameters)]);
+  const names = Object.entries(admission.names ?? {}).sort(([one], [other]) => (one < other ? -1 : 1));
+  return JSON.stringify([admission.type, namedKeysOf(admission), names, rules, quotaOf(parameters)]);
 }

@@ -12,6 +12,7 @@ import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { fingerprintOfPem } from "../identity/fingerprint.ts";
 import { checkAccessRules } from "./access-rules.ts";
 import { checkRemovedClients } from "./admission.ts";
+import { checkClientNames } from "./client-names.ts";
 import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 import { checkProtocolFile, ownProtocolOf } from "./own-protocol.ts";
@@ -38,6 +39,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkScheme("schemes.replies", genesis.schemes.replies, faults.n, faults.oneCorrect);
   checkClientPolicy(genesis);
   checkRemovedClients(genesis);
+  checkClientNames(genesis);
   checkAdministrators(genesis);
   checkExternalSigners(genesis);
   checkFounding(genesis);

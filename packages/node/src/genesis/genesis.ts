@@ -56,8 +56,16 @@ export interface GenesisReplica {
   readonly gatewayKey: string;
 }
 
+/** For keys in lower-case hex, the names under which services know them. */
+export type ClientNames = Readonly<Record<string, string>>;
+
 /** Who may submit commands. */
-export type GenesisClientPolicy =
+export type GenesisClientPolicy = AdmittedKeys & {
+  /** A name admits nobody: a removed key keeps its name for the commands that it has scheduled. */
+  readonly names?: ClientNames | undefined;
+};
+
+type AdmittedKeys =
   /** All keys except those that the administrators have removed. */
   | { readonly type: "anyone"; readonly removed?: readonly string[] | undefined }
   /** Only these Ed25519 public keys; the gateways' have to be among them. */

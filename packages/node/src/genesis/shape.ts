@@ -195,8 +195,13 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
     z.strictObject({
       type: z.literal("anyone"),
       removed: z.array(ed25519KeyShape).min(1).max(CLIENTS_MAX).optional(),
+      names: z.record(ed25519KeyShape, z.string()).optional(),
     }),
-    z.strictObject({ type: z.literal("list"), clients: z.array(ed25519KeyShape).max(CLIENTS_MAX) }),
+    z.strictObject({
+      type: z.literal("list"),
+      clients: z.array(ed25519KeyShape).max(CLIENTS_MAX),
+      names: z.record(ed25519KeyShape, z.string()).optional(),
+    }),
   ]),
   access: accessShape(
     z.union([z.literal(ANYONE), ed25519KeyShape], `must be a public key or "${ANYONE}"`),

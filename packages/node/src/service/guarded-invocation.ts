@@ -60,6 +60,10 @@ class GuardedInvocation implements Invocation, AgreedValues {
     return this.#inner.caller;
   }
 
+  get clientName(): string | undefined {
+    return this.#inner.clientName;
+  }
+
   get isScheduled(): boolean {
     return this.#inner.isScheduled;
   }

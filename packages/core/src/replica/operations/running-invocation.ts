@@ -48,6 +48,7 @@ export interface Occasion {
 
 export interface InvocationOptions {
   readonly hash: Hash;
+  readonly clientPolicy?: object & { readonly names?: ReadonlyMap<Digest, string> | undefined };
   /** Receives the emitted events. Without a sink, events are validated and then dropped. */
   readonly events?: EventSink | undefined;
   readonly schedule?: ScheduleSink | undefined;
@@ -87,6 +88,10 @@ export class RunningInvocation implements Invocation {
 
   get caller(): Digest {
     return this.#occasion.caller;
+  }
+
+  get clientName(): string | undefined {
+    return this.#options.clientPolicy?.names?.get(this.#occasion.caller);
   }
 
   get isScheduled(): boolean {

@@ -56,9 +56,12 @@ export function hashOf(genesis: Genesis): Hash {
 export function clientPolicyOf(genesis: Genesis): ClientPolicy {
   const { admission, parameters } = genesis;
   const setOf = (keys: readonly string[]): Set<Digest> => new Set(keys.map((key) => toDigest(fromHex(key))));
-  if (admission.type === "list") return { type: "list", clients: setOf(admission.clients) };
+  const names =
+    admission.names &&
+    new Map(Object.entries(admission.names).map(([key, name]) => [toDigest(fromHex(key)), name]));
+  if (admission.type === "list") return { type: "list", clients: setOf(admission.clients), names };
   const removed = admission.removed && setOf(admission.removed);
-  return { type: "anyone", clientsMax: parameters.clientsMax, removed };
+  return { type: "anyone", clientsMax: parameters.clientsMax, removed, names };
 }
 
 /** A cluster's public keys, and the verifier that uses them. */

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { ANYONE } from "../../genesis/access-rules.ts";
 import { admissionTestOf, isClientChange, namedKeysOf } from "../../genesis/admission.ts";
+import { keyWithName, mistakeInNames, quoteName } from "../../genesis/client-names.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { withGateways } from "./gateway-keys.ts";
@@ -9,8 +10,8 @@ import { withGateways } from "./gateway-keys.ts";
 type Grants = Map<string, Set<string>>;
 
 /**
- * A line for each key that a change admits or removes, and for each client whose rights it alters. A
- * gateway's key that only follows its member gets no line.
+ * A line for each key that a change admits, removes or names, and for each client whose rights it alters. A
+ * gateway's key that only follows its member gets no line, except for its name.
  */
 export function describeClientChanges(current: Genesis, next: Genesis): string[] {
   const before = withGateways(current, next);
@@ -23,6 +24,7 @@ export function describeClientChanges(current: Genesis, next: Genesis): string[]
     "WARNING: the leases and locks of removed keys last until they expire. To end them at once needs feature level 4";
   return [
     ...describeAdmission(before, next),
+    ...describeNames(current, next),
     ...describeAccess(before, next),
     ...(removes && !isClientChange(current, next) ? [warning] : []),
   ];
@@ -44,6 +46,24 @@ function describeAdmission({ admission: before }: Genesis, next: Genesis): strin
   }
   const heading = "the cluster admits only listed keys, in place of anyone: all other keys are removed";
   return [heading, ...changed, ...lines(true, true, "is added to the list")];
+}
+
+function describeNames(current: Genesis, next: Genesis): string[] {
+  const [before = {}, after = {}] = [current.admission.names, next.admission.names];
+  const known = new Set(Object.values(before));
+  const lines = Object.keys({ ...after, ...before }).flatMap((key) => {
+    const [was, is] = [before[key], after[key]];
+    if (was === is) return [];
+    const client = gatewayOf(key, next) ?? `client ${key}`;
+    return [
+      ...(was === undefined ? [] : [`${client} loses the name ${quoteName(was)}`]),
+      ...(is === undefined
+        ? []
+        : [`${client} gets the ${known.has(is) ? "existing" : "new"} name ${quoteName(is)}`]),
+    ];
+  });
+  const mistake = lines.length === 0 ? null : mistakeInNames(after);
+  return mistake === null ? lines : [`WARNING: ${mistake}`, ...lines];
 }
 
 function describeAccess(before: Genesis, next: Genesis): string[] {
@@ -77,8 +97,13 @@ function grantsOf({ access = [] }: Genesis): Grants {
   return grants;
 }
 
-function nameOf(key: string, { replicas }: Genesis): string {
+function nameOf(key: string, genesis: Genesis): string {
+  return key === ANYONE
+    ? ANYONE
+    : (gatewayOf(key, genesis) ?? `client ${keyWithName(key, genesis.admission)}`);
+}
+
+function gatewayOf(key: string, { replicas }: Genesis): string | undefined {
   const owner = replicas.find(({ gatewayKey }) => gatewayKey === key);
-  if (owner !== undefined) return `the gateway of replica ${memberOf(owner)}`;
-  return key === ANYONE ? ANYONE : `client ${key}`;
+  return owner && `the gateway of replica ${memberOf(owner)}`;
 }

@@ -1,10 +1,11 @@
+import { withNames } from "../../genesis/client-names.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 
 /**
  * `next` with the present epoch's admission list and access rules, in which the gateways' keys follow the
- * members. A member's new gateway gets the rights of its former one. The gateway of an added member gets the
- * rights that all present gateways have.
+ * members. A member's new gateway gets the rights and the name of its former one. The gateway of an added
+ * member gets the rights that all present gateways have.
  */
 export function withGateways(current: Genesis, next: Genesis): Genesis {
   const [before, after] = [gatewayKeysByMember(current), gatewayKeysByMember(next)];
@@ -17,9 +18,17 @@ export function withGateways(current: Genesis, next: Genesis): Genesis {
   };
   const { admission, access } = current;
   const rules = access?.map((rule) => ({ ...rule, clients: follow(rule.clients) }));
+  const names = { ...admission.names };
+  for (const [key, successor] of successors) {
+    const name = admission.names?.[key];
+    if (name !== undefined && successor !== undefined) names[successor] ??= name;
+  }
   return {
     ...next,
-    admission: admission.type === "list" ? { type: "list", clients: follow(admission.clients) } : admission,
+    admission: withNames(
+      admission.type === "list" ? { type: "list", clients: follow(admission.clients) } : admission,
+      names,
+    ),
     access: rules?.filter(({ clients }) => clients.length > 0),
   };
 }

@@ -6,12 +6,17 @@ import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
+import { isClientChange } from "../../genesis/admission.ts";
+import { withNames } from "../../genesis/client-names.ts";
 import { decodeDescription, encodeDescription } from "../../genesis/description.ts";
+import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { ServiceVersions } from "../../service/service-versions.ts";
 import { termsAfter } from "../export/restore.ts";
+import { describeClientChanges } from "./client-difference.ts";
 import { readSubmitterKey, submitterSeed } from "./cluster-folder.ts";
 import { describeDifference } from "./difference.ts";
 import { draftNext } from "./draft.ts";
+import { withGateways } from "./gateway-keys.ts";
 import { isInForce } from "./intent.ts";
 import { type ClientsIntent, removedClientsOf } from "./next-clients.ts";
 import { propose } from "./plan.ts";
@@ -164,4 +169,68 @@ test("a replica whose service cannot take access rules is not ready for them", (
   expect(versions.readiness(draft(open, { type: "access", rules: RULES }))).toContain(
     "only for the built-in",
   );
+});
+
+const addAs = (key: string, name: string): ClientsIntent => ({
+  type: "add-clients",
+  clients: [key],
+  names: { [key]: name },
+});
+const named = after(listed, addAs(ALICE, "acme"));
+
+test("a change of names shows administrators each name, and whether it exists already", () => {
+  expect(shown(named, addAs(CAROL, "acme"))).toEqual([
+    `client ${CAROL} "acme" is added`,
+    `client ${CAROL} gets the existing name "acme"`,
+  ]);
+  expect(shown(named, addAs(ALICE, "birch"))).toEqual([
+    `client ${ALICE} loses the name "acme"`,
+    `client ${ALICE} gets the new name "birch"`,
+  ]);
+  expect(shown(open, addAs(BOB, "birch"))).toEqual([`client ${BOB} gets the new name "birch"`]);
+});
+
+test("a change of names alone is a change of clients, which needs no particular member", () => {
+  expect(isClientChange(listed.current, named.current)).toBe(true);
+});
+
+test("a key keeps its name through other changes, its removal and a restore, until the name is dropped", async () => {
+  for (const change of [add(ALICE, CAROL), only(BOB), remove(ALICE), { type: "admit-anyone" } as const])
+    expect(draft(named, change).admission.names).toEqual({ [ALICE]: "acme" });
+  const removed = after(named, remove(ALICE));
+  const terms = await termsAfter(
+    removed.current,
+    { admission: [BOB], clientNames: { [BOB]: "acme" } },
+    () => undefined,
+  );
+  expect(terms.clientNames).toEqual({ [ALICE]: "acme", [BOB]: "acme" });
+  const drop = { type: "remove-clients", clients: [ALICE], dropsNames: true } as const;
+  expect(shown(removed, drop)).toEqual([`client ${ALICE} loses the name "acme"`]);
+  expect(draft(removed, drop).admission).not.toHaveProperty("names");
+});
+
+test("a member's new gateway key gets the name of its former one", () => {
+  const old = present(gateways[0], "a gateway");
+  const { current } = after(listed, addAs(old, "acme"));
+  const replicas = current.replicas.map((each) => (each.id === 0 ? { ...each, gatewayKey: CAROL } : each));
+  expect(withGateways(current, { ...current, replicas }).admission.names).toEqual({
+    [old]: "acme",
+    [CAROL]: "acme",
+  });
+});
+
+test("a misleading name is refused in a draft, and shown with a warning in an edited change", () => {
+  expect(() => draft(named, addAs(BOB, "Acme"))).toThrow('"acme" and "Acme" look alike');
+  const admission = withNames(listed.current.admission, { [BOB]: "acme\u202e" });
+  expect(describeClientChanges(listed.current, { ...listed.current, admission })).toEqual([
+    expect.stringContaining("WARNING: the name"),
+    `client ${BOB} gets the new name "acme\\u202e"`,
+  ]);
+});
+
+test("a description is refused with an id as a name, or with names below feature level 5", async () => {
+  const admission = withNames(listed.current.admission, { [BOB]: ALICE });
+  expect(() => parseGenesis({ ...listed.current, admission })).toThrow("must not look like the id");
+  const old = await makeSurvey({ replicas: 3, parameters: { featureLevel: 4 } });
+  expect(() => draft(old, addAs(BOB, "acme"))).toThrow("below feature level 5, keys cannot have names");
 });

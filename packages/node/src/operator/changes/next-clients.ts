@@ -3,8 +3,10 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { ANYONE } from "../../genesis/access-rules.ts";
 import { admissionTestOf, anyoneExcept, namedKeysOf } from "../../genesis/admission.ts";
+import { mergeNames, withNames } from "../../genesis/client-names.ts";
 import { memberOf } from "../../genesis/epoch.ts";
 import {
+  type ClientNames,
   type Genesis,
   type GenesisAccessRule,
   type GenesisClientPolicy,
@@ -14,8 +16,18 @@ import {
 /** A change of who may use the cluster. Keys are in lower-case hex. */
 export type ClientsIntent =
   /** With `only`, the cluster admits no other keys than these and the gateways'. */
-  | { readonly type: "add-clients"; readonly clients: readonly string[]; readonly only?: boolean | undefined }
-  | { readonly type: "remove-clients"; readonly clients: readonly string[] }
+  | {
+      readonly type: "add-clients";
+      readonly clients: readonly string[];
+      readonly only?: boolean | undefined;
+      /** Keys that are absent here keep their names. */
+      readonly names?: ClientNames | undefined;
+    }
+  | {
+      readonly type: "remove-clients";
+      readonly clients: readonly string[];
+      readonly dropsNames?: boolean | undefined;
+    }
   /** All keys are admitted, except those that have been removed. */
   | { readonly type: "admit-anyone" }
   /** Without rules, every client may read and write every key. */
@@ -30,7 +42,7 @@ type Clients = Pick<Genesis, "admission" | "access">;
 export function nextClients(epochs: readonly Genesis[], current: Genesis, intent: ClientsIntent): Clients {
   if (intent.type === "access")
     return { admission: current.admission, access: checkedRules(current, intent.rules) };
-  const admission = nextAdmission(epochs, current, intent);
+  const admission = withNames(nextAdmission(epochs, current, intent), nextNames(current.admission, intent));
   checkSomeClientStays(current, admission);
   const admits = admissionTestOf(admission);
   const access = current.access
@@ -43,12 +55,15 @@ export function nextClients(epochs: readonly Genesis[], current: Genesis, intent
 }
 
 /**
- * The keys that an earlier epoch has listed or excluded, and that the present epoch does not admit. Former
- * gateways are left out.
+ * The keys that an earlier epoch has listed, named or excluded, and that the present epoch does not admit.
+ * Former gateways are left out.
  */
 export function removedClientsOf(epochs: readonly Genesis[], { admission }: Genesis): string[] {
   const gateways = new Set(epochs.flatMap(gatewayKeysOf));
-  const named = epochs.flatMap((each) => namedKeysOf(each.admission));
+  const named = epochs.flatMap((each) => [
+    ...namedKeysOf(each.admission),
+    ...Object.keys(each.admission.names ?? {}),
+  ]);
   const admits = admissionTestOf(admission);
   const excluded = admission.type === "anyone" ? (admission.removed ?? []) : [];
   return [...new Set([...excluded, ...named.filter((key) => !admits(key) && !gateways.has(key))])];
@@ -73,6 +88,12 @@ function nextAdmission(
   const listed = admission.type === "list" ? admission.clients : [];
   const kept = listed.filter((key) => !intent.only || wanted.has(key));
   return { type: "list", clients: [...new Set([...kept, ...wanted])] };
+}
+
+function nextNames({ names = {} }: GenesisClientPolicy, intent: ClientsIntent): ClientNames {
+  if (intent.type === "add-clients") return mergeNames(names, intent.names);
+  const dropped = new Set(intent.type === "remove-clients" && intent.dropsNames ? intent.clients : []);
+  return Object.fromEntries(Object.entries(names).filter(([key]) => !dropped.has(key)));
 }
 
 function checkRemovable(epochs: readonly Genesis[], current: Genesis, named: ReadonlySet<string>): void {

@@ -6,6 +6,7 @@ import { RESTORE_TIME } from "@destiny/core/replica/restore-numbers";
 import { KEY_VALUE } from "@destiny/core/service/key-value";
 import { toHex } from "@destiny/core/wire/hex";
 import { describeService, isSameService } from "../../configuration/program.ts";
+import { mergeNames } from "../../genesis/client-names.ts";
 import {
   clusterOf,
   type EpochStart,
@@ -140,6 +141,7 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     ...{ ...plan, access, founding: old.founding },
     name: plan.name ?? old.name,
     admission: plan.admission ?? admissionOf(old, access),
+    clientNames: mergeNames(old.admission.names, plan.clientNames),
     removedClients: old.admission.type === "anyone" ? old.admission.removed : undefined,
     parameters: {
       ...quotaOf(old.parameters),

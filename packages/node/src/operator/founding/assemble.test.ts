@@ -52,6 +52,12 @@ test("a list of clients and the access rules get the gateways", async () => {
   expect(genesis.access?.[0]?.clients).toEqual([...gateways, client]);
 });
 
+test("a genesis from cards has the names of the list of clients", async () => {
+  const client = bed.newId();
+  const genesis = await bed.assemble(cards, { admission: [client], clientNames: { [client]: "acme" } });
+  expect(genesis.admission.names).toEqual({ [client]: "acme" });
+});
+
 test("a mixture of external and embedded signers is warned of", async () => {
   const genesis = await bed.assemble([a, b, await bed.founder({ signer: drawSignerCard() })]);
   expect(genesis.replicas.map(({ signer }) => signer.external)).toEqual([undefined, undefined, true]);

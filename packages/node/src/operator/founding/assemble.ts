@@ -6,6 +6,7 @@ import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { CLUSTER_FILES } from "../../configuration/cluster-files.ts";
 import { anyoneExcept } from "../../genesis/admission.ts";
 import { faultsOf } from "../../genesis/check-genesis.ts";
+import { withNames } from "../../genesis/client-names.ts";
 import { type EpochStart, GENESIS_FORMAT, type Genesis } from "../../genesis/genesis.ts";
 import { parseGenesis } from "../../genesis/read-genesis.ts";
 import { fitsList, withSeats } from "../changes/seats.ts";
@@ -83,10 +84,12 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     service: service && { name: service.name, version: service.version },
     administrators: administratorsFor(founders, faults, plan.threshold),
     schemes: emptySchemes(founders[0], faults),
-    admission:
+    admission: withNames(
       admission === "anyone"
         ? anyoneExcept(plan.removedClients)
         : { type: "list", clients: [...new Set([...gateways, ...admission])] },
+      plan.clientNames,
+    ),
   };
   const genesis = withSeats(withoutMembers, seats);
   const access = plan.access && resolveAccessRules(plan.access, genesis, refuseDefaultClient);

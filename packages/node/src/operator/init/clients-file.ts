@@ -3,6 +3,8 @@ import { fromHex } from "@destiny/core/wire/hex";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { parseJson } from "@destiny/system/files/read-json";
 import { linesOf, readText } from "@destiny/system/files/read-text";
+import { collectNames, readName } from "../../genesis/client-names.ts";
+import type { ClientNames } from "../../genesis/genesis.ts";
 
 const REMEDY = "destiny key show FILE prints the id of a key";
 /** Matches a word that is probably meant as a client's id, even if digits are missing or wrong. */
@@ -15,40 +17,102 @@ const COMMENT_LINE = /^(##|\/\/|#\s*(0x)?[0-9a-f]{64}|#\s+(?!\s|\d+[\s,;:.]))/i;
 const HEADING_LINE_PATTERN = /\b(ids?|keys?|clients?|names?)\b/i;
 /**
  * Matches the names of JSON properties that hold ids. If an object has such a property, its other properties,
- * such as a name, are ignored.
+ * such as a name, list no ids.
  */
 const ID_MEMBER = /^(id|key|public_?key|clients|ids|keys)$/i;
+/** Matches a cell of a line: a text in quotes, or one between separators. */
+const CELL = /"[^"]*"|“[^”]*”|[^\s,;:=|][^\t,;:=|]*/g;
+
+/** An id in a file, with the texts that the file has beside it. */
+interface Entry {
+  readonly id: string;
+  readonly labels: readonly string[];
+  readonly place: string;
+}
+
+/** Keys, and the names that some of them have. */
+export interface NamedClients {
+  readonly clients: string[];
+  readonly names: ClientNames;
+}
 
 /**
  * Reads the ids of the clients that may submit, and returns them in lower case. The file is JSON (a list, or
- * an object by name), or has ids on its lines, with optional names and # comments. Throws a
+ * an object by name), or has ids on its lines, with optional labels and # comments. Throws a
  * {@link ConfigurationError} that names the place of a mistake, and never quotes the file, which may be a
- * secret key. `note` is told of ids that the file has and does not list.
+ * secret key. `note` is told of ids that the file has and does not list, and `onLabels` of ignored labels.
  */
-export function readClientsFile(path: string, note: (line: string) => void): string[] {
+export function readClientsFile(path: string, note: (line: string) => void, onLabels?: () => void): string[] {
+  const entries = readEntries(path, note);
+  if (entries.some(({ labels }) => labels.length > 0)) onLabels?.();
+  return [...new Set(entries.map(({ id }) => id))];
+}
+
+/** Reads a file like {@link readClientsFile}, and takes the label of each id as that key's name. */
+export function readNamedClients(path: string, note: (line: string) => void): NamedClients {
+  const entries = readEntries(path, note);
+  const names = collectNames(
+    entries.flatMap(({ id, labels, place }) => {
+      if (labels.length <= 1) return labels.map((label) => [id, readName(label, place)] as const);
+      throw new ConfigurationError(
+        `${place} has several texts that could be the name: keep one, and put a name with a comma in quotes`,
+      );
+    }),
+  );
+  if (Object.keys(names).length === 0)
+    throw new ConfigurationError(`${path} has no names: write a name beside each id`);
+  for (const { id, place } of entries) if (names[id] === undefined) note(`${place} gives its key no name`);
+  return { clients: [...new Set(entries.map(({ id }) => id))], names };
+}
+
+function readEntries(path: string, note: (line: string) => void): Entry[] {
   const text = readText(path, "name a file with one client id on each line");
   if (/seed"\s*:/i.test(text))
     throw new ConfigurationError(`${path} holds a secret key, and must list public ids: ${REMEDY}`);
-  const ids = /^\s*[[{]/.test(text) ? idsInJson(parseJson(text, path), path, "") : idsInLines(text, path);
-  if (ids.length === 0) throw new ConfigurationError(`${path} lists no client: ${REMEDY}`);
-  const listed = new Set(ids);
+  const entries = /^\s*[[{]/.test(text)
+    ? entriesInJson(parseJson(text, path), path, "", [])
+    : entriesInLines(text, path);
+  if (entries.length === 0) throw new ConfigurationError(`${path} lists no client: ${REMEDY}`);
+  const listed = new Set(entries.map(({ id }) => id));
   noteSkipped(text, listed, path, note);
-  return [...listed];
+  return entries;
 }
 
-function idsInLines(text: string, path: string): string[] {
+function entriesInLines(text: string, path: string): Entry[] {
   const lines = linesOf(text)
     .map((line, index) => {
       const place = `${path}, line ${index + 1},`;
-      return { content: withoutComment(line.trim(), place), place };
+      return { content: withoutComment(line.trim(), place), line, place };
     })
     .filter(({ content }) => /[^\s,;]/.test(content));
-  return lines.flatMap(({ content, place }, index) => {
+  const namePartOf = nameColumnOf(lines[0]?.line ?? "");
+  return lines.flatMap(({ content, line, place }, index) => {
     const words = content.match(ID_LIKE);
-    if (words !== null) return words.map((word) => checkId(word, place));
+    // In "till #2" the mark may belong to the name. Without the number, all tills would get one name.
+    const labels = labelsIn(namePartOf?.(line) ?? (/^[^#]*\s#\d/.test(line) ? line : content));
+    if (words !== null) return words.map((word) => ({ id: checkId(word, place), labels, place }));
     if (index === 0 && HEADING_LINE_PATTERN.test(content) && !/[0-9a-f]{8}/i.test(content)) return [];
     throw invalidIdError(place);
   });
+}
+
+/** For a heading with more columns than name and id, a function that cuts the column "name" out of a row. */
+function nameColumnOf(heading: string): ((row: string) => string | undefined) | undefined {
+  const separator = heading.match(/[\t,;]/)?.[0];
+  if (separator === undefined || heading.search(ID_LIKE) >= 0) return undefined;
+  const cell = new RegExp(`(?<=^|${separator})(?:"[^"]*"|[^${separator}])*`, "g");
+  const titles = heading.match(cell) ?? [];
+  const column = titles.findIndex((title) => /^"?name"?$/i.test(title.trim()));
+  if (column < 0 || titles.length <= 2) return undefined;
+  return (row) => {
+    const cells = row.match(cell);
+    return cells?.length === titles.length ? cells[column] : undefined;
+  };
+}
+
+function labelsIn(line: string): string[] {
+  const cells = line.replaceAll(ID_LIKE, "\t").match(CELL) ?? [];
+  return cells.map((cell) => cell.replace(/^["“](.*)["”]$/, "$1")).filter((cell) => /[^\s,;']/.test(cell));
 }
 
 /** Throws if a mark before the line's first id may begin either a comment or a name, as in `#1,ID`. */
@@ -83,17 +147,23 @@ function noteSkipped(
   }
 }
 
-function idsInJson(value: unknown, path: string, member: string): string[] {
+function entriesInJson(value: unknown, path: string, member: string, labels: readonly string[]): Entry[] {
   const place = `${path}, at ${JSON.stringify(member)},`;
-  if (typeof value === "string") return [checkId(value.trim(), place)];
+  if (typeof value === "string") return [{ id: checkId(value.trim(), place), labels, place }];
   if (typeof value !== "object" || value === null) throw invalidIdError(place);
-  if (Array.isArray(value))
-    return value.flatMap((item, index) => idsInJson(item, path, `${member}[${index}]`));
+  if (Array.isArray(value)) {
+    // The property that holds a list of records, such as "members", is not the name of those records.
+    return value.flatMap((item, index) =>
+      entriesInJson(item, path, `${member}[${index}]`, typeof item === "string" ? labels : []),
+    );
+  }
   const all = Object.entries(value);
-  const named = all.filter(([name, each]) => ID_MEMBER.test(name) && typeof each !== "number");
-  return (named.length > 0 ? named : all).flatMap(([name, each]) =>
-    idsInJson(each, path, `${member}${member === "" ? "" : "."}${name.slice(0, 40)}`),
-  );
+  const inner = (name: string): string => `${member}${member === "" ? "" : "."}${name.slice(0, 40)}`;
+  const holders = all.filter(([name, each]) => ID_MEMBER.test(name) && typeof each !== "number");
+  if (holders.length === 0)
+    return all.flatMap(([name, each]) => entriesInJson(each, path, inner(name), [...labels, name]));
+  const own = all.flatMap(([name, each]) => (/^name$/i.test(name) && typeof each === "string" ? [each] : []));
+  return holders.flatMap(([name, each]) => entriesInJson(each, path, inner(name), [...labels, ...own]));
 }
 
 /**

@@ -24,8 +24,10 @@ import { type LogLevel, newSettings } from "../../configuration/replica-settings
 import { writeServiceMemory } from "../../configuration/service-memory.ts";
 import { toJsonText, writeNewFile } from "../../files/secret-file.ts";
 import { checkParametersFit, faultsOf, protocolOf } from "../../genesis/check-genesis.ts";
+import { withNames } from "../../genesis/client-names.ts";
 import { describeCluster } from "../../genesis/describe-cluster.ts";
 import {
+  type ClientNames,
   type EpochStart,
   type Genesis,
   type GenesisAccessRule,
@@ -78,6 +80,8 @@ export interface ClusterPlan {
    * absent.
    */
   readonly admission?: "anyone" | readonly string[] | undefined;
+  /** The names under which the service knows keys. */
+  readonly clientNames?: ClientNames | undefined;
   /** The keys, in hex, that a cluster which admits anyone excludes. */
   readonly removedClients?: readonly string[] | undefined;
   /**
@@ -108,7 +112,15 @@ export interface ClusterPlan {
  */
 export type ClusterTerms = Pick<
   ClusterPlan,
-  "name" | "service" | "program" | "founding" | "admission" | "removedClients" | "access" | "parameters"
+  | "name"
+  | "service"
+  | "program"
+  | "founding"
+  | "admission"
+  | "clientNames"
+  | "removedClients"
+  | "access"
+  | "parameters"
 >;
 
 /** A cluster that was made. */
@@ -177,6 +189,7 @@ async function dealKeysAndAddresses(
   const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
   const genesis = {
     ...cluster.genesis,
+    admission: withNames(cluster.genesis.admission, plan.clientNames),
     ...(protocolFile && { protocolFile }),
     ...(plan.start && { start: plan.start.at }),
   };
